@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { ClusterSimulation, type SimulationFigures } from "../test/simulation/cluster/cluster-simulation.ts";
+import { ClusterSimulation, type SimulationStats } from "../test/simulation/cluster/cluster-simulation.ts";
 
 /**
  * `npm run suite -- sim`: simulates whole clusters in one process, in virtual time. While clients write, read and
@@ -38,7 +38,7 @@ async function run(): Promise<number> {
   const seeds = Number(values.seeds ?? (values.seed === undefined ? 100 : 1));
   const lengthMs = Number(values.length);
   const startMs = performance.now();
-  const all: SimulationFigures[] = [];
+  const all: SimulationStats[] = [];
   for (let seed = first; seed < first + seeds; seed++) {
     const trace = values.trace ? (line: string): void => console.log(line) : undefined;
     try {
@@ -53,8 +53,8 @@ async function run(): Promise<number> {
   return 0;
 }
 
-function report(all: readonly SimulationFigures[], seconds: number): void {
-  const sum = (figure: (figures: SimulationFigures) => number): number =>
+function report(all: readonly SimulationStats[], seconds: number): void {
+  const sum = (figure: (figures: SimulationStats) => number): number =>
     all.reduce((total, figures) => total + figure(figures), 0);
   console.log(
     `${String(all.length)} seeds in ${seconds.toFixed(1)} s: ${String(sum((stats) => stats.operations))} answered operations, ` +

@@ -100,7 +100,7 @@ export function makeStateComponents(
       disk,
       folder,
       openStore: dependencies.openStore,
-      mark: recovered.logIdentity,
+      logIdentity: recovered.logIdentity,
       machine,
       workQueue,
       logger,

@@ -15,8 +15,8 @@ const timeline = {
 };
 
 async function* list() {
-  for (let at = 0; at < COUNT; at++) {
-    const span = { first: 1000 * at + 1, last: 1000 * (at + 1), timeMs: 1.8e12 + at * 10_000 };
+  for (let index = 0; index < COUNT; index++) {
+    const span = { first: 1000 * index + 1, last: 1000 * (index + 1), timeMs: 1.8e12 + index * 10_000 };
     // A key from a response is a new, flat string.
     yield { key: Buffer.from(segmentKey(timeline, span, "0123abcd")).toString(), size: 50_000 };
   }

@@ -45,7 +45,7 @@ if (values.help) {
 const [keys, events, rate, seconds, size] = ["keys", "events", "rate", "seconds", "members"].map((name) =>
   Number(values[name]),
 );
-const PATIENT = { timeoutMs: 300_000 };
+const LONG_TIMEOUT = { timeoutMs: 300_000 };
 const OPERATOR = "dist/bin/kvorum-operator";
 
 using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-archive-"));
@@ -112,7 +112,7 @@ async function lastSegment(cluster, clusterUid) {
   )[0]?.segments.at(-1);
 }
 
-async function revisionOf(client) {
+async function currentRevision(client) {
   return Number((await client.kv.range({ key: Buffer.from("?") })).header.revision);
 }
 
@@ -137,7 +137,7 @@ async function underLoad(bench) {
     console.log(`without the archiver: ${await timedLoad(bench)}`);
     const archiver = await startArchiver(bench, `round-${round}`);
     const cost = await timedLoad(bench);
-    const behind = (await revisionOf(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
+    const behind = (await currentRevision(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
     console.log(
       `with the archiver: ${cost}; it peaked at ${archiver.peakMib.toFixed(0)} MiB, and ended ${behind} writes behind`,
     );
@@ -159,17 +159,19 @@ async function underLoad(bench) {
 }
 
 /** Half of each value is random. */
-async function write({ client }, count, keyOf) {
+async function write({ client }, count, keyForIndex) {
   let next = 0;
   const writer = async () => {
     while (next < count) {
       const [from, noise] = [(next += 100) - 100, randomBytes(512 * 100)];
-      const success = Array.from({ length: 100 }, (_, at) => {
+      const success = Array.from({ length: 100 }, (_, index) => {
         const value = Buffer.alloc(1024, "text");
-        noise.copy(value, 0, at * 512, (at + 1) * 512);
-        return { request: { case: "requestPut", value: { key: Buffer.from(`/key/${keyOf(from + at)}`), value } } };
+        noise.copy(value, 0, index * 512, (index + 1) * 512);
+        return {
+          request: { case: "requestPut", value: { key: Buffer.from(`/key/${keyForIndex(from + index)}`), value } },
+        };
       });
-      await client.kv.txn({ success }, PATIENT);
+      await client.kv.txn({ success }, LONG_TIMEOUT);
       if (from % 200_000 === 0) console.log(`  wrote ${from} of ${count}`);
     }
   };
@@ -186,13 +188,16 @@ async function backUp({ name }, backup, uid, source) {
 
 async function rebuild(bench) {
   await write(bench, keys, (n) => n);
-  await bench.client.kv.compact({ revision: BigInt(await revisionOf(bench.client)), physical: true }, PATIENT);
+  await bench.client.kv.compact(
+    { revision: BigInt(await currentRevision(bench.client)), physical: true },
+    LONG_TIMEOUT,
+  );
   const archiver = await startArchiver(bench, "uid");
   console.log(
     `an ordinary backup of ${keys} keys: ${await backUp(bench, "base", "uid", `--endpoint=${bench.cluster.endpoints[0]}`)}`,
   );
   await write(bench, events, (n) => (n * 7919) % (keys / 10));
-  const revision = await revisionOf(bench.client);
+  const revision = await currentRevision(bench.client);
   await waitUntil(
     "all is archived",
     async () => (await lastSegment(bench.name, "uid")).last === revision || undefined,

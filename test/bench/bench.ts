@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { TestAuthority } from "../support/certificates.ts";
+import { TestCA } from "../support/certificates.ts";
 import type { ClientTls } from "../support/etcd-client.ts";
 import { serverBinary, SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
@@ -58,7 +58,7 @@ if (values.help) {
 const KV = ["put", "range", "range-serializable"] as const;
 
 const isShort = values.short;
-const wanted = new RegExp(values.only);
+const filter = new RegExp(values.only);
 const rounds = Number(values.rounds ?? (isShort ? 1 : 5));
 const etcd = serverBinary("etcd");
 const kvorum = serverBinary(values.server);
@@ -69,25 +69,25 @@ async function bench(): Promise<void> {
   const summaries: CaseSummary[] = [];
   const folder = mkdtempSync(join(tmpdir(), "kvorum-bench-"));
   try {
-    const authority = await TestAuthority.make(folder, "bench");
-    const certificate = { caFile: authority.caFile, ...(await authority.issue("member", ["127.0.0.1", "localhost"])) };
+    const ca = await TestCA.make(folder, "bench");
+    const certificate = { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
     for (const loads of plan()) summaries.push(...(await compare(loads, certificate)));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
   const table = ratioTable(summaries);
   console.log(`\n${table}\n`);
-  for (const summary of summaries) judge(summary);
-  const extra = await others();
+  for (const summary of summaries) checkTargets(summary);
+  const extra = await runOtherExperiments();
   if (extra.table !== "") console.log(`\n${extra.table}\n`);
   if (values.out !== "none" && values.only === "") save(summaries, table, extra);
 }
 
 function plan(): readonly Loads[] {
-  const few = KV.map((operation) => load(operation, 100, 20_000));
+  const shortRuns = KV.map((operation) => load(operation, 100, 20_000));
   const all: readonly Loads[] = isShort
     ? [
-        { members: 1, access: "open", runs: few },
+        { members: 1, access: "open", runs: shortRuns },
         { members: 3, access: "open", runs: [load("put", 100, 15_000)] },
       ]
     : [
@@ -119,7 +119,7 @@ function plan(): readonly Loads[] {
         },
       ];
   return all
-    .map((loads) => ({ ...loads, runs: loads.runs.filter((run) => wanted.test(caseName(loads, run))) }))
+    .map((loads) => ({ ...loads, runs: loads.runs.filter((run) => filter.test(caseName(loads, run))) }))
     .filter(({ runs }) => runs.length > 0);
 }
 
@@ -137,21 +137,22 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
   const { members, access, runs } = loads;
   const cases = runs.map((run): Mutable<Case> => ({ members, access, run, etcd: [], kvorum: [], ceiling: [] }));
   const warmUp = Math.ceil((isShort ? 6000 : 30_000) * Number(values.scale));
-  const hasCeiling = access === "open" && runs.every(({ operation }) => KV.some((each) => each === operation));
+  const hasCeiling =
+    access === "open" && runs.every(({ operation }) => KV.some((kvOperation) => kvOperation === operation));
   for (let round = 1; round <= rounds; round++) {
     const started = performance.now();
-    await using theirs = await LoadedCluster.start(etcd, loads, warmUp, certificate);
-    await using ours = await LoadedCluster.start(kvorum, loads, warmUp, certificate);
-    for (const found of cases) {
+    await using etcdCluster = await LoadedCluster.start(etcd, loads, warmUp, certificate);
+    await using kvorumCluster = await LoadedCluster.start(kvorum, loads, warmUp, certificate);
+    for (const benchCase of cases) {
       // Seconds apart, and who is first alternates: a machine whose speed drifts favours nobody.
-      const early = round % 2 === 0 ? await ours.measure(found.run) : undefined;
-      const their = await theirs.measure(found.run);
-      const our = early ?? (await ours.measure(found.run));
-      found.etcd.push(their);
-      found.kvorum.push(our);
-      if (hasCeiling && round === 1) found.ceiling.push(...(await ceiling([found.run])));
-      const each = `etcd ${brief(their)}; ${kvorum.name} ${brief(our)}`;
-      console.log(`round ${String(round)}, ${caseName(loads, found.run)}: ${each}`);
+      const earlyResult = round % 2 === 0 ? await kvorumCluster.measure(benchCase.run) : undefined;
+      const etcdResult = await etcdCluster.measure(benchCase.run);
+      const kvorumResult = earlyResult ?? (await kvorumCluster.measure(benchCase.run));
+      benchCase.etcd.push(etcdResult);
+      benchCase.kvorum.push(kvorumResult);
+      if (hasCeiling && round === 1) benchCase.ceiling.push(...(await ceiling([benchCase.run])));
+      const comparison = `etcd ${formatMeasurement(etcdResult)}; ${kvorum.name} ${formatMeasurement(kvorumResult)}`;
+      console.log(`round ${String(round)}, ${caseName(loads, benchCase.run)}: ${comparison}`);
     }
     const seconds = ((performance.now() - started) / 1000).toFixed(0);
     console.log(`round ${String(round)} of ${String(rounds)} took ${seconds} s`);
@@ -159,13 +160,13 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
   return cases.map(summarize);
 }
 
-function brief({ perSecond, cpuMicros }: Measurement): string {
+function formatMeasurement({ perSecond, cpuMicros }: Measurement): string {
   return `${perSecond.toFixed(0)}/s, ${cpuMicros.toFixed(0)} µs`;
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
 
-function judge({ members, access, run, throughputRatio, cpuRatio, p99Ratio, floor }: CaseSummary): void {
+function checkTargets({ members, access, run, throughputRatio, cpuRatio, p99Ratio, floor }: CaseSummary): void {
   const name = caseName({ members, access }, run);
   verdicts.check(
     throughputRatio >= floor.throughput,
@@ -182,24 +183,29 @@ function judge({ members, access, run, throughputRatio, cpuRatio, p99Ratio, floo
   );
 }
 
-async function others(): Promise<{ readonly table: string; readonly figures: object }> {
+async function runOtherExperiments(): Promise<{ readonly table: string; readonly figures: object }> {
   const rows: string[][] = [];
-  const found: Record<string, { readonly etcd: number; readonly kvorum: number }> = {};
+  const results: Record<string, { readonly etcd: number; readonly kvorum: number }> = {};
   for (const { figures, run } of otherExperiments(isShort)) {
-    if (!figures.some(({ name }) => wanted.test(name))) continue;
-    const [theirs, ours] = [await run(etcd), await run(kvorum)];
-    for (const [at, { name, digits, bound, limit }] of figures.entries()) {
-      const [their = Number.NaN, our = Number.NaN] = [theirs[at], ours[at]];
-      const floor = `${bound} ${limit(their).toFixed(digits)}`;
-      const holds = bound === "at most" ? our <= limit(their) : our >= limit(their);
-      verdicts.check(holds, `${name}: ${our.toFixed(digits)}, ${floor}`);
-      rows.push([name, their.toFixed(digits), our.toFixed(digits), holds ? floor : `${floor}: **missed**`]);
-      found[name] = { etcd: their, kvorum: our };
+    if (!figures.some(({ name }) => filter.test(name))) continue;
+    const [etcdResults, kvorumResults] = [await run(etcd), await run(kvorum)];
+    for (const [index, { name, digits, bound, limit }] of figures.entries()) {
+      const [etcdResult = Number.NaN, kvorumResult = Number.NaN] = [etcdResults[index], kvorumResults[index]];
+      const floor = `${bound} ${limit(etcdResult).toFixed(digits)}`;
+      const isMet = bound === "at most" ? kvorumResult <= limit(etcdResult) : kvorumResult >= limit(etcdResult);
+      verdicts.check(isMet, `${name}: ${kvorumResult.toFixed(digits)}, ${floor}`);
+      rows.push([
+        name,
+        etcdResult.toFixed(digits),
+        kvorumResult.toFixed(digits),
+        isMet ? floor : `${floor}: **missed**`,
+      ]);
+      results[name] = { etcd: etcdResult, kvorum: kvorumResult };
     }
   }
   return {
     table: rows.length > 0 ? markdownTable(["", "etcd", "Kvorum", "limit"], rows) : "",
-    figures: { others: found },
+    figures: { others: results },
   };
 }
 

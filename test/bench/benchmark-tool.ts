@@ -16,7 +16,7 @@ export const LIST = { from: "list/", to: "list0", keys: 1000, valueBytes: 1024 }
 const PUT_FLAGS = ["--key-size", "16", "--val-size", String(VALUE_BYTES), "--key-space-size", "100000"];
 
 interface Command {
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** The flag for how often it is done. */
   readonly total: "--total" | "--put-total";
   /** Some print figures of two kinds of work: of which the rate counts. */
@@ -25,21 +25,21 @@ interface Command {
 
 /** What can be done over and over, as etcd's `benchmark` is told. */
 const COMMANDS = {
-  put: { words: ["put", ...PUT_FLAGS], total: "--total", rate: "only" },
-  range: { words: ["range", RANGE_KEY, "--consistency", "l"], total: "--total", rate: "only" },
-  "range-serializable": { words: ["range", RANGE_KEY, "--consistency", "s"], total: "--total", rate: "only" },
-  list: { words: ["range", LIST.from, LIST.to], total: "--total", rate: "only" },
-  "txn-mixed": { words: ["txn-mixed", RANGE_KEY, ...PUT_FLAGS], total: "--total", rate: "sum" },
+  put: { args: ["put", ...PUT_FLAGS], total: "--total", rate: "only" },
+  range: { args: ["range", RANGE_KEY, "--consistency", "l"], total: "--total", rate: "only" },
+  "range-serializable": { args: ["range", RANGE_KEY, "--consistency", "s"], total: "--total", rate: "only" },
+  list: { args: ["range", LIST.from, LIST.to], total: "--total", rate: "only" },
+  "txn-mixed": { args: ["txn-mixed", RANGE_KEY, ...PUT_FLAGS], total: "--total", rate: "sum" },
   // All keys are the same one: each put is told to 1000 watchers.
   watch: {
-    words: ["watch", "--streams", "10", "--watch-per-stream", "100", "--watched-key-total", "10"],
+    args: ["watch", "--streams", "10", "--watch-per-stream", "100", "--watched-key-total", "10"],
     total: "--put-total",
     rate: "last",
   },
   // As many puts a second as are asked for: what counts is how soon the watchers are told.
-  "watch-latency": { words: ["watch-latency", "--put-rate", "300"], total: "--put-total", rate: "last" },
-  "lease-keepalive": { words: ["lease-keepalive"], total: "--total", rate: "only" },
-  stm: { words: ["stm", "--keys", "1000", "--keys-per-txn", "2"], total: "--total", rate: "only" },
+  "watch-latency": { args: ["watch-latency", "--put-rate", "300"], total: "--put-total", rate: "last" },
+  "lease-keepalive": { args: ["lease-keepalive"], total: "--total", rate: "only" },
+  stm: { args: ["stm", "--keys", "1000", "--keys-per-txn", "2"], total: "--total", rate: "only" },
 } as const satisfies Record<string, Command>;
 
 export type Operation = keyof typeof COMMANDS;
@@ -62,10 +62,10 @@ export interface BenchmarkResult {
 /** Runs etcd's own `benchmark` against a cluster. */
 export async function benchmark(endpoints: string, load: BenchmarkRun, tls?: ClientTls): Promise<BenchmarkResult> {
   const { operation, clients, connections, total } = load;
-  const { words, total: totalFlag, rate } = COMMANDS[operation];
+  const { args, total: totalFlag, rate } = COMMANDS[operation];
   const flags = ["--endpoints", endpoints, "--clients", String(clients), "--conns", String(connections)];
   if (tls) flags.push("--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile);
-  const { stdout } = await run(join(etcdBinaries(), "benchmark"), [...words, ...flags, totalFlag, String(total)], {
+  const { stdout } = await run(join(etcdBinaries(), "benchmark"), [...args, ...flags, totalFlag, String(total)], {
     maxBuffer: 1 << 26,
     timeout: RUN_TIMEOUT_MS,
   }).catch((error: unknown) => {
@@ -86,7 +86,7 @@ function parse(text: string, rate: Command["rate"]): BenchmarkResult {
   };
   const rates = numbers(/Requests\/sec:\s+([\d.]+)/g);
   return {
-    perSecond: rate === "sum" ? rates.reduce((sum, each) => sum + each, 0) : (rates.at(-1) ?? 0),
+    perSecond: rate === "sum" ? rates.reduce((sum, value) => sum + value, 0) : (rates.at(-1) ?? 0),
     p50Ms: (numbers(/ 50% in ([\d.]+) secs/g).at(-1) ?? 0) * 1000,
     p99Ms: (numbers(/ 99% in ([\d.]+) secs/g).at(-1) ?? 0) * 1000,
   };

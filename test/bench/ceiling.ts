@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { freePorts } from "../support/free-ports.ts";
 import { benchmark, type BenchmarkResult, type BenchmarkRun } from "./benchmark-tool.ts";
 
-const started = new Set<ChildProcess>();
+const children = new Set<ChildProcess>();
 process.on("exit", () => {
-  for (const child of started) child.kill("SIGKILL");
+  for (const child of children) child.kill("SIGKILL");
 });
 
 /** Measures the transport alone: the same calls, answered empty by a server without a node behind. */
@@ -17,7 +17,7 @@ export async function ceiling(runs: readonly BenchmarkRun[]): Promise<readonly B
   const child = spawn(process.execPath, [...NODE_FLAGS, main, String(port)], {
     stdio: ["ignore", "pipe", "inherit"],
   });
-  started.add(child);
+  children.add(child);
   try {
     const endpoint = `127.0.0.1:${String(port)}`;
     await Promise.race([
@@ -31,6 +31,6 @@ export async function ceiling(runs: readonly BenchmarkRun[]): Promise<readonly B
     return results;
   } finally {
     child.kill("SIGKILL");
-    started.delete(child);
+    children.delete(child);
   }
 }

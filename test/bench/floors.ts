@@ -11,7 +11,7 @@ export interface Floor {
 export const MAX_P99_RATIO = 1.2;
 
 /** What is measured, as far as the floors depend on it. */
-export interface Kind {
+export interface CaseParameters {
   readonly members: number;
   readonly access: Access;
   readonly operation: Operation;
@@ -19,7 +19,7 @@ export interface Kind {
 }
 
 /** A first honest version reaches these; the aim is twice etcd's throughput for two fifths of its CPU. */
-export function floorOf({ members, access, operation, clients }: Kind): Floor {
+export function floorForCase({ members, access, operation, clients }: CaseParameters): Floor {
   const isPut = operation === "put";
   // As many a second as it is told, give or take a rounding: its table shows how soon they come.
   if (operation === "watch-latency") return { throughput: 0.98 };

@@ -27,15 +27,15 @@ export async function syncsPerPut(binary: ServerBinary, size: number, puts: numb
     const trace = join(leader.folder, "trace");
     const load = { operation: "put", clients: 100, connections: 10 } as const;
     await benchmark(cluster.endpointsFlag, { ...load, total: Math.ceil(puts / 10) });
-    const before = syncsIn(trace);
+    const before = countSyncs(trace);
     await benchmark(cluster.endpointsFlag, { ...load, total: puts });
-    const syncs = syncsIn(trace) - before;
+    const syncs = countSyncs(trace) - before;
     return { puts, syncs, perPut: syncs / puts };
   } finally {
     await cluster.destroy();
   }
 }
 
-function syncsIn(trace: string): number {
+function countSyncs(trace: string): number {
   return systemCalls(trace).filter(({ isSync }) => isSync).length;
 }

@@ -7,14 +7,14 @@ import type { ServerBinary } from "../support/server-binary.ts";
 const SETTLE_MS = 30_000;
 
 /** Three members that nobody talks to. */
-export interface IdleCluster {
+export interface IdleUsage {
   /** Of one core, for each member. */
   readonly cpuPercent: readonly number[];
   readonly rss: readonly number[];
 }
 
 /** Measures CPU over a while, and RSS at its end. */
-export async function idleCluster(binary: ServerBinary, overMs: number): Promise<IdleCluster> {
+export async function measureIdleCluster(binary: ServerBinary, durationMs: number): Promise<IdleUsage> {
   const cluster = await Cluster.create({ binary, size: 3 });
   try {
     await cluster.start();
@@ -22,7 +22,7 @@ export async function idleCluster(binary: ServerBinary, overMs: number): Promise
     const pids = cluster.members.map((member) => member.pid);
     const startMs = performance.now();
     const before = pids.map(processCpuSeconds);
-    await sleep(overMs);
+    await sleep(durationMs);
     const seconds = (performance.now() - startMs) / 1000;
     return {
       cpuPercent: pids.map((pid, i) => ((processCpuSeconds(pid) - (before[i] ?? 0)) / seconds) * 100),
@@ -34,17 +34,17 @@ export async function idleCluster(binary: ServerBinary, overMs: number): Promise
 }
 
 /** From the start of the first process to all three ready, for each of several fresh clusters, in milliseconds. */
-export async function timesToReady(binary: ServerBinary, times: number): Promise<readonly number[]> {
-  const found: number[] = [];
-  for (let i = 0; i < times; i++) {
+export async function measureStartupTimes(binary: ServerBinary, count: number): Promise<readonly number[]> {
+  const durationsMs: number[] = [];
+  for (let i = 0; i < count; i++) {
     const cluster = await Cluster.create({ binary, size: 3 });
     try {
       const startMs = performance.now();
       await cluster.start();
-      found.push(performance.now() - startMs);
+      durationsMs.push(performance.now() - startMs);
     } finally {
       await cluster.destroy();
     }
   }
-  return found;
+  return durationsMs;
 }

@@ -15,12 +15,12 @@ function print(line: string): void {
 }
 
 /** Time that the main thread has computed: other load of the machine does not count. */
-function nowMs(): number {
+function threadCpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
 }
 
-function nameOf(n: number): string {
+function keyName(n: number): string {
   return `/registry/pods/default/name-${String(n).padStart(8, "0")}`;
 }
 
@@ -30,36 +30,36 @@ function scattered(i: number): number {
 }
 
 /** As keys come from requests: each a flat string of its own. */
-function fresh(n: number): string {
-  return String.fromCharCode(...Buffer.from(nameOf(n), "latin1"));
+function flatKey(n: number): string {
+  return String.fromCharCode(...Buffer.from(keyName(n), "latin1"));
 }
 
 /** Names for `count` calls, made beforehand in batches, so that the clock sees the index alone. */
-function timed(count: number, name: (i: number) => string, act: (key: string, i: number) => void): number {
+function timeCalls(count: number, name: (i: number) => string, operation: (key: string, i: number) => void): number {
   const batchSize = 10_000;
-  let tookMs = 0;
+  let elapsedMs = 0;
   for (let start = 0; start < count; start += batchSize) {
     const batch = Array.from({ length: Math.min(batchSize, count - start) }, (_, i) => name(start + i));
-    const from = nowMs();
-    for (let i = 0; i < batch.length; i++) act(batch[i] as string, start + i);
-    tookMs += nowMs() - from;
+    const from = threadCpuMs();
+    for (let i = 0; i < batch.length; i++) operation(batch[i] as string, start + i);
+    elapsedMs += threadCpuMs() - from;
   }
-  return tookMs;
+  return elapsedMs;
 }
 
 /** Milliseconds of full collections, ascending: the pause of the main thread, on a quiet machine. */
-function collections(): number[] {
+function timeFullCollections(): number[] {
   globalThis.gc?.();
-  const took = Array.from({ length: COLLECTIONS }, () => {
+  const durationsMs = Array.from({ length: COLLECTIONS }, () => {
     const from = performance.now();
     globalThis.gc?.();
     return performance.now() - from;
   });
-  return took.toSorted((a, b) => a - b);
+  return durationsMs.toSorted((a, b) => a - b);
 }
 
-function rate(what: string, count: number, tookMs: number): void {
-  print(`${what}: ${Math.round((count / tookMs) * 1000).toLocaleString("en")}/s`);
+function printRate(label: string, count: number, elapsedMs: number): void {
+  print(`${label}: ${Math.round((count / elapsedMs) * 1000).toLocaleString("en")}/s`);
 }
 
 function memory(): { heapUsed: number; external: number; rss: number } {
@@ -67,69 +67,69 @@ function memory(): { heapUsed: number; external: number; rss: number } {
   return { heapUsed: heapUsed / MIB, external: external / MIB, rss: rss / MIB };
 }
 
-function report(what: string, before: ReturnType<typeof memory>): void {
-  const gcMs = collections();
+function report(label: string, before: ReturnType<typeof memory>): void {
+  const gcMs = timeFullCollections();
   const after = memory();
-  const grown = (Object.keys(after) as (keyof typeof after)[]).map(
+  const increases = (Object.keys(after) as (keyof typeof after)[]).map(
     (name) => `${name} +${(after[name] - before[name]).toFixed(1)} MiB`,
   );
-  print(`${what}: ${grown.join(", ")}; full collection ${gcMs.map((ms) => ms.toFixed(1)).join(" ")} ms`);
+  print(`${label}: ${increases.join(", ")}; full collection ${gcMs.map((ms) => ms.toFixed(1)).join(" ")} ms`);
 }
 
 function put(index: TreeIndex, key: string, main: number): void {
-  const known = index.get(key);
-  const createRevision = known ? known.createRevision : main;
-  const version = known ? known.version + 1 : 1;
-  index.add(key, known, { main, sub: 0, isTombstone: false, createRevision, version, rowBytes: 300 });
+  const existing = index.get(key);
+  const createRevision = existing ? existing.createRevision : main;
+  const version = existing ? existing.version + 1 : 1;
+  index.add(key, existing, { main, sub: 0, isTombstone: false, createRevision, version, rowBytes: 300 });
 }
 
-const emptyMs = collections();
+const emptyMs = timeFullCollections();
 const before = memory();
 print(`empty heap: full collection ${emptyMs.map((ms) => ms.toFixed(1)).join(" ")} ms`);
 
 const index = new TreeIndex();
-const inserted = timed(
+const insertMs = timeCalls(
   keys,
-  (i) => fresh(isRandom ? scattered(i) : i),
+  (i) => flatKey(isRandom ? scattered(i) : i),
   (key, i) => put(index, key, i + 2),
 );
-rate(`get and insert, ${isRandom ? "random" : "ascending"}`, keys, inserted);
+printRate(`get and insert, ${isRandom ? "random" : "ascending"}`, keys, insertMs);
 report("after inserts", before);
 
 let sum = 0;
-const got = timed(
+const getMs = timeCalls(
   READS,
-  (i) => fresh(scattered(i * 31)),
+  (i) => flatKey(scattered(i * 31)),
   (key) => {
     sum += index.get(key)?.version ?? 0;
   },
 );
-rate("get, random", READS, got);
+printRate("get, random", READS, getMs);
 
 for (const round of [1, 2]) {
-  const from = nowMs();
+  const from = threadCpuMs();
   index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
     sum += history.isAliveAt(1e9) ? 1 : 0;
   });
-  rate(`scan ${round}`, keys, nowMs() - from);
+  printRate(`scan ${round}`, keys, threadCpuMs() - from);
 }
 
-const updated = timed(
+const updateMs = timeCalls(
   keys,
-  (i) => fresh(scattered(i)),
+  (i) => flatKey(scattered(i)),
   (key, i) => put(index, key, keys + i + 2),
 );
-rate("get and add a version, random", keys, updated);
+printRate("get and add a version, random", keys, updateMs);
 report("with a past version per key", before);
 
-const compactFrom = nowMs();
+const compactFrom = threadCpuMs();
 let from: string | undefined = "";
 let slowest = 0;
 while (from !== undefined) {
-  const start = nowMs();
+  const start = threadCpuMs();
   from = index.compact(from, 2 * keys + 2, 5000, []);
-  slowest = Math.max(slowest, nowMs() - start);
+  slowest = Math.max(slowest, threadCpuMs() - start);
 }
-rate(`compact (slowest slice ${slowest.toFixed(1)} ms)`, keys, nowMs() - compactFrom);
+printRate(`compact (slowest slice ${slowest.toFixed(1)} ms)`, keys, threadCpuMs() - compactFrom);
 report("after the compaction", before);
 print(`checksum ${sum}`);

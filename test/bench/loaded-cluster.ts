@@ -28,9 +28,9 @@ export interface Loads {
 }
 
 /** Members have come to rest when each uses less than a tenth of a core for so long, */
-const REST_MS = 100;
+const IDLE_WINDOW_MS = 100;
 /** or are no longer waited for after so many looks. */
-const MAX_REST_LOOKS = 30;
+const MAX_IDLE_CHECKS = 30;
 
 /** A fresh cluster that has warmed up for its loads. */
 export class LoadedCluster implements AsyncDisposable {
@@ -50,7 +50,7 @@ export class LoadedCluster implements AsyncDisposable {
     certificate: ClientTls,
   ): Promise<LoadedCluster> {
     const tls = access === "open" ? undefined : certificate;
-    const flags = access === "TLS, own HTTP port" && !binary.isKvorum ? await ownHttpPort() : [];
+    const flags = access === "TLS, own HTTP port" && !binary.isKvorum ? await separateHttpPortFlags() : [];
     const cluster = await Cluster.create({ binary, size, ...(tls && { tls }), flags });
     const loaded = new LoadedCluster(cluster, tls);
     try {
@@ -71,7 +71,7 @@ export class LoadedCluster implements AsyncDisposable {
     const before = cpuSeconds(this.#cluster);
     const result = await benchmark(endpointsFlag, run, this.#tls);
     const rss = members.reduce((sum, { pid }) => sum + processMemory(pid).rss, 0) / members.length;
-    await comeToRest(this.#cluster);
+    await waitUntilIdle(this.#cluster);
     return { ...result, rss, cpuMicros: ((cpuSeconds(this.#cluster) - before) * 1e6) / run.total };
   }
 
@@ -84,12 +84,12 @@ function warmUps(runs: readonly BenchmarkRun[], total: number): readonly Benchma
   const kinds = [...new Map(runs.map((run) => [run.operation, run])).values()];
   return [
     // V8 throws compiled code away when the first connections end, so a few requests come before the many.
-    ...[total / 10, total].flatMap((most) =>
+    ...[total / 10, total].flatMap((maxRequests) =>
       kinds.map((run) => ({
         ...run,
         clients: Math.max(10, Math.min(run.clients, 100)),
         connections: 10,
-        total: Math.ceil(Math.min(most, run.total / 2)),
+        total: Math.ceil(Math.min(maxRequests, run.total / 2)),
       })),
     ),
     // What is done once a batch has run seldom so far, and V8 would compile it while a lone client is measured (docs/performance.md).
@@ -97,11 +97,11 @@ function warmUps(runs: readonly BenchmarkRun[], total: number): readonly Benchma
   ];
 }
 
-async function comeToRest(cluster: Cluster): Promise<void> {
-  for (let look = 0; look < MAX_REST_LOOKS; look++) {
+async function waitUntilIdle(cluster: Cluster): Promise<void> {
+  for (let attempt = 0; attempt < MAX_IDLE_CHECKS; attempt++) {
     const before = cpuSeconds(cluster);
-    await sleep(REST_MS);
-    if ((cpuSeconds(cluster) - before) * 1000 < (cluster.members.length * REST_MS) / 10) return;
+    await sleep(IDLE_WINDOW_MS);
+    if ((cpuSeconds(cluster) - before) * 1000 < (cluster.members.length * IDLE_WINDOW_MS) / 10) return;
   }
 }
 
@@ -113,7 +113,7 @@ async function prepare(cluster: Cluster, runs: readonly BenchmarkRun[]): Promise
   for (let i = 0; i < LIST.keys; i++) await client.put(`${LIST.from}${String(i).padStart(5, "0")}`, value);
 }
 
-async function ownHttpPort(): Promise<readonly string[]> {
+async function separateHttpPortFlags(): Promise<readonly string[]> {
   const [port = 0] = await freePorts(1);
   return ["--listen-client-http-urls", `https://127.0.0.1:${String(port)}`];
 }

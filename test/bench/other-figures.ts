@@ -1,8 +1,8 @@
 import type { ServerBinary } from "../support/server-binary.ts";
 import { syncsPerPut } from "./fsyncs-per-put.ts";
-import { idleCluster, timesToReady } from "./idle-cluster.ts";
+import { measureIdleCluster, measureStartupTimes } from "./idle-cluster.ts";
 import { median } from "./report.ts";
-import { rssAfterPuts, timesToServeAgain, writesUnderKills } from "./restarts.ts";
+import { rssAfterPuts, measureRestartTimes, writesUnderKills } from "./restarts.ts";
 
 const MIB = 1024 * 1024;
 
@@ -11,7 +11,7 @@ export interface Figure {
   readonly name: string;
   readonly digits: number;
   readonly bound: "at most" | "at least";
-  readonly limit: (ofEtcd: number) => number;
+  readonly limit: (etcdValue: number) => number;
 }
 
 /** One experiment, which gives a number for each of its figures. */
@@ -38,13 +38,13 @@ export function otherExperiments(isShort: boolean): readonly Experiment[] {
         atMost("idle RSS, largest of three members, MiB", () => 100),
       ],
       run: async (server) => {
-        const { cpuPercent, rss } = await idleCluster(server, isShort ? 5000 : 30_000);
+        const { cpuPercent, rss } = await measureIdleCluster(server, isShort ? 5000 : 30_000);
         return [cpuPercent.reduce((a, b) => a + b) / cpuPercent.length, rss.reduce((a, b) => Math.max(a, b)) / MIB];
       },
     },
     {
       figures: [atMost("start of three members, ms", (etcd) => etcd + 200)],
-      run: async (server) => [median(await timesToReady(server, times))],
+      run: async (server) => [median(await measureStartupTimes(server, times))],
     },
   ];
   if (isShort) return always;
@@ -56,11 +56,11 @@ export function otherExperiments(isShort: boolean): readonly Experiment[] {
     },
     {
       figures: [atMost("start of a killed follower, ms", (etcd) => etcd + 300)],
-      run: async (server) => [median(await timesToServeAgain(server, { size: 3, keys: 1000, times }))],
+      run: async (server) => [median(await measureRestartTimes(server, { size: 3, keys: 1000, times }))],
     },
     {
       figures: [atMost("start of a killed member with a million keys, ms", (etcd) => etcd)],
-      run: async (server) => [median(await timesToServeAgain(server, { size: 1, keys: 1_000_000, times: 3 }))],
+      run: async (server) => [median(await measureRestartTimes(server, { size: 1, keys: 1_000_000, times: 3 }))],
     },
     {
       figures: [{ name: "writes a second under kills", digits: 0, bound: "at least", limit: (etcd) => 0.7 * etcd }],

@@ -1,5 +1,5 @@
 import type { BenchmarkResult, BenchmarkRun } from "./benchmark-tool.ts";
-import { floorOf, type Floor } from "./floors.ts";
+import { floorForCase, type Floor } from "./floors.ts";
 import type { Access, Measurement } from "./loaded-cluster.ts";
 
 /** All rounds of one load at one cluster size. */
@@ -25,23 +25,26 @@ export interface CaseSummary extends Pick<Case, "members" | "access" | "run"> {
   readonly floor: Floor;
 }
 
-export function summarize({ members, access, run, ...found }: Case): CaseSummary {
-  const etcd = medianMeasurement(found.etcd);
-  const kvorum = medianMeasurement(found.kvorum);
+export function summarize({ members, access, run, ...results }: Case): CaseSummary {
+  const etcd = medianMeasurement(results.etcd);
+  const kvorum = medianMeasurement(results.kvorum);
   const ratio = (field: keyof Measurement): number =>
-    median(found.kvorum.map((ours, round) => ours[field] / (found.etcd[round]?.[field] ?? Number.NaN)));
+    median(
+      results.kvorum.map((measurement, round) => measurement[field] / (results.etcd[round]?.[field] ?? Number.NaN)),
+    );
   return {
     members,
     access,
     run,
     etcd,
     kvorum,
-    ceilingPerSecond: found.ceiling.length > 0 ? median(found.ceiling.map(({ perSecond }) => perSecond)) : undefined,
+    ceilingPerSecond:
+      results.ceiling.length > 0 ? median(results.ceiling.map(({ perSecond }) => perSecond)) : undefined,
     throughputRatio: ratio("perSecond"),
     p99Ratio: ratio("p99Ms"),
     rssRatio: ratio("rss"),
     cpuRatio: ratio("cpuMicros"),
-    floor: floorOf({ members, access, ...run }),
+    floor: floorForCase({ members, access, ...run }),
   };
 }
 
@@ -53,17 +56,17 @@ export function median(values: readonly number[]): number {
 }
 
 function medianMeasurement(rounds: readonly Measurement[]): Measurement {
-  const of = (field: keyof Measurement): number => median(rounds.map((round) => round[field]));
+  const medianField = (field: keyof Measurement): number => median(rounds.map((round) => round[field]));
   return {
-    perSecond: of("perSecond"),
-    p50Ms: of("p50Ms"),
-    p99Ms: of("p99Ms"),
-    rss: of("rss"),
-    cpuMicros: of("cpuMicros"),
+    perSecond: medianField("perSecond"),
+    p50Ms: medianField("p50Ms"),
+    p99Ms: medianField("p99Ms"),
+    rss: medianField("rss"),
+    cpuMicros: medianField("cpuMicros"),
   };
 }
 
-const HEAD = [
+const HEADER = [
   ["members", "clients reach them by", "operation", "clients/conns", "etcd /s", "Kvorum /s", "ratio"],
   ["CPU µs an operation etcd / Kvorum", "ratio", "empty call /s", "p99 ms etcd / Kvorum", "ratio"],
   ["RSS MiB etcd / Kvorum", "ratio"],
@@ -90,13 +93,13 @@ export function ratioTable(summaries: readonly CaseSummary[]): string {
       summary.rssRatio.toFixed(2),
     ];
   });
-  return markdownTable(HEAD, rows);
+  return markdownTable(HEADER, rows);
 }
 
 export function mib(bytes: number): string {
   return (bytes / 1024 / 1024).toFixed(0);
 }
 
-export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+export function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }

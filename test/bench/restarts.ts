@@ -8,7 +8,7 @@ import type { ServerBinary } from "../support/server-binary.ts";
 import { benchmark, VALUE_BYTES } from "./benchmark-tool.ts";
 
 const VALUE = "v".repeat(VALUE_BYTES);
-const KEYS_A_TXN = 125;
+const KEYS_PER_TXN = 125;
 const WRITERS = 8;
 /** A writer gives a member so long, and goes to the next one after a pause. */
 const WRITE_TIMEOUT_MS = 500;
@@ -33,7 +33,7 @@ export function rssAfterPuts(binary: ServerBinary, total: number): Promise<numbe
 }
 
 /** From the start of a member that was killed until it serves, in milliseconds. Of several members it is a follower. */
-export function timesToServeAgain(
+export function measureRestartTimes(
   binary: ServerBinary,
   { size, keys, times }: { readonly size: number; readonly keys: number; readonly times: number },
 ): Promise<readonly number[]> {
@@ -41,24 +41,27 @@ export function timesToServeAgain(
     const leader = await cluster.leader();
     await fill(leader, keys);
     const victim = cluster.members.find((member) => member !== leader) ?? leader;
-    const found: number[] = [];
+    const durationsMs: number[] = [];
     for (let i = 0; i < times; i++) {
       await victim.kill();
       const startMs = performance.now();
       victim.start();
       await victim.ready();
-      found.push(performance.now() - startMs);
+      durationsMs.push(performance.now() - startMs);
     }
-    return found;
+    return durationsMs;
   });
 }
 
 async function fill({ client }: ClusterMember, keys: number): Promise<void> {
   const value = bytes(VALUE);
   const write = async (_: unknown, writer: number): Promise<void> => {
-    for (let first = writer * KEYS_A_TXN; first < keys; first += WRITERS * KEYS_A_TXN) {
-      const success = Array.from({ length: KEYS_A_TXN }, (__, at) => ({
-        request: { case: "requestPut" as const, value: { key: bytes(String(first + at).padStart(16, "0")), value } },
+    for (let first = writer * KEYS_PER_TXN; first < keys; first += WRITERS * KEYS_PER_TXN) {
+      const success = Array.from({ length: KEYS_PER_TXN }, (__, offset) => ({
+        request: {
+          case: "requestPut" as const,
+          value: { key: bytes(String(first + offset).padStart(16, "0")), value },
+        },
       }));
       await client.call(KV.method.txn, { success }, 60_000);
     }
@@ -72,26 +75,26 @@ export function writesUnderKills(binary: ServerBinary, kills: number): Promise<n
     const done = new AbortController();
     let acknowledged = 0;
     const write = async (_: unknown, writer: number): Promise<void> => {
-      for (let at = writer; !done.signal.aborted;) {
+      for (let memberIndex = writer; !done.signal.aborted;) {
         try {
-          await cluster.member(at % 3).client.put(`writer/${String(writer)}`, VALUE, WRITE_TIMEOUT_MS);
+          await cluster.member(memberIndex % 3).client.put(`writer/${String(writer)}`, VALUE, WRITE_TIMEOUT_MS);
           acknowledged++;
         } catch {
-          at++;
+          memberIndex++;
           await sleep(WRITE_PAUSE_MS);
         }
       }
     };
     const writers = Array.from({ length: WRITERS }, write);
     const startMs = performance.now();
-    await killOften(cluster, kills).finally(() => done.abort());
+    await killRepeatedly(cluster, kills).finally(() => done.abort());
     const perSecond = (acknowledged * 1000) / (performance.now() - startMs);
     await Promise.all(writers);
     return perSecond;
   });
 }
 
-async function killOften(cluster: Cluster, kills: number): Promise<void> {
+async function killRepeatedly(cluster: Cluster, kills: number): Promise<void> {
   const random = seededRandom(1);
   for (let kill = 0; kill < kills; kill++) {
     await sleep(1000 + random.below(1000));

@@ -2,14 +2,14 @@ import { parseArgs } from "node:util";
 import { errorChainMessages } from "../../tools/error-chain-messages.ts";
 import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
-import { isTimeJudged } from "../support/time-limit.ts";
+import { enforcesTimeLimits } from "../support/time-limit.ts";
 import { Verdicts } from "../support/verdicts.ts";
-import { diagnosis } from "./harness/diagnosis.ts";
+import { collectDiagnostics } from "./harness/diagnosis.ts";
 import { KubeReader } from "./harness/kube-reader.ts";
 import { OperatorDeployment } from "./harness/operator-deployment.ts";
 import type { Scenario } from "./harness/scenario.ts";
-import { TestCase, type Stage } from "./harness/test-case.ts";
-import { ALL, SHORT } from "./scenarios.ts";
+import { TestCase, type TestEnvironment } from "./harness/test-case.ts";
+import { ALL_SCENARIOS, MAIN_SCENARIOS } from "./scenarios.ts";
 
 const HELP = `node test/e2e/run.ts [options]
 
@@ -17,7 +17,7 @@ The operator on a throwaway Kubernetes of this machine (root and Linux needed): 
 while a background observer appends, watches and looks at members, and judges the invariants I1 to I7 at the end. A cluster
 that this started goes at the end; one that ran before stays.
 
-  --all               every scenario; otherwise the main ones (${SHORT.map(({ id }) => id).join(", ")})
+  --all               every scenario; otherwise the main ones (${MAIN_SCENARIOS.map(({ id }) => id).join(", ")})
   --scenario ID,…     these alone
   --plain             clusters without TLS and authentication, where the scenario does not say how they are
   --judge-time        fail on slow starts, long write gaps and low write rates; otherwise they are only reported
@@ -32,7 +32,7 @@ const { values } = parseArgs({
     all: { type: "boolean", default: false },
     scenario: { type: "string", multiple: true, default: [] },
     plain: { type: "boolean", default: false },
-    "judge-time": { type: "boolean", default: isTimeJudged },
+    "judge-time": { type: "boolean", default: enforcesTimeLimits },
     keep: { type: "boolean", default: false },
     installed: { type: "boolean", default: false },
     "image-from": { type: "string" },
@@ -41,42 +41,42 @@ const { values } = parseArgs({
   },
 });
 if (values.help || values.list) {
-  console.log(values.help ? HELP : ALL.map(({ id, title }) => `${id.padEnd(18)}${title}`).join("\n"));
+  console.log(values.help ? HELP : ALL_SCENARIOS.map(({ id, title }) => `${id.padEnd(18)}${title}`).join("\n"));
   process.exit(0);
 }
 
-const ranBefore = runningStore() !== undefined;
+const wasClusterRunning = runningStore() !== undefined;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
-  const chosen = choose();
-  const stage = await prepare().catch((error: unknown) => {
+  const selected = selectScenarios();
+  const environment = await prepare().catch((error: unknown) => {
     // What did not run has not passed.
-    for (const { id, title } of chosen) verdicts.check(false, `${id}: ${title} did not run`);
+    for (const { id, title } of selected) verdicts.check(false, `${id}: ${title} did not run`);
     throw error;
   });
-  for (const scenario of chosen) await runScenario(stage, scenario);
-  stage.reader.close();
-  if (!ranBefore && !values.keep) await down();
+  for (const scenario of selected) await runScenario(environment, scenario);
+  environment.reader.close();
+  if (!wasClusterRunning && !values.keep) await down();
 });
 
-function choose(): readonly Scenario[] {
+function selectScenarios(): readonly Scenario[] {
   const ids = values.scenario.flatMap((text) => text.split(",")).filter((id) => id !== "");
-  if (ids.length === 0) return values.all ? ALL : SHORT;
+  if (ids.length === 0) return values.all ? ALL_SCENARIOS : MAIN_SCENARIOS;
   return ids.map((id) => {
-    const scenario = ALL.find((each) => each.id === id);
+    const scenario = ALL_SCENARIOS.find((candidate) => candidate.id === id);
     if (!scenario) throw new Error(`there is no scenario ${id}: see --list`);
     return scenario;
   });
 }
 
-async function prepare(): Promise<Stage> {
+async function prepare(): Promise<TestEnvironment> {
   const startMs = performance.now();
   await up();
   const reader = await KubeReader.open(kubeconfigPath);
   const operator = new OperatorDeployment(reader);
   const image = values.installed ? KVORUM_IMAGE : await install(operator);
   console.log(`the cluster runs and the operator is installed (${seconds(startMs)} s)`);
-  return { reader, operator, verdicts, image, isPlain: values.plain, judgesTime: values["judge-time"] };
+  return { reader, operator, verdicts, image, isPlain: values.plain, enforcesTimeLimits: values["judge-time"] };
 }
 
 async function install(operator: OperatorDeployment): Promise<string> {
@@ -86,23 +86,25 @@ async function install(operator: OperatorDeployment): Promise<string> {
   return image;
 }
 
-async function runScenario(stage: Stage, { id, title, needsS3 = false, run }: Scenario): Promise<void> {
+async function runScenario(environment: TestEnvironment, { id, title, needsS3 = false, run }: Scenario): Promise<void> {
   console.log(`\n${id}: ${title}`);
   const startMs = performance.now();
-  const test = new TestCase(stage, `e2e-${id}`);
+  const test = new TestCase(environment, `e2e-${id}`);
   try {
     await test.open();
     if (needsS3) await test.startS3();
     await run(test);
-    await test.judgeAll();
-    const forbidden = await stage.operator.forbiddenCalls(test.namespace);
+    await test.checkAllInvariants();
+    const forbidden = await environment.operator.forbiddenCalls(test.namespace);
     test.check(forbidden.length === 0, ["the chart's Role allowed every call", ...forbidden].join("; "));
   } catch (error) {
-    test.check(false, `the scenario came to its end: ${textOf(error)}`);
+    test.check(false, `the scenario came to its end: ${formatError(error)}`);
   }
-  if (test.hasFailed) console.log(await diagnosis(test.namespace, stage.operator).catch(String));
+  if (test.hasFailed) console.log(await collectDiagnostics(test.namespace, environment.operator).catch(String));
   // What was gathered still says something about a scenario that failed on the way.
-  await test.judgeAll().catch((error: unknown) => test.check(false, `the observer judged: ${textOf(error)}`));
+  await test
+    .checkAllInvariants()
+    .catch((error: unknown) => test.check(false, `the observer judged: ${formatError(error)}`));
   await test.close();
   if (!values.keep) await test.remove();
   console.log(`${test.hasFailed ? "FAIL" : "ok  "} ${id}: ${title} (${seconds(startMs)} s)`);
@@ -112,6 +114,6 @@ function seconds(sinceMs: number): string {
   return ((performance.now() - sinceMs) / 1000).toFixed(1);
 }
 
-function textOf(error: unknown): string {
+function formatError(error: unknown): string {
   return errorChainMessages(error).join("\n    because: ");
 }

@@ -5,8 +5,8 @@ import { autoscale } from "./scenarios/autoscale.ts";
 import { backUpAndRestore } from "./scenarios/back-up-and-restore.ts";
 import { backUpToAzure } from "./scenarios/back-up-to-azure.ts";
 import { badImage } from "./scenarios/bad-image.ts";
-import { broughtCertificates } from "./scenarios/brought-certificates.ts";
-import { changeAuthority } from "./scenarios/change-authority.ts";
+import { providedCertificates } from "./scenarios/brought-certificates.ts";
+import { rotateCA } from "./scenarios/change-authority.ts";
 import { changeRelease } from "./scenarios/change-release.ts";
 import { createThree } from "./scenarios/create-three.ts";
 import { deleteByMistake } from "./scenarios/delete-by-mistake.ts";
@@ -40,7 +40,7 @@ import { pointInTime } from "./scenarios/point-in-time.ts";
 import { importEtcd, importOverAutoTls, importOverTls } from "./scenarios/import-etcd.ts";
 import { rehearseRestores } from "./scenarios/rehearse-restores.ts";
 import { takeovers } from "./scenarios/take-over-etcd.ts";
-import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
+import { recoverWithCrashedMembers } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedRestart, unexpandedVolume } from "./scenarios/refuse-early.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
 import { renewVolumes, revertRenewal } from "./scenarios/renew-volumes.ts";
@@ -52,18 +52,18 @@ import { sharedNamespace } from "./scenarios/shared-namespace.ts";
 import { sizesTwoZeroEight } from "./scenarios/sizes-two-zero-eight.ts";
 import { targetChangedMidway } from "./scenarios/target-changed-midway.ts";
 import { loseTheQuorum } from "./scenarios/lose-the-quorum.ts";
-import { noPodAllowed } from "./scenarios/no-pod-allowed.ts";
-import { nothingRuns } from "./scenarios/nothing-runs.ts";
+import { podQuota } from "./scenarios/no-pod-allowed.ts";
+import { noPodStarts } from "./scenarios/nothing-runs.ts";
 import { turnAuthenticationOn } from "./scenarios/turn-authentication-on.ts";
 import { turnTlsOn } from "./scenarios/turn-tls-on.ts";
 import { changeWithPlugin, inspectWithPlugin } from "./scenarios/use-plugin.ts";
 import { users } from "./scenarios/users.ts";
 
 /** What `npm run test:e2e` runs: the main job. */
-export const SHORT: readonly Scenario[] = [createThree, scaleUnderLoad, deletePod, loseDisk, backUpAndRestore];
+export const MAIN_SCENARIOS: readonly Scenario[] = [createThree, scaleUnderLoad, deletePod, loseDisk, backUpAndRestore];
 
 /** What `npm run verify` runs. */
-export const ALL: readonly Scenario[] = [
+export const ALL_SCENARIOS: readonly Scenario[] = [
   createThree,
   scaleUnderLoad,
   oneToSeven,
@@ -78,7 +78,7 @@ export const ALL: readonly Scenario[] = [
   deletePod,
   loseDisk,
   loseTheQuorum,
-  recoverBesideACrash,
+  recoverWithCrashedMembers,
   deleteAllPods,
   rollOut,
   changeRelease,
@@ -102,13 +102,13 @@ export const ALL: readonly Scenario[] = [
   inspectWithPlugin,
   changeWithPlugin,
   evictOneOfTwo,
-  nothingRuns,
-  noPodAllowed,
+  noPodStarts,
+  podQuota,
   turnAuthenticationOn,
   turnTlsOn,
-  changeAuthority,
+  rotateCA,
   issuer,
-  broughtCertificates,
+  providedCertificates,
   users,
   applications,
   ownNamespaces,

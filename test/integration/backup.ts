@@ -12,7 +12,7 @@ import { Cluster, ClusterMember } from "../support/cluster.ts";
 import { bytes, type EtcdClient } from "../support/etcd-client.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { goldenPath } from "../support/golden.ts";
-import { operatorTool, type OperatorToolEnd, type OperatorToolOptions } from "../support/operator-tool.ts";
+import { operatorTool, type OperatorToolResult, type OperatorToolOptions } from "../support/operator-tool.ts";
 import { mebibytes } from "../support/process-stats.ts";
 import { S3Gateway } from "../support/s3-gateway.ts";
 import { SERVER_HELP, asEtcd36, serverBinary, type ServerBinary } from "../support/server-binary.ts";
@@ -59,7 +59,7 @@ const RSS_MAX = 320 * MEBIBYTE;
 const CUT_AFTER_BYTES = 3 * MEBIBYTE;
 const CUTS = 2;
 const LEASES = [1001n, 1002n, 1003n];
-const FULLY = { depth: Infinity, maxArrayLength: Infinity };
+const INSPECT_FULLY = { depth: Infinity, maxArrayLength: Infinity };
 const FLAGS = ["--quota-backend-bytes=8589934592"];
 
 const binary = asEtcd36(serverBinary(values.server));
@@ -74,20 +74,20 @@ function freshFolder(name: string): string {
 }
 
 /** Cuts connections to the S3 server in the middle of what they send, as often as it is told to. */
-class Cutter {
+class ConnectionCutter {
   cuts = 0;
-  #left = 0;
+  #remainingCuts = 0;
 
   arm(): void {
     this.cuts = 0;
-    this.#left = CUTS;
+    this.#remainingCuts = CUTS;
   }
 
   start(port: number): Promise<TcpProxy> {
     return TcpProxy.start(port, (connection) => {
       const isPart = connection.opening.subarray(0, 4).toString() === "PUT ";
-      if (this.#left === 0 || !isPart || connection.sentBytes < CUT_AFTER_BYTES) return;
-      this.#left--;
+      if (this.#remainingCuts === 0 || !isPart || connection.sentBytes < CUT_AFTER_BYTES) return;
+      this.#remainingCuts--;
       this.cuts++;
       connection.cut();
     });
@@ -95,11 +95,11 @@ class Cutter {
 }
 
 /** The world of one run: a cluster, a store behind a proxy, and the operator's commands on both. */
-interface Scene {
+interface Fixture {
   readonly cluster: Cluster;
   readonly gateway: S3Gateway;
   readonly proxy: TcpProxy;
-  readonly cutter: Cutter;
+  readonly cutter: ConnectionCutter;
 }
 
 function keyOf(backup: string): string {
@@ -107,15 +107,15 @@ function keyOf(backup: string): string {
 }
 
 /** A store that differs from the usual one. */
-interface OtherStore {
+interface StoreOverrides {
   readonly keyFile?: string;
   readonly bucket?: string;
   readonly keys?: Partial<S3Gateway["credentials"]>;
 }
 
 function storeFlags(
-  { gateway, proxy }: Scene,
-  { bucket = gateway.bucket, keys = {}, keyFile }: OtherStore = {},
+  { gateway, proxy }: Fixture,
+  { bucket = gateway.bucket, keys = {}, keyFile }: StoreOverrides = {},
 ): readonly string[] {
   const credentials = freshFolder("credentials");
   for (const [name, key] of Object.entries({ ...gateway.credentials, ...keys })) {
@@ -131,28 +131,33 @@ function storeFlags(
 }
 
 function upload(
-  scene: Scene,
+  fixture: Fixture,
   backup: string,
   options: OperatorToolOptions = {},
-  other?: OtherStore,
-): Promise<OperatorToolEnd> {
-  const { cluster } = scene;
+  overrides?: StoreOverrides,
+): Promise<OperatorToolResult> {
+  const { cluster } = fixture;
   const flags = ["--backup", backup, "--cluster-uid", "uid-x", "--endpoint", cluster.endpoints.join(",")];
   const work = ["--work-folder", freshFolder("work")];
-  const args = ["backup-upload", ...storeFlags(scene, other), "--key", keyOf(backup), ...flags, ...work];
+  const args = ["backup-upload", ...storeFlags(fixture, overrides), "--key", keyOf(backup), ...flags, ...work];
   return operatorTool(args, options);
 }
 
-function verify(scene: Scene, key: string, ...more: readonly string[]): Promise<OperatorToolEnd> {
-  const work = ["--work-folder", freshFolder("work"), ...more];
-  return operatorTool(["backup-verify", ...storeFlags(scene), "--key", key, ...work]);
+function verify(fixture: Fixture, key: string, ...extraFlags: readonly string[]): Promise<OperatorToolResult> {
+  const work = ["--work-folder", freshFolder("work"), ...extraFlags];
+  return operatorTool(["backup-verify", ...storeFlags(fixture), "--key", key, ...work]);
 }
 
-function restore(scene: Scene, key: string, dataDir: string, other?: OtherStore): Promise<OperatorToolEnd> {
+function restore(
+  fixture: Fixture,
+  key: string,
+  dataDir: string,
+  overrides?: StoreOverrides,
+): Promise<OperatorToolResult> {
   const flags = ["--data-dir", dataDir, "--cluster-uid", "uid-y", "--seed-pod", "y-0", "--pod", "y-0"];
   const args = [
     "restore-fetch",
-    ...storeFlags(scene, other),
+    ...storeFlags(fixture, overrides),
     "--key",
     key,
     ...flags,
@@ -162,24 +167,30 @@ function restore(scene: Scene, key: string, dataDir: string, other?: OtherStore)
   return operatorTool(args);
 }
 
-function uploaded({ result, lines }: OperatorToolEnd): StoredBackup {
+function requireUploaded({ result, lines }: OperatorToolResult): StoredBackup {
   if (result?.ok === true && result.command === "backup-upload") return result;
   throw new Error(`the upload failed:\n${lines.join("\n")}`);
 }
 
-function checkFailure(end: OperatorToolEnd, what: string, code: JobErrorCode, sentence: RegExp, exitCode = 2): void {
-  const error = end.result?.ok === false ? end.result.error : undefined;
-  const isExpected = error?.code === code && sentence.test(error.message) && end.exitCode === exitCode;
+function checkFailure(
+  outcome: OperatorToolResult,
+  description: string,
+  code: JobErrorCode,
+  messagePattern: RegExp,
+  exitCode = 2,
+): void {
+  const error = outcome.result?.ok === false ? outcome.result.error : undefined;
+  const isExpected = error?.code === code && messagePattern.test(error.message) && outcome.exitCode === exitCode;
   verdicts.check(
     isExpected,
-    `${what}: ${String(error?.code)}, exit code ${String(end.exitCode)}: ${String(error?.message)}`,
+    `${description}: ${String(error?.code)}, exit code ${String(outcome.exitCode)}: ${String(error?.message)}`,
   );
 }
 
 /** Large values first, which make the size; they differ, so that nothing can be compressed or shared. */
-async function fill(client: EtcdClient, mebibytesWanted: number): Promise<void> {
+async function fill(client: EtcdClient, targetMebibytes: number): Promise<void> {
   const startMs = performance.now();
-  const count = Math.ceil((mebibytesWanted * MEBIBYTE) / VALUE_BYTES);
+  const count = Math.ceil((targetMebibytes * MEBIBYTE) / VALUE_BYTES);
   let next = 0;
   const writer = async (): Promise<void> => {
     while (next < count) {
@@ -208,7 +219,7 @@ function largeValue(n: number): Uint8Array {
 }
 
 /** Small keys of several versions with deletions and a compaction in between; leases if wanted. */
-async function history(client: EtcdClient, withLeases: boolean): Promise<void> {
+async function writeHistory(client: EtcdClient, withLeases: boolean): Promise<void> {
   for (let round = 0; round < 2; round++) {
     for (let from = 0; from < SMALL_KEYS; from += KEYS_PER_TXN) {
       const success = [];
@@ -235,7 +246,7 @@ async function history(client: EtcdClient, withLeases: boolean): Promise<void> {
 }
 
 /** All that a client can see of a cluster, to be compared. */
-async function sight(client: EtcdClient, revision: bigint) {
+async function readState(client: EtcdClient, revision: bigint) {
   const status = await client.status(10_000);
   const { hash, compactRevision } = await client.hashKv(revision, 120_000);
   const all = await client.call(
@@ -259,19 +270,19 @@ async function sight(client: EtcdClient, revision: bigint) {
   return { hash, compactRevision, count: all.count, pairs, leases, storeRevision: status.header?.revision };
 }
 
-type Sight = Awaited<ReturnType<typeof sight>>;
+type VisibleState = Awaited<ReturnType<typeof readState>>;
 
 /** What differs is printed. */
-function sameSight(a: Sight, b: Sight): boolean {
+function isSameState(a: VisibleState, b: VisibleState): boolean {
   const different = (["hash", "compactRevision", "count", "pairs", "leases"] as const).filter(
-    (name) => inspect(a[name], FULLY) !== inspect(b[name], FULLY),
+    (name) => inspect(a[name], INSPECT_FULLY) !== inspect(b[name], INSPECT_FULLY),
   );
   for (const name of different) console.log(`${name} differs: ${inspect(a[name])} and ${inspect(b[name])}`);
   return different.length === 0;
 }
 
 /** Starts one member on a data dir that is there. */
-async function serve(server: ServerBinary, dataDir: string): Promise<ClusterMember> {
+async function startMember(server: ServerBinary, dataDir: string): Promise<ClusterMember> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const clientUrl = `http://127.0.0.1:${String(clientPort)}`;
   const peerUrl = `http://127.0.0.1:${String(peerPort)}`;
@@ -299,7 +310,7 @@ async function withServer<T>(
   dataDir: string,
   use: (client: EtcdClient) => Promise<T>,
 ): Promise<T> {
-  const member = await serve(server, dataDir);
+  const member = await startMember(server, dataDir);
   try {
     return await use(member.client);
   } finally {
@@ -313,7 +324,7 @@ function etcdutl(...args: readonly string[]): string {
 }
 
 /** Everything below a folder, with sizes: nothing was touched if it is the same after. */
-function contents(path: string): string {
+function listPaths(path: string): string {
   return JSON.stringify(
     readdirSync(path, { recursive: true, withFileTypes: true })
       .map((entry) => join(entry.parentPath, entry.name))
@@ -322,11 +333,11 @@ function contents(path: string): string {
 }
 
 /** The first backup: much data, no leases, for etcdutl's hashkv cannot read those; cuts, and writes that go on. */
-async function backupUnderWrites(scene: Scene): Promise<StoredBackup> {
-  const { cluster, gateway, cutter } = scene;
+async function backupUnderWrites(fixture: Fixture): Promise<StoredBackup> {
+  const { cluster, gateway, cutter } = fixture;
   const leader = await cluster.leader();
   await fill(leader.client, Number(values.mebibytes));
-  await history(leader.client, false);
+  await writeHistory(leader.client, false);
   const load = new WriteLoad({
     endpoints: () => cluster.members.map(({ client }) => client),
     perSecond: 100,
@@ -336,22 +347,25 @@ async function backupUnderWrites(scene: Scene): Promise<StoredBackup> {
   load.start();
   cutter.arm();
   const startMs = performance.now();
-  const end = await upload(scene, "first");
+  const outcome = await upload(fixture, "first");
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   await load.stop();
-  const backup = uploaded(end);
-  console.log(`uploaded and read back in ${seconds} s; ${memoryText(end)}`);
+  const backup = requireUploaded(outcome);
+  console.log(`uploaded and read back in ${seconds} s; ${memoryText(outcome)}`);
   verdicts.check(
     backup.sizeBytes >= DATA_MIN_BYTES,
     `the snapshot has at least 200 MiB: ${mebibytes(backup.sizeBytes)}`,
   );
   verdicts.check(backup.parts >= PARTS_MIN, `it was sent in at least 5 parts: ${String(backup.parts)}`);
-  const again = end.lines.filter((line) => /^sending part .*; attempt \d+ in/.test(line));
+  const retries = outcome.lines.filter((line) => /^sending part .*; attempt \d+ in/.test(line));
   verdicts.check(
-    cutter.cuts === CUTS && again.length >= CUTS,
-    `connections were cut in the middle of a part, and those parts were sent again: ${String(cutter.cuts)} cuts, ${String(again.length)} parts`,
+    cutter.cuts === CUTS && retries.length >= CUTS,
+    `connections were cut in the middle of a part, and those parts were sent again: ${String(cutter.cuts)} cuts, ${String(retries.length)} parts`,
   );
-  verdicts.check(end.rssMax < RSS_MAX, `RSS of the uploader: ${mebibytes(end.rssMax)}, limit ${mebibytes(RSS_MAX)}`);
+  verdicts.check(
+    outcome.rssMax < RSS_MAX,
+    `RSS of the uploader: ${mebibytes(outcome.rssMax)}, limit ${mebibytes(RSS_MAX)}`,
+  );
   const leaderId = (await leader.client.status()).leader.toString(16);
   verdicts.check(backup.memberID !== leaderId, `it was taken from a follower: ${backup.endpoint}`);
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
@@ -364,16 +378,16 @@ async function backupUnderWrites(scene: Scene): Promise<StoredBackup> {
     hash === backup.hashKV && Number(compactRevision) === backup.compactRevision,
     `the cluster says the same HashKV at the backup's revision ${String(backup.revision)}: ${String(hash)}`,
   );
-  judgeFile(gateway.file(`team-a/${backup.key}`), backup);
+  checkSnapshotFile(gateway.file(`team-a/${backup.key}`), backup);
   return backup;
 }
 
-function memoryText({ rssMax, anonymousMax }: OperatorToolEnd): string {
+function memoryText({ rssMax, anonymousMax }: OperatorToolResult): string {
   return `its RSS was at most ${mebibytes(rssMax)}, of which ${mebibytes(anonymousMax)} anonymous`;
 }
 
 /** What real etcdutl says of the stored file. */
-function judgeFile(file: string, backup: StoredBackup): void {
+function checkSnapshotFile(file: string, backup: StoredBackup): void {
   const status = JSON.parse(etcdutl("snapshot", "status", file, "-w", "json")) as { hash: number; revision: number };
   verdicts.check(
     status.hash === backup.statusHash && status.revision === backup.revision,
@@ -392,22 +406,22 @@ function judgeFile(file: string, backup: StoredBackup): void {
 }
 
 /** The second backup has leases; it is restored by Kvorum and by real etcdutl, and all three clusters look the same. */
-async function restoreEverywhere(scene: Scene): Promise<void> {
-  const { cluster, gateway } = scene;
+async function checkRestores(fixture: Fixture): Promise<void> {
+  const { cluster, gateway } = fixture;
   const leader = await cluster.leader();
-  await history(leader.client, true);
-  const backup = uploaded(await upload(scene, "second"));
-  const source = await sight(leader.client, BigInt(backup.revision));
+  await writeHistory(leader.client, true);
+  const backup = requireUploaded(await upload(fixture, "second"));
+  const source = await readState(leader.client, BigInt(backup.revision));
   verdicts.check(source.hash === backup.hashKV, `the second backup has the cluster's HashKV: ${String(source.hash)}`);
   verdicts.check(source.leases.length === LEASES.length, "the source has leases with keys");
 
   const dataDir = freshFolder("restored");
   const startMs = performance.now();
-  const end = await restore(scene, backup.key, dataDir);
+  const outcome = await restore(fixture, backup.key, dataDir);
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-  verdicts.check(end.result?.ok === true, `restored in ${seconds} s, ${memoryText(end)}`);
-  const kvorum = await withServer(binary, dataDir, (client) => sight(client, BigInt(backup.revision)));
-  verdicts.check(sameSight(source, kvorum), "Kvorum on the restored data: HashKV, keys and leases are the source's");
+  verdicts.check(outcome.result?.ok === true, `restored in ${seconds} s, ${memoryText(outcome)}`);
+  const kvorum = await withServer(binary, dataDir, (client) => readState(client, BigInt(backup.revision)));
+  verdicts.check(isSameState(source, kvorum), "Kvorum on the restored data: HashKV, keys and leases are the source's");
   verdicts.check(
     Number(kvorum.storeRevision) === backup.revision,
     `its revision is the backup's: ${String(kvorum.storeRevision)}`,
@@ -415,40 +429,43 @@ async function restoreEverywhere(scene: Scene): Promise<void> {
 
   const etcdDir = join(freshFolder("etcd"), "data");
   etcdutl("snapshot", "restore", gateway.file(`team-a/${backup.key}`), "--data-dir", etcdDir);
-  const etcd = await withServer(serverBinary("etcd"), etcdDir, (client) => sight(client, BigInt(backup.revision)));
-  verdicts.check(sameSight(source, etcd), "real etcd on the backup: HashKV, keys and leases are the source's");
+  const etcd = await withServer(serverBinary("etcd"), etcdDir, (client) => readState(client, BigInt(backup.revision)));
+  verdicts.check(isSameState(source, etcd), "real etcd on the backup: HashKV, keys and leases are the source's");
 
-  const before = contents(dataDir);
-  const again = await restore(scene, backup.key, dataDir);
-  verdicts.check(again.result?.ok === true && contents(dataDir) === before, "a second restore into it does nothing");
+  const before = listPaths(dataDir);
+  const secondRestore = await restore(fixture, backup.key, dataDir);
+  verdicts.check(
+    secondRestore.result?.ok === true && listPaths(dataDir) === before,
+    "a second restore into it does nothing",
+  );
 }
 
 /** A snapshot that real etcd made, put into the bucket by hand, without a manifest. */
-async function restoreOfEtcd(scene: Scene): Promise<void> {
-  const { gateway } = scene;
+async function checkEtcdSnapshotRestore(fixture: Fixture): Promise<void> {
+  const { gateway } = fixture;
   const etcd = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags: FLAGS });
   try {
     await etcd.start();
     const { client, clientUrl } = etcd.member(0);
-    await history(client, true);
+    await writeHistory(client, true);
     const file = gateway.file("team-a/by-hand/etcd.db");
     mkdirSync(dirname(file), { recursive: true });
     execFileSync(join(etcdBinaries(), "etcdctl"), ["--endpoints", clientUrl, "snapshot", "save", file], {
       stdio: "pipe",
     });
     const revision = (await client.status()).header?.revision ?? 0n;
-    const source = await sight(client, revision);
+    const source = await readState(client, revision);
     const dataDir = freshFolder("restored");
-    const { result, lines } = await restore(scene, "by-hand/etcd.db", dataDir);
+    const { result, lines } = await restore(fixture, "by-hand/etcd.db", dataDir);
     if (result?.ok !== true) throw new Error(lines.join("\n"));
     const found = result.command === "restore-fetch" && result.outcome === "Restored" ? result : undefined;
     verdicts.check(
       found?.revision === Number(revision) && found.hashKV === source.hash,
       `a snapshot of real etcd is restored: revision ${String(found?.revision)}, HashKV ${String(found?.hashKV)}`,
     );
-    const restored = await withServer(binary, dataDir, (restoredClient) => sight(restoredClient, revision));
-    verdicts.check(sameSight(source, restored), "Kvorum on real etcd's snapshot: HashKV, keys and leases are etcd's");
-    const checked = await verify(scene, "by-hand/etcd.db");
+    const restored = await withServer(binary, dataDir, (restoredClient) => readState(restoredClient, revision));
+    verdicts.check(isSameState(source, restored), "Kvorum on real etcd's snapshot: HashKV, keys and leases are etcd's");
+    const checked = await verify(fixture, "by-hand/etcd.db");
     verdicts.check(checked.result?.ok === true, "it is verified too, without a manifest");
   } finally {
     await etcd.destroy();
@@ -456,57 +473,63 @@ async function restoreOfEtcd(scene: Scene): Promise<void> {
 }
 
 /** All that can be wrong with what is stored; each time with its sentence, and nothing in the volume. */
-async function refusals(scene: Scene, backup: StoredBackup): Promise<void> {
-  const { gateway } = scene;
+async function checkInvalidBackups(fixture: Fixture, backup: StoredBackup): Promise<void> {
+  const { gateway } = fixture;
   const file = gateway.file(`team-a/${backup.key}`);
-  const whole = readFileSync(file);
-  const flipped = Buffer.from(whole);
-  flipped[Math.floor(whole.length / 2)]! ^= 1;
-  const place = (name: string, content: Buffer | string): string => {
+  const intact = readFileSync(file);
+  const flipped = Buffer.from(intact);
+  flipped[Math.floor(intact.length / 2)]! ^= 1;
+  const storeFile = (name: string, content: Buffer | string): string => {
     const path = gateway.file(`team-a/wrong/${name}`);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, content);
     return `wrong/${name}`;
   };
   const dataDir = freshFolder("untouched");
-  const refused = async (
-    what: string,
+  const checkRejected = async (
+    description: string,
     key: string,
     code: JobErrorCode,
-    sentence: RegExp,
+    messagePattern: RegExp,
     exitCode = 2,
   ): Promise<void> => {
-    checkFailure(await restore(scene, key, dataDir), what, code, sentence, exitCode);
-    if (readdirSync(dataDir).length > 0) verdicts.check(false, `${what}: the volume was touched: ${contents(dataDir)}`);
+    checkFailure(await restore(fixture, key, dataDir), description, code, messagePattern, exitCode);
+    if (readdirSync(dataDir).length > 0)
+      verdicts.check(false, `${description}: the volume was touched: ${listPaths(dataDir)}`);
   };
   writeFileSync(file, flipped);
-  await refused("one flipped byte", backup.key, "Damaged", /is corrupt: its SHA-256 is .*; use another backup$/);
-  checkFailure(await verify(scene, backup.key), "verifying one flipped byte", "Damaged", /is corrupt: its SHA-256 is/);
-  writeFileSync(file, whole.subarray(0, Math.floor(whole.length / 3)));
-  await refused("cut short", backup.key, "Damaged", /is corrupt: its SHA-256 is/);
-  writeFileSync(file, whole);
-  const verified = await verify(scene, backup.key, "--sha256", backup.sha256);
+  await checkRejected("one flipped byte", backup.key, "Damaged", /is corrupt: its SHA-256 is .*; use another backup$/);
+  checkFailure(
+    await verify(fixture, backup.key),
+    "verifying one flipped byte",
+    "Damaged",
+    /is corrupt: its SHA-256 is/,
+  );
+  writeFileSync(file, intact.subarray(0, Math.floor(intact.length / 3)));
+  await checkRejected("cut short", backup.key, "Damaged", /is corrupt: its SHA-256 is/);
+  writeFileSync(file, intact);
+  const verified = await verify(fixture, backup.key, "--sha256", backup.sha256);
   verdicts.check(verified.result?.ok === true, "whole again, it is verified");
-  await refused(
+  await checkRejected(
     "a bare file with one flipped byte",
-    place("flipped.db", flipped),
+    storeFile("flipped.db", flipped),
     "Damaged",
     /its hash does not match its content/,
   );
-  await refused(
+  await checkRejected(
     "a bare file cut short",
-    place("short.db", whole.subarray(0, 9_000_000)),
+    storeFile("short.db", intact.subarray(0, 9_000_000)),
     "Damaged",
     /9000000 bytes and no trailing hash/,
   );
-  await refused(
+  await checkRejected(
     "a foreign file",
-    place("notes.txt", "notes\n".repeat(9999)),
+    storeFile("notes.txt", "notes\n".repeat(9999)),
     "Foreign",
     /is not an etcd or Kvorum snapshot; correct the key$/,
   );
-  await refused("an empty file", place("empty.db", ""), "Foreign", /is not an etcd or Kvorum snapshot/);
-  await refused(
+  await checkRejected("an empty file", storeFile("empty.db", ""), "Foreign", /is not an etcd or Kvorum snapshot/);
+  await checkRejected(
     "a missing backup",
     keyOf("never-taken"),
     "BackupNotFound",
@@ -515,12 +538,12 @@ async function refusals(scene: Scene, backup: StoredBackup): Promise<void> {
   const manifest = gateway.file(`team-a/${manifestKey(backup.key)}`);
   const text = readFileSync(manifest, "utf8");
   writeFileSync(manifest, "hello");
-  await refused("a foreign manifest", backup.key, "Foreign", /is not a backup manifest/);
+  await checkRejected("a foreign manifest", backup.key, "Foreign", /is not a backup manifest/);
   writeFileSync(manifest, text);
   mkdirSync(join(dataDir, "photos"));
-  checkFailure(await restore(scene, backup.key, dataDir), "an occupied volume", "VolumeOccupied", /contains photos/);
+  checkFailure(await restore(fixture, backup.key, dataDir), "an occupied volume", "VolumeOccupied", /contains photos/);
   verdicts.check(
-    contents(dataDir) === JSON.stringify([join(dataDir, "photos")]),
+    listPaths(dataDir) === JSON.stringify([join(dataDir, "photos")]),
     "in all of this no volume was touched",
   );
 }
@@ -533,37 +556,37 @@ async function shrink(client: EtcdClient): Promise<void> {
 }
 
 /** A store that is down, refuses, or is not there. */
-async function storeTroubles(scene: Scene): Promise<void> {
-  const { gateway } = scene;
+async function checkStoreFailures(fixture: Fixture): Promise<void> {
+  const { gateway } = fixture;
   const wrong = { keys: { secretAccessKey: "wrong" } };
   const unknown = { keys: { accessKeyId: "nobody" } };
   checkFailure(
-    await upload(scene, "third", {}, wrong),
+    await upload(fixture, "third", {}, wrong),
     "a wrong key",
     "StoreRefused",
     /SignatureDoesNotMatch.*check the credentials in the store's Secret, or/,
   );
   checkFailure(
-    await upload(scene, "third", {}, unknown),
+    await upload(fixture, "third", {}, unknown),
     "an unknown key",
     "StoreRefused",
     /UserNotFound.*check the credentials in the store's Secret, or/,
   );
   checkFailure(
-    await upload(scene, "third", {}, { bucket: "nowhere" }),
+    await upload(fixture, "third", {}, { bucket: "nowhere" }),
     "a missing bucket",
     "StoreInvalid",
     /NoSuchBucket.*create the bucket/,
   );
   const dataDir = freshFolder("untouched");
   checkFailure(
-    await restore(scene, keyOf("first"), dataDir, wrong),
+    await restore(fixture, keyOf("first"), dataDir, wrong),
     "a restore with a wrong key",
     "StoreRefused",
     /SignatureDoesNotMatch/,
   );
   let isStopped = false;
-  const broken = await upload(scene, "third", {
+  const broken = await upload(fixture, "third", {
     onLine: (line) => {
       if (isStopped || !/^sending part .*: done/.test(line)) return;
       isStopped = true;
@@ -571,9 +594,9 @@ async function storeTroubles(scene: Scene): Promise<void> {
     },
   });
   checkFailure(broken, "a store that goes down in the middle", "StoreUnreachable", /sending part|aborting|starting/, 1);
-  checkFailure(await upload(scene, "fourth"), "a store that is down", "StoreUnreachable", /looking up .* failed/, 1);
+  checkFailure(await upload(fixture, "fourth"), "a store that is down", "StoreUnreachable", /looking up .* failed/, 1);
   checkFailure(
-    await restore(scene, keyOf("first"), dataDir),
+    await restore(fixture, keyOf("first"), dataDir),
     "a restore from a store that is down",
     "StoreUnreachable",
     /looking up/,
@@ -581,53 +604,57 @@ async function storeTroubles(scene: Scene): Promise<void> {
   );
   verdicts.check(readdirSync(dataDir).length === 0, "no volume was touched");
   await gateway.restart();
-  const end = await upload(scene, "third", {}, { keyFile: goldenPath("snapshots/keys100.key.txt") });
-  const later = uploaded(end);
-  verdicts.check(later.revision > 0, `when the store is back, the same backup is taken, encrypted; ${memoryText(end)}`);
+  const outcome = await upload(fixture, "third", {}, { keyFile: goldenPath("snapshots/keys100.key.txt") });
+  const later = requireUploaded(outcome);
+  verdicts.check(
+    later.revision > 0,
+    `when the store is back, the same backup is taken, encrypted; ${memoryText(outcome)}`,
+  );
   const opening = readFileSync(gateway.file(`team-a/${later.key}`))
     .subarray(0, 18)
     .toString();
-  verdicts.check(opening === "age-encryption.org" && end.rssMax < RSS_MAX, "nothing of it is stored in the clear");
+  verdicts.check(opening === "age-encryption.org" && outcome.rssMax < RSS_MAX, "nothing of it is stored in the clear");
 }
 
 /** Killed at some line of its log, and run again. */
-async function killedUploads(scene: Scene): Promise<void> {
-  const moments = [/^taking a snapshot/, /^sending part 3 .*: done/, /^reading .* back/];
-  for (const [n, moment] of moments.entries()) {
+async function checkKilledUploads(fixture: Fixture): Promise<void> {
+  const killPoints = [/^taking a snapshot/, /^sending part 3 .*: done/, /^reading .* back/];
+  for (const [n, killPoint] of killPoints.entries()) {
     const name = `killed-${String(n)}`;
-    const killed = await upload(scene, name, { onLine: (line, kill) => moment.test(line) && kill() });
-    const again = uploaded(await upload(scene, name));
-    const once = uploaded(await upload(scene, name));
-    const isDone = killed.exitCode === null && again.backupName === name && once.completedAt === again.completedAt;
-    verdicts.check(isDone, `killed at ${String(moment)}, run again, and then done for good: ${again.completedAt}`);
+    const killed = await upload(fixture, name, { onLine: (line, kill) => killPoint.test(line) && kill() });
+    const retried = requireUploaded(await upload(fixture, name));
+    const repeated = requireUploaded(await upload(fixture, name));
+    const isDone =
+      killed.exitCode === null && retried.backupName === name && repeated.completedAt === retried.completedAt;
+    verdicts.check(isDone, `killed at ${String(killPoint)}, run again, and then done for good: ${retried.completedAt}`);
   }
-  const file = scene.gateway.file(`team-a/${keyOf("killed-1")}`);
-  const deletion = ["backup-delete", ...storeFlags(scene), "--key", keyOf("killed-1")];
+  const file = fixture.gateway.file(`team-a/${keyOf("killed-1")}`);
+  const deletion = ["backup-delete", ...storeFlags(fixture), "--key", keyOf("killed-1")];
   for (let attempt = 1; attempt <= 2; attempt++) {
     const { result } = await operatorTool(deletion);
     verdicts.check(result?.ok === true, `deleted, attempt ${String(attempt)}`);
   }
-  const left = readdirSync(dirname(dirname(file)));
-  verdicts.check(!left.includes("killed-1") || readdirSync(dirname(file)).length === 0, "nothing of it is left");
+  const remaining = readdirSync(dirname(dirname(file)));
+  verdicts.check(!remaining.includes("killed-1") || readdirSync(dirname(file)).length === 0, "nothing of it is left");
 }
 
-async function backups(): Promise<void> {
+async function runBackupTests(): Promise<void> {
   const startMs = performance.now();
   const gateway = await S3Gateway.start(freshFolder("s3"));
-  const cutter = new Cutter();
+  const cutter = new ConnectionCutter();
   const proxy = await cutter.start(gateway.port);
   const cluster = await Cluster.create({ binary, size: 3, flags: FLAGS });
-  const scene = { cluster, gateway, proxy, cutter };
+  const fixture = { cluster, gateway, proxy, cutter };
   let isDone = false;
   try {
     await cluster.start();
-    const first = await backupUnderWrites(scene);
-    await restoreEverywhere(scene);
-    await restoreOfEtcd(scene);
-    await refusals(scene, first);
+    const first = await backupUnderWrites(fixture);
+    await checkRestores(fixture);
+    await checkEtcdSnapshotRestore(fixture);
+    await checkInvalidBackups(fixture, first);
     await shrink((await cluster.leader()).client);
-    await storeTroubles(scene);
-    await killedUploads(scene);
+    await checkStoreFailures(fixture);
+    await checkKilledUploads(fixture);
     isDone = true;
   } finally {
     proxy.stop();
@@ -639,4 +666,4 @@ async function backups(): Promise<void> {
   }
 }
 
-await verdicts.conclude(backups);
+await verdicts.conclude(runBackupTests);

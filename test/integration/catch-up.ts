@@ -4,7 +4,7 @@ import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { FILLED_VALUE_BYTES, fillKeys } from "../support/fill-keys.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { LatenessWatch } from "../support/lateness-watch.ts";
+import { EventLoopMonitor } from "../support/lateness-watch.ts";
 import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
@@ -57,8 +57,8 @@ const SAMPLE_MS = 100;
 /** The shortest time of writes alone. */
 const BASELINE_MS = 5000;
 /** From one collection of the leader's whole heap to the next. */
-const HEAP_ROUND_TIMEOUT_MS = 300_000;
-const HEAP_LOOK_MS = 2000;
+const GC_CYCLE_TIMEOUT_MS = 300_000;
+const HEAP_POLL_MS = 2000;
 const CATCH_UP_TIMEOUT_MS = 600_000;
 /** A small log, so that a follower soon has missed its start, and room for all keys. */
 const SNAPSHOT_COUNT = 1000;
@@ -85,7 +85,7 @@ class SnapshotCutter {
     this.#isArmed = true;
   }
 
-  async before(peerPort: number): Promise<number> {
+  async startProxy(peerPort: number): Promise<number> {
     const proxy = await TcpProxy.start(peerPort, (connection) => {
       if (!connection.opening.subarray(0, 40).toString("latin1").startsWith("POST /raft/snapshot")) return;
       const middle = (keys * FILLED_VALUE_BYTES) / 2;
@@ -105,9 +105,9 @@ async function catchUp(): Promise<void> {
     binary,
     size: 3,
     flags: FLAGS,
-    advertisedPeerPort: (_index, peerPort) => cutter.before(peerPort),
+    advertisedPeerPort: (_index, peerPort) => cutter.startProxy(peerPort),
   });
-  let isGood = false;
+  let hasPassed = false;
   try {
     await cluster.start();
     const leader = await cluster.leader();
@@ -117,14 +117,14 @@ async function catchUp(): Promise<void> {
     await fillKeys(leader.client, keys);
     cutter.arm();
     // The leader may have changed while the keys were written.
-    isGood = await returnOf(follower, await cluster.leader(), cluster, cutter);
+    hasPassed = await checkCatchUp(follower, await cluster.leader(), cluster, cutter);
   } finally {
-    await cluster.destroy(values.keep || !isGood);
+    await cluster.destroy(values.keep || !hasPassed);
   }
 }
 
 /** Writes the keys that the follower misses. */
-async function returnOf(
+async function checkCatchUp(
   follower: ClusterMember,
   leader: ClusterMember,
   cluster: Cluster,
@@ -141,12 +141,12 @@ async function returnOf(
   });
   load.start();
   const memory = new MemorySampler(leader.pid);
-  const watch = await LatenessWatch.start(leader, { isPreferred: values.priority });
-  const baseline = await writesAlone(leader, memory);
+  const watch = await EventLoopMonitor.start(leader, { isPreferred: values.priority });
+  const baseline = await measureBaseline(leader, memory);
   await watch.begin();
   const startMs = performance.now();
   follower.start();
-  await untilCaughtUp(follower, leader);
+  await waitForCatchUp(follower, leader);
   const tookMs = performance.now() - startMs;
   const peak = memory.takeMax();
   memory.stop();
@@ -158,7 +158,7 @@ async function returnOf(
   console.log(`caught up ${(tookMs / 1000).toFixed(1)} s after its start; ${load.rate.toFixed(0)} writes/s went on`);
   const growth = peak - baseline;
   verdicts.check(cutter.cuts === 1, `the transfer was cut once in the middle: ${String(cutter.cuts)} times`);
-  verdicts.check(isSnapshotTaken(follower), "the follower was sent a snapshot");
+  verdicts.check(hasAppliedSnapshot(follower), "the follower was sent a snapshot");
   verdicts.check(isSameLeader, "the leader led all the time");
   const memoryText = `the leader's RssAnon grew by ${mebibytes(growth)} (${mebibytes(baseline)} → ${mebibytes(peak)}), limit ${mebibytes(MEMORY_GROWTH_MAX)}`;
   if (binary.isKvorum) verdicts.check(growth < MEMORY_GROWTH_MAX, memoryText);
@@ -176,27 +176,27 @@ async function returnOf(
 }
 
 /** The most memory that the leader uses while only writes go on. */
-async function writesAlone(leader: ClusterMember, memory: MemorySampler): Promise<number> {
+async function measureBaseline(leader: ClusterMember, memory: MemorySampler): Promise<number> {
   await sleep(BASELINE_MS);
   await waitUntil("the log's start is gone", async () => {
     const { raftAppliedIndex } = await leader.client.status();
     return raftAppliedIndex > MISSED_ENTRIES ? true : undefined;
   });
   if (rounds === 0) return memory.takeMax();
-  await untilHeapIsCollected(leader, 1);
+  await waitForMajorCollections(leader, 1);
   memory.takeMax();
-  await untilHeapIsCollected(leader, rounds);
+  await waitForMajorCollections(leader, rounds);
   return memory.takeMax();
 }
 
 /** V8 has marked and swept the member's whole heap so often from now on. */
-async function untilHeapIsCollected(member: ClusterMember, times: number): Promise<void> {
+async function waitForMajorCollections(member: ClusterMember, times: number): Promise<void> {
   const startMs = performance.now();
   const before = await heapCollections(member);
   await waitUntil(
     "V8 has collected the leader's whole heap",
     async () => ((await heapCollections(member)) >= before + times ? true : undefined),
-    { timeoutMs: times * HEAP_ROUND_TIMEOUT_MS, everyMs: HEAP_LOOK_MS },
+    { timeoutMs: times * GC_CYCLE_TIMEOUT_MS, everyMs: HEAP_POLL_MS },
   );
   const seconds = (performance.now() - startMs) / 1000;
   console.log(`the leader's heap was collected ${String(times)} times within ${seconds.toFixed(0)} s of writes`);
@@ -208,20 +208,20 @@ async function heapCollections(member: ClusterMember): Promise<number> {
 }
 
 /** The follower has what the leader had a moment before. */
-async function untilCaughtUp(follower: ClusterMember, leader: ClusterMember): Promise<void> {
+async function waitForCatchUp(follower: ClusterMember, leader: ClusterMember): Promise<void> {
   await waitUntil(
     "the follower has caught up",
     async () => {
       const { raftAppliedIndex } = await leader.client.status();
-      const theirs = await follower.client.status(2000);
-      return theirs.raftAppliedIndex + 200n >= raftAppliedIndex ? true : undefined;
+      const followerStatus = await follower.client.status(2000);
+      return followerStatus.raftAppliedIndex + 200n >= raftAppliedIndex ? true : undefined;
     },
     { timeoutMs: CATCH_UP_TIMEOUT_MS, everyMs: 200 },
   );
 }
 
 /** As the follower logs it; etcd and Kvorum use the same words. */
-function isSnapshotTaken(follower: ClusterMember): boolean {
+function hasAppliedSnapshot(follower: ClusterMember): boolean {
   return follower.lastLog(100_000).includes("applied snapshot");
 }
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
+import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { CHART, helm, NAMESPACE } from "./chart/helm.ts";
@@ -36,22 +36,22 @@ await verdicts.conclude(async () => {
 });
 
 async function upgradeFrom(server: BareApiServer, chart: string, commit: string, watchesAll: boolean): Promise<void> {
-  const done = (what: string, { isDone, text }: Answer): boolean =>
-    verdicts.check(isDone, `${commit}: ${what}${isDone ? "" : `: ${text}`}`);
-  const where = [`--kubeconfig=${server.kubeconfig}`, `--namespace=${NAMESPACE}`];
-  done("its chart is installed", helm("install", "kvorum", chart, "--create-namespace", ...where));
+  const checkSucceeded = (description: string, { isDone, text }: KubectlResult): boolean =>
+    verdicts.check(isDone, `${commit}: ${description}${isDone ? "" : `: ${text}`}`);
+  const targetFlags = [`--kubeconfig=${server.kubeconfig}`, `--namespace=${NAMESPACE}`];
+  checkSucceeded("its chart is installed", helm("install", "kvorum", chart, "--create-namespace", ...targetFlags));
   await waitUntil("its kinds are served", () => server.kubectl(["get", "kvorum"]).isDone || undefined);
-  done("its examples are stored", server.kubectl(["apply", "-f", join(chart, "examples")]));
+  checkSucceeded("its examples are stored", server.kubectl(["apply", "-f", join(chart, "examples")]));
 
-  const upgrade = helm("upgrade", "kvorum", CHART, "--reuse-values", ...where);
-  done("helm upgrade --reuse-values succeeds", upgrade);
+  const upgrade = helm("upgrade", "kvorum", CHART, "--reuse-values", ...targetFlags);
+  checkSucceeded("helm upgrade --reuse-values succeeds", upgrade);
   const user = `--as=system:serviceaccount:${NAMESPACE}:kvorum`;
   const mayListAll = server.kubectl(["auth", "can-i", "list", "etcdclusters", "--all-namespaces", user]).isDone;
   verdicts.check(mayListAll === watchesAll, `${commit}: the operator keeps its namespaces`);
   const isWarned = upgrade.text.includes("can read every Secret");
   verdicts.check(isWarned === watchesAll, `${commit}: the notes warn only if it can read every Secret`);
   const stored = server.kubectl(["get", "kvorum", "--output=json"]).text;
-  done(
+  checkSucceeded(
     "the stored objects are valid as new ones",
     server.kubectl(["create", "--dry-run=server", "-f", "-"], asNew(stored)),
   );

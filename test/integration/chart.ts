@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
+import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { withFirstValues, withVersion } from "./chart/changed-charts.ts";
@@ -20,7 +20,7 @@ const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
 const ALL_NAMESPACES = /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/;
 
 /** Values, and a line that must be in what they make. */
-const TAKEN: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
+const VALID_VALUES: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
   ["the default values", [], /^(?![^]*kind: ClusterRoleBinding\n)[^]*--watch-namespaces=default\n/],
   ["all namespaces", ["watchAllNamespaces=true"], ALL_NAMESPACES],
   ["an empty list of namespaces", ["--set-json=watchNamespaces=[]"], ALL_NAMESPACES],
@@ -75,7 +75,7 @@ const TAKEN: readonly (readonly [title: string, values: readonly string[], expec
 ];
 
 /** Values that cannot be meant, and the name that the refusal has to say. */
-const REFUSED: readonly (readonly [values: string, named: string])[] = [
+const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])[] = [
   ["replica=3", "replica"],
   ["replicas=-1", "replicas"],
   ["watchNamespaces=team-a", "watchNamespaces"],
@@ -117,19 +117,22 @@ const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
   const lint = helm("lint", CHART, "--strict", KUBE_VERSION);
   verdicts.check(lint.isDone && !/\[(WARNING|ERROR)\]/.test(lint.text), `helm lint has nothing to say: ${lint.text}`);
-  for (const [values, named] of REFUSED) {
+  for (const [values, expectedName] of INVALID_VALUES) {
     const { isDone, text } = template([values]);
-    verdicts.check(!isDone && text.includes(named), `${values} is refused by name${isDone ? ": it is not" : ""}`);
+    verdicts.check(
+      !isDone && text.includes(expectedName),
+      `${values} is refused by name${isDone ? ": it is not" : ""}`,
+    );
   }
   const server = await BareApiServer.start();
   try {
     await prepare(server);
-    taken(server, "the definitions", template([]), /kind: CustomResourceDefinition\n/);
+    checkAccepted(server, "the definitions", template([]), /kind: CustomResourceDefinition\n/);
     // The definitions are the same in every form, and most of the work for the API server.
-    for (const [title, values, expected] of TAKEN)
-      taken(server, title, template(["crds.install=false", ...values]), expected);
+    for (const [title, values, expected] of VALID_VALUES)
+      checkAccepted(server, title, template(["crds.install=false", ...values]), expected);
     checkChangedCharts(server);
-    for (const name of readdirSync(EXAMPLES).filter((each) => each.endsWith(".yaml"))) {
+    for (const name of readdirSync(EXAMPLES).filter((file) => file.endsWith(".yaml"))) {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
       verdicts.check(isDone, `the example ${name} is taken${isDone ? "" : `: ${text}`}`);
     }
@@ -154,19 +157,24 @@ async function prepare(server: BareApiServer): Promise<void> {
   );
 }
 
-function taken(server: BareApiServer, title: string, made: Answer, expected: RegExp): void {
-  if (!made.isDone) return void verdicts.check(false, `${title}: ${made.text}`);
-  const { isDone, text } = dryRun(server, ["-f", "-"], made.text);
+function checkAccepted(server: BareApiServer, title: string, rendered: KubectlResult, expected: RegExp): void {
+  if (!rendered.isDone) return void verdicts.check(false, `${title}: ${rendered.text}`);
+  const { isDone, text } = dryRun(server, ["-f", "-"], rendered.text);
   verdicts.check(isDone, `${title}: the API server takes it${isDone ? "" : `: ${text}`}`);
-  verdicts.check(expected.test(made.text), `${title}: what is printed shows it`);
+  verdicts.check(expected.test(rendered.text), `${title}: what is printed shows it`);
 }
 
 function checkChangedCharts(server: BareApiServer): void {
-  taken(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: "kvorum-0.1.0_abc123"/);
-  taken(server, "a long version", withVersion(`0.1.0+${"a".repeat(49)}.${"b".repeat(20)}`), /chart: "[^"]*_a{49}"/);
-  taken(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
+  checkAccepted(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: "kvorum-0.1.0_abc123"/);
+  checkAccepted(
+    server,
+    "a long version",
+    withVersion(`0.1.0+${"a".repeat(49)}.${"b".repeat(20)}`),
+    /chart: "[^"]*_a{49}"/,
+  );
+  checkAccepted(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
   const listed = withFirstValues([`watchNamespaces={${WATCHED.join(",")}}`, "podMonitor.enabled=true"]);
-  taken(server, "the first release's values with namespaces", listed, /--watch-namespaces=team-a,team-b/);
+  checkAccepted(server, "the first release's values with namespaces", listed, /--watch-namespaces=team-a,team-b/);
   const { isDone, text } = withFirstValues(["watchNamespaces=null"]);
   verdicts.check(
     !isDone && text.includes("watchNamespaces"),
@@ -193,6 +201,6 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
   verdicts.check(remove(other).isDone, "another one can");
 }
 
-function dryRun(server: BareApiServer, args: readonly string[], input?: string): Answer {
+function dryRun(server: BareApiServer, args: readonly string[], input?: string): KubectlResult {
   return server.kubectl(["apply", "--server-side", "--dry-run=server", "--validate=strict", ...args], input);
 }

@@ -9,12 +9,12 @@ import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { makeStoreCertificate, startControlPlane, type ControlPlane } from "./control-plane/start-control-plane.ts";
 import {
-  judgeRun,
-  killsAreDone,
-  ranThrough,
-  sizesAreKept,
-  strangersAreRefused,
-  tellFigures,
+  verifyRun,
+  stopAndVerifyKills,
+  verifyNoRestart,
+  verifyDeploymentSizes,
+  verifyClientCertificateRequired,
+  printStats,
 } from "./control-plane/judge-run.ts";
 import { prepareRun, type Run, type RunOptions } from "./control-plane/run.ts";
 
@@ -57,7 +57,7 @@ const MEMBERS = 3;
 const STORE_FLAGS = ["--watch-progress-notify-interval=5s"];
 const MINUTE_MS = 60_000;
 /** A run of this many minutes sees Kubernetes' own interval several times. */
-const LONG_MINUTES = 15;
+const LONG_RUN_MINUTES = 15;
 const verdicts = new Verdicts();
 const minutes = Number(values.minutes);
 const options: RunOptions = {
@@ -66,7 +66,7 @@ const options: RunOptions = {
   rounds: Number(values.rounds),
   replicas: Number(values.replicas),
   nodes: Number(values.nodes),
-  compactionMs: 1000 * Number(values.compaction ?? (minutes < LONG_MINUTES ? 30 : 300)),
+  compactionMs: 1000 * Number(values.compaction ?? (minutes < LONG_RUN_MINUTES ? 30 : 300)),
   killEveryMs: 1000 * Number(values["kill-every"]),
   seed: Number(values.seed),
 };
@@ -76,41 +76,41 @@ await verdicts.conclude(async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-control-plane-"));
   const storeTls = await makeStoreCertificate(folder);
   const cluster = await Cluster.create({ binary, size: MEMBERS, tls: storeTls, flags: STORE_FLAGS });
-  let isGood = false;
+  let hasPassed = false;
   try {
     await cluster.start();
     const { compactionMs } = options;
-    await controlPlane(
+    await testControlPlane(
       cluster,
       await startControlPlane({ folder, storeUrls: cluster.endpoints, storeTls, compactionMs }),
     );
-    isGood = !verdicts.hasFailed;
+    hasPassed = !verdicts.hasFailed;
   } finally {
-    await cluster.destroy(values.keep || !isGood);
-    if (values.keep || !isGood) console.log(`logs of the control plane are kept in ${folder}`);
+    await cluster.destroy(values.keep || !hasPassed);
+    if (values.keep || !hasPassed) console.log(`logs of the control plane are kept in ${folder}`);
     else rmSync(folder, { recursive: true, force: true });
   }
 });
 
-async function controlPlane(cluster: Cluster, plane: ControlPlane): Promise<void> {
+async function testControlPlane(cluster: Cluster, plane: ControlPlane): Promise<void> {
   const run = await prepareRun(options, cluster, plane);
-  await strangersAreRefused(verdicts, run);
+  await verifyClientCertificateRequired(verdicts, run);
   const startMs = performance.now();
   run.churn.start();
   run.killer.start();
   await scale(run, startMs);
   await sleep(Math.max(0, startMs + minutes * MINUTE_MS - performance.now()));
-  await killsAreDone(verdicts, run);
+  await stopAndVerifyKills(verdicts, run);
   await run.churn.stop();
-  await sizesAreKept(verdicts, run);
+  await verifyDeploymentSizes(verdicts, run);
   await run.nodes.stop();
   for (const program of [plane.controllerManager, plane.scheduler]) {
-    ranThrough(verdicts, program);
+    verifyNoRestart(verdicts, program);
     await program.stop();
   }
-  tellFigures(run);
-  await judgeRun(verdicts, run);
-  ranThrough(verdicts, plane.apiServer);
+  printStats(run);
+  await verifyRun(verdicts, run);
+  verifyNoRestart(verdicts, plane.apiServer);
   await Promise.all(run.watchers.map((watcher) => watcher.stop()));
   plane.api.close();
   await plane.apiServer.stop();
@@ -130,7 +130,7 @@ async function scale({ scaling }: Run, startMs: number): Promise<void> {
       await sleep(Math.max(0, dueMs - performance.now()));
       tookMs.push(await scaling.round(options.replicas));
       const minute = ((performance.now() - startMs) / MINUTE_MS).toFixed(1);
-      const took = seconds(tookMs.at(-1));
+      const took = formatSeconds(tookMs.at(-1));
       console.log(
         `  minute ${minute}: round ${String(tookMs.length)} settled after ${took}, ${String(scaling.pods)} pods`,
       );
@@ -142,10 +142,10 @@ async function scale({ scaling }: Run, startMs: number): Promise<void> {
   verdicts.check(
     tookMs.length === rounds,
     `${String(tookMs.length)} of ${String(rounds)} rounds of scaling ${values.deployments} deployments settled: ` +
-      `median ${seconds(sorted[sorted.length >> 1])}, longest ${seconds(sorted.at(-1))}${reason}`,
+      `median ${formatSeconds(sorted[sorted.length >> 1])}, longest ${formatSeconds(sorted.at(-1))}${reason}`,
   );
 }
 
-function seconds(ms = Number.NaN): string {
+function formatSeconds(ms = Number.NaN): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }

@@ -4,9 +4,9 @@ import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { dearRequests, fill, KEYS, type DearRequest } from "./cost/dear-requests.ts";
+import { expensiveRequests, fill, KEYS, type ExpensiveRequest } from "./cost/dear-requests.ts";
 import { floods } from "./cost/floods.ts";
-import { Neighbour } from "./cost/neighbour.ts";
+import { LatencyProbe } from "./cost/neighbour.ts";
 
 const HELP = `node test/integration/cost.ts [options]
 
@@ -34,40 +34,41 @@ if (values.help) {
 }
 
 /** What the neighbour may wait longer than beside etcd: another runtime's garbage, and a busy machine. */
-const MORE_WAIT_MAX_MS = 250;
-const WITHOUT_ETCD_MS = 250;
+const MAX_EXTRA_WAIT_MS = 250;
+const DEFAULT_BASELINE_MS = 250;
 /** What a member may hold more a while after the last request than before the first. */
-const MORE_MEMORY_MAX_BYTES = 300 * 1024 * 1024;
+const MAX_MEMORY_GROWTH_BYTES = 300 * 1024 * 1024;
 
-interface Measured {
+interface Measurement {
   readonly waitMs: number;
   readonly tookMs: number;
-  readonly answer: string;
+  readonly response: string;
   readonly hasLeaderStayed: boolean;
 }
 
-const requests = [...floods(), ...dearRequests()].filter(({ name }) => name.includes(values.only));
+const requests = [...floods(), ...expensiveRequests()].filter(({ name }) => name.includes(values.only));
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {
-  const beside = values["no-etcd"] ? undefined : await measureAll("etcd");
-  const own = await measureAll(values.server);
-  for (const [at, { name }] of requests.entries()) {
-    const [ours, theirs] = [own[at], beside?.[at]];
-    if (!ours) throw new Error(`"${name}" was not measured`);
-    const limitMs = (theirs?.waitMs ?? WITHOUT_ETCD_MS) + MORE_WAIT_MAX_MS;
-    const said = theirs ? `, ${shown(theirs)} beside etcd` : "";
-    verdicts.check(ours.waitMs <= limitMs, `${name}: others wait for ${shown(ours)}${said}`);
-    verdicts.check(ours.hasLeaderStayed, `${name}: the leader stays`);
-    if (theirs) verdicts.check(ours.answer === theirs.answer, `${name}: the answer is etcd's (${ours.answer})`);
+  const etcdResults = values["no-etcd"] ? undefined : await measureAll("etcd");
+  const serverResults = await measureAll(values.server);
+  for (const [index, { name }] of requests.entries()) {
+    const [result, etcdResult] = [serverResults[index], etcdResults?.[index]];
+    if (!result) throw new Error(`"${name}" was not measured`);
+    const limitMs = (etcdResult?.waitMs ?? DEFAULT_BASELINE_MS) + MAX_EXTRA_WAIT_MS;
+    const comparison = etcdResult ? `, ${formatMeasurement(etcdResult)} beside etcd` : "";
+    verdicts.check(result.waitMs <= limitMs, `${name}: others wait for ${formatMeasurement(result)}${comparison}`);
+    verdicts.check(result.hasLeaderStayed, `${name}: the leader stays`);
+    if (etcdResult)
+      verdicts.check(result.response === etcdResult.response, `${name}: the answer is etcd's (${result.response})`);
   }
 });
 
-function shown({ waitMs, tookMs }: Measured): string {
+function formatMeasurement({ waitMs, tookMs }: Measurement): string {
   return `${waitMs.toFixed(0)} ms at most (it took ${tookMs.toFixed(0)} ms)`;
 }
 
-async function measureAll(server: string): Promise<readonly Measured[]> {
+async function measureAll(server: string): Promise<readonly Measurement[]> {
   const binary = serverBinary(server);
   const cluster = await Cluster.create({
     binary,
@@ -84,33 +85,33 @@ async function measureAll(server: string): Promise<readonly Measured[]> {
     );
     await fill(cluster);
     console.log(`${binary.name}: ${String(KEYS)} keys are there`);
-    const before = memoryOf(cluster);
-    const measured: Measured[] = [];
-    for (const request of requests) measured.push(await measure(cluster, request));
+    const before = largestRss(cluster);
+    const measurements: Measurement[] = [];
+    for (const request of requests) measurements.push(await measure(cluster, request));
     if (binary.isKvorum) await checkMemory(cluster, before);
-    return measured;
+    return measurements;
   } finally {
     await cluster.destroy();
   }
 }
 
-async function measure(cluster: Cluster, request: DearRequest): Promise<Measured> {
+async function measure(cluster: Cluster, request: ExpensiveRequest): Promise<Measurement> {
   const leader = await cluster.leader();
   const { raftTerm } = (await leader.client.status()).header ?? {};
-  const neighbour = new Neighbour(cluster.members.map(({ clientUrl }) => clientUrl));
+  const otherClient = new LatencyProbe(cluster.members.map(({ clientUrl }) => clientUrl));
   const startMs = performance.now();
-  const answer = await request.send(leader.client, leader.clientUrl);
+  const response = await request.send(leader.client, leader.clientUrl);
   const tookMs = performance.now() - startMs;
-  const waitMs = await neighbour.stop();
+  const waitMs = await otherClient.stop();
   const after = await (await cluster.leader()).client.status();
   const hasLeaderStayed = after.header?.raftTerm === raftTerm;
   console.log(
-    `  ${request.name}: ${answer} after ${tookMs.toFixed(0)} ms, others waited for ${waitMs.toFixed(0)} ms at most`,
+    `  ${request.name}: ${response} after ${tookMs.toFixed(0)} ms, others waited for ${waitMs.toFixed(0)} ms at most`,
   );
-  return { waitMs, tookMs, answer, hasLeaderStayed };
+  return { waitMs, tookMs, response, hasLeaderStayed };
 }
 
-function memoryOf(cluster: Cluster): number {
+function largestRss(cluster: Cluster): number {
   return Math.max(...cluster.members.map(({ pid }) => processMemory(pid).rss));
 }
 
@@ -119,11 +120,14 @@ async function checkMemory(cluster: Cluster, before: number): Promise<void> {
   await waitUntil(
     "memory comes back",
     () => {
-      after = memoryOf(cluster);
-      return after - before <= MORE_MEMORY_MAX_BYTES ? true : undefined;
+      after = largestRss(cluster);
+      return after - before <= MAX_MEMORY_GROWTH_BYTES ? true : undefined;
     },
     { timeoutMs: 60_000, everyMs: 1000 },
   ).catch(() => undefined);
-  const [then, now] = [mebibytes(before), mebibytes(after)];
-  verdicts.check(after - before <= MORE_MEMORY_MAX_BYTES, `the largest member's memory comes back (${then}, ${now})`);
+  const [beforeText, afterText] = [mebibytes(before), mebibytes(after)];
+  verdicts.check(
+    after - before <= MAX_MEMORY_GROWTH_BYTES,
+    `the largest member's memory comes back (${beforeText}, ${afterText})`,
+  );
 }

@@ -6,7 +6,7 @@ import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
-import { lonePut } from "./lone-put.ts";
+import { checkLonePut } from "./lone-put.ts";
 
 const HELP = `npm run suite -- crash [options]
 
@@ -34,14 +34,14 @@ const RECOVERY_TIMEOUT_MS = 30_000;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
   await crash(Number(values.kills), Number(values.rate), Number(values.seed));
-  await lonePut(binary, verdicts);
+  await checkLonePut(binary, verdicts);
 });
 
 async function crash(kills: number, perSecond: number, seed: number): Promise<void> {
   console.log(`${binary.name}: ${String(kills)} kills under ${String(perSecond)} writes/s, --seed ${String(seed)}`);
   const random = seededRandom(seed);
   const cluster = await Cluster.create({ binary, size: MEMBERS, isTls: values.tls });
-  let isGood = false;
+  let hasPassed = false;
   try {
     await cluster.start();
     const load = new WriteLoad({
@@ -54,9 +54,9 @@ async function crash(kills: number, perSecond: number, seed: number): Promise<vo
     await load.progress(RECOVERY_TIMEOUT_MS);
     await killAndRestart(cluster, load, kills, random);
     await load.stop();
-    isGood = await judge(cluster, load, perSecond);
+    hasPassed = await checkData(cluster, load, perSecond);
   } finally {
-    await cluster.destroy(values.keep || !isGood);
+    await cluster.destroy(values.keep || !hasPassed);
   }
 }
 
@@ -67,7 +67,7 @@ async function killAndRestart(cluster: Cluster, load: WriteLoad, kills: number, 
   let round = 0;
   for (let killed = 0; killed < kills;) {
     await sleep(100 + random.below(700));
-    const victims = await choose(cluster, random, Math.min(victimsIn(round++), kills - killed));
+    const victims = await chooseVictims(cluster, random, Math.min(victimCount(round++), kills - killed));
     if (victims.leader) leadersKilled++;
     await Promise.all(victims.members.map((member) => member.kill()));
     const count = victims.members.length;
@@ -97,11 +97,11 @@ async function killAndRestart(cluster: Cluster, load: WriteLoad, kills: number, 
 }
 
 /** Of eight rounds one takes two and one takes all three; the first round of each kind comes early enough for short runs. */
-function victimsIn(round: number): number {
+function victimCount(round: number): number {
   return round % 8 === 3 ? 2 : round % 8 === 6 ? 3 : 1;
 }
 
-async function choose(cluster: Cluster, random: Random, count: number) {
+async function chooseVictims(cluster: Cluster, random: Random, count: number) {
   const leader = await cluster.leader(RECOVERY_TIMEOUT_MS);
   const members: ClusterMember[] = [];
   // The leader twice as often as chance would have it.
@@ -113,7 +113,7 @@ async function choose(cluster: Cluster, random: Random, count: number) {
   return { members: members.slice(0, count), leader: members.includes(leader) };
 }
 
-async function judge(cluster: Cluster, load: WriteLoad, perSecond: number): Promise<boolean> {
+async function checkData(cluster: Cluster, load: WriteLoad, perSecond: number): Promise<boolean> {
   const leader = await cluster.leader(RECOVERY_TIMEOUT_MS);
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
   const agreement = await hashAgreement(cluster.members);
@@ -121,7 +121,7 @@ async function judge(cluster: Cluster, load: WriteLoad, perSecond: number): Prom
     `${String(acknowledged)} writes acknowledged, ${load.rate.toFixed(0)}/s of ${String(perSecond)}/s over all, outages included; ` +
       `${String(load.failedAttempts)} failed attempts`,
   );
-  const verdict = [
+  const results = [
     verdicts.check(
       acknowledged > 0 && lost.length === 0,
       `no acknowledged write was lost: ${String(lost.length)} of ${String(acknowledged)} ${sample(lost)}`,
@@ -132,7 +132,7 @@ async function judge(cluster: Cluster, load: WriteLoad, perSecond: number): Prom
     ),
     verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`),
   ];
-  return verdict.every(Boolean);
+  return results.every(Boolean);
 }
 
 function sample(items: readonly string[]): string {

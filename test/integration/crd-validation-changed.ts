@@ -10,21 +10,27 @@ import {
 } from "./crd-validation-manifests.ts";
 
 /** A change that has to be refused, and words of the sentence that says what to write instead. */
-export interface ChangedRow {
+export interface InvalidUpdateRow {
   readonly title: string;
   readonly before: Manifest;
   /** What the operator has written before the change. */
   readonly status?: unknown;
   /** As a JSON merge patch: null removes. */
   readonly change: unknown;
-  readonly sentence: string;
+  readonly expectedMessage: string;
 }
 
-const row = (title: string, before: Manifest, change: unknown, sentence: string, status?: unknown): ChangedRow => ({
+const row = (
+  title: string,
+  before: Manifest,
+  change: unknown,
+  expectedMessage: string,
+  status?: unknown,
+): InvalidUpdateRow => ({
   title,
   before,
   change,
-  sentence,
+  expectedMessage,
   status,
 });
 
@@ -38,7 +44,7 @@ const USER = "clusterRef and name are immutable";
 const MOVE = "a store cannot switch between s3, azure and persistentVolumeClaim";
 
 /** All changes that have to be refused. */
-export const CHANGED: readonly ChangedRow[] = [
+export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
   row(
     "storage that shrinks",
     cluster({ storage: { size: "20Gi" } }, "c1"),

@@ -4,15 +4,16 @@ import type { Verdicts } from "../support/verdicts.ts";
 import { cluster } from "./crd-validation-manifests.ts";
 
 const NAMES = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];
-const DECIDING = /^(name$|.*-dir$|config-file$|initial-(cluster|adv)|listen-|advertise-|discovery|force-|unsafe-)/;
+const OPERATOR_MANAGED =
+  /^(name$|.*-dir$|config-file$|initial-(cluster|adv)|listen-|advertise-|discovery|force-|unsafe-)/;
 const TLS = /(cert|tls|-ca-|key-file|crl)/;
 const TUNING = ["max-txn-ops", "max-request-bytes", "log-level", "metrics", "compaction-batch-limit", "cors"];
 
 /** Which of the server's flags the API server accepts in `spec.server.extraArgs`. */
 export function checkExtraArgs(server: BareApiServer, verdicts: Verdicts): void {
-  const reserved = NAMES.filter((name) => DECIDING.test(name) || TLS.test(name));
-  const items = [...reserved, ...TUNING].map((name, at) =>
-    cluster({ server: { extraArgs: [{ name, value: "1" }] } }, `flag-${String(at)}`),
+  const reserved = NAMES.filter((name) => OPERATOR_MANAGED.test(name) || TLS.test(name));
+  const items = [...reserved, ...TUNING].map((name, index) =>
+    cluster({ server: { extraArgs: [{ name, value: "1" }] } }, `flag-${String(index)}`),
   );
   const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
   const { text } = server.kubectl(["create", "--dry-run=server", "-f", "-"], list);
@@ -21,6 +22,6 @@ export function checkExtraArgs(server: BareApiServer, verdicts: Verdicts): void 
     reserved.length > 35 && unguarded.length === 0,
     `extraArgs refuses the ${String(reserved.length)} flags of identity, addresses, safety and TLS ${unguarded.join(" ")}`,
   );
-  const refused = TUNING.filter((_name, at) => !text.includes(`/flag-${String(reserved.length + at)} created`));
+  const refused = TUNING.filter((_name, index) => !text.includes(`/flag-${String(reserved.length + index)} created`));
   verdicts.check(refused.length === 0, `extraArgs accepts flags that tune the server ${refused.join(" ")}`);
 }

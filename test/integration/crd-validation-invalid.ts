@@ -4,10 +4,14 @@ import { backup, cluster, restore, schedule, user, type Manifest } from "./crd-v
 export interface InvalidRow {
   readonly title: string;
   readonly manifest: Manifest;
-  readonly sentence: string;
+  readonly expectedMessage: string;
 }
 
-export const row = (title: string, manifest: Manifest, sentence: string): InvalidRow => ({ title, manifest, sentence });
+export const row = (title: string, manifest: Manifest, expectedMessage: string): InvalidRow => ({
+  title,
+  manifest,
+  expectedMessage,
+});
 const flag = (name: string, value = "1"): Manifest => cluster({ server: { extraArgs: [{ name, value }] } });
 
 const CLUSTER_NAME =
@@ -329,7 +333,7 @@ const RESTORES: readonly InvalidRow[] = [
   ),
 ];
 
-const permission = (more: object): Manifest => user({ permissions: [{ access: "Read", ...more }] });
+const permission = (fields: object): Manifest => user({ permissions: [{ access: "Read", ...fields }] });
 const ONE_SET = "a permission must set exactly one of key, prefix, range and everything";
 const AUTH = "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate";
 const ROOT = "the user root is reserved for the operator: choose another spec.name";

@@ -21,20 +21,20 @@ const MINIMAL = {
 export function checkManual(server, verdicts) {
   let count = 0;
   for (const { path, blocks } of manualPages()) {
-    for (const [at, { text }] of blocks.filter(({ language }) => language === "yaml").entries()) {
-      const answer = text.startsWith("# values.yaml") ? rendered(text) : accepted(server, text);
-      verdicts.check(answer.isDone, `${path}, example ${at + 1}${answer.isDone ? "" : `: ${answer.text}`}`);
+    for (const [index, { text }] of blocks.filter(({ language }) => language === "yaml").entries()) {
+      const result = text.startsWith("# values.yaml") ? renderChart(text) : createDryRun(server, text);
+      verdicts.check(result.isDone, `${path}, example ${index + 1}${result.isDone ? "" : `: ${result.text}`}`);
       count++;
     }
   }
   verdicts.check(count > 20, `the docs have ${count} YAML examples`);
 }
 
-function accepted(server, text) {
+function createDryRun(server, text) {
   const base = MINIMAL[/^# (Etcd\w+)\n/.exec(text)?.[1]];
   const items = parseAllDocuments(text).map((document) => {
     if (document.errors.length > 0) throw document.errors[0];
-    return base ? merged(base, document.toJS()) : document.toJS();
+    return base ? deepMerge(base, document.toJS()) : document.toJS();
   });
   for (const { metadata } of items)
     if (metadata?.namespace) server.kubectl(["create", "namespace", metadata.namespace]);
@@ -42,16 +42,16 @@ function accepted(server, text) {
   return server.kubectl(["create", "--validate=strict", "--dry-run=server", "-f", "-"], list);
 }
 
-function merged(base, part) {
-  if (!isObject(base) || !isObject(part)) return part;
+function deepMerge(base, overrides) {
+  if (!isObject(base) || !isObject(overrides)) return overrides;
   return {
     ...base,
-    ...Object.fromEntries(Object.entries(part).map(([key, value]) => [key, merged(base[key], value)])),
+    ...Object.fromEntries(Object.entries(overrides).map(([key, value]) => [key, deepMerge(base[key], value)])),
   };
 }
 
 /** The chart's schema refuses unknown values. */
-function rendered(values) {
+function renderChart(values) {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-values-"));
   try {
     writeFileSync(join(folder, "values.yaml"), values);

@@ -14,7 +14,7 @@ import { serviceAccount } from "../../operator/resources/workload/service-accoun
 import { statefulSet } from "../../operator/resources/workload/stateful-set.ts";
 import type { EtcdClusterSpecInput } from "../../operator/types/cluster/etcd-cluster-spec.ts";
 import { FIELD_MANAGER } from "../../operator/types/names.ts";
-import type { Answer, BareApiServer } from "../support/bare-api-server.ts";
+import type { KubectlResult, BareApiServer } from "../support/bare-api-server.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -27,7 +27,7 @@ import {
 import { PLATFORM } from "../support/operator-platform.ts";
 import type { Verdicts } from "../support/verdicts.ts";
 
-const RICH: EtcdClusterSpecInput = {
+const FULL_SPEC: EtcdClusterSpecInput = {
   service: {
     type: "LoadBalancer",
     annotations: { "example.com/inner": "true" },
@@ -60,7 +60,7 @@ const RICH: EtcdClusterSpecInput = {
 };
 
 /** A bucket for a ServiceAccount, at a server with a certificate of its own. */
-const BY_ROLE = etcdBackupStore({
+const SERVICE_ACCOUNT_STORE = etcdBackupStore({
   s3: {
     bucket: "backups",
     endpoint: "https://minio",
@@ -91,15 +91,15 @@ export function checkBuiltObjects(server: BareApiServer, verdicts: Verdicts): vo
   for (const [title, object] of builtObjects()) {
     const first = apply(object);
     const second = apply(object);
-    const isSame = generationOf(second.text) === generationOf(first.text);
-    const fault = !first.isDone
+    const isSame = parseResourceVersion(second.text) === parseResourceVersion(first.text);
+    const problem = !first.isDone
       ? first.text
       : !second.isDone
         ? second.text
         : isSame
           ? ""
           : "the second apply changed it";
-    verdicts.check(fault === "", `built and applied: ${title}${fault && `\n       ${fault}`}`);
+    verdicts.check(problem === "", `built and applied: ${title}${problem && `\n       ${problem}`}`);
   }
   for (const [title, object] of createdObjects()) {
     const { isDone, text } = apply(object);
@@ -119,16 +119,16 @@ function withVolume(template: PodTemplate): PodTemplate {
   return { ...template, spec: { ...template.spec, volumes } };
 }
 
-function createPod(server: BareApiServer, spec: object): Answer {
+function createPod(server: BareApiServer, spec: object): KubectlResult {
   const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "p", namespace: "ns" }, spec };
   return server.kubectl(["create", "--validate=strict", "--dry-run=server", "-f", "-"], JSON.stringify(pod));
 }
 
 function builtObjects(): readonly (readonly [title: string, object: object])[] {
-  const plain = etcdCluster();
-  const rich = etcdCluster(RICH, "rich");
+  const minimal = etcdCluster();
+  const fullySpecified = etcdCluster(FULL_SPEC, "rich");
   const restore: RestoreSource = { store: etcdBackupStore(VOLUME), key: "a.db" };
-  const budget = podDisruptionBudget(plain, "x-kvorum", 3);
+  const budget = podDisruptionBudget(minimal, "x-kvorum", 3);
   const backup = etcdBackup();
   const upload = {
     purpose: "upload",
@@ -140,31 +140,35 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     clusterId: "c0de",
   } as const;
   return [
-    ["StatefulSet", statefulSet(plain, PLATFORM, { replicas: 1 })],
-    ["StatefulSet with another number of pods", statefulSet(plain, PLATFORM, { replicas: 3 })],
+    ["StatefulSet", statefulSet(minimal, PLATFORM, { replicas: 1 })],
+    ["StatefulSet with another number of pods", statefulSet(minimal, PLATFORM, { replicas: 3 })],
     [
       "StatefulSet whose volumes have grown",
       statefulSet(etcdCluster({ storage: { size: "40Gi" } }), PLATFORM, { replicas: 3, claim: { size: "10Gi" } }),
     ],
-    ["StatefulSet with all that a spec can say", statefulSet(rich, PLATFORM, { replicas: 3 })],
+    ["StatefulSet with all that a spec can say", statefulSet(fullySpecified, PLATFORM, { replicas: 3 })],
     [
       "StatefulSet with TLS",
       statefulSet(etcdCluster({}, "tls"), PLATFORM, { replicas: 3, preserved: { tlsMode: "Optional" } }),
     ],
-    ["Job of a restore", restoreJob(plain, restore, PLATFORM)],
-    ["headless Service", headlessService(plain)],
-    ["client Service", clientService(plain)],
+    ["Job of a restore", restoreJob(minimal, restore, PLATFORM)],
+    ["headless Service", headlessService(minimal)],
+    ["client Service", clientService(minimal)],
     ["client Service with a node port", clientService(etcdCluster({ service: { type: "NodePort" } }))],
     ["client Service with a load balancer", clientService(etcdCluster({ service: { type: "LoadBalancer" } }))],
-    ["client Service that nobody outside reaches any more", clientService(plain)],
-    ["client Service with all that a spec can say", clientService(rich)],
-    ["ConfigMap for applications", connectionConfig(plain, { hasTls: true, ca: "a certificate" })],
+    ["client Service that nobody outside reaches any more", clientService(minimal)],
+    ["client Service with all that a spec can say", clientService(fullySpecified)],
+    ["ConfigMap for applications", connectionConfig(minimal, { hasTls: true, ca: "a certificate" })],
     ["PodDisruptionBudget", budget ?? {}],
     [
       "NetworkPolicy",
-      networkPolicy(rich, { isRestricted: true, areMetricsOpen: false, operatorNamespace: "kvorum-system" }) ?? {},
+      networkPolicy(fullySpecified, {
+        isRestricted: true,
+        areMetricsOpen: false,
+        operatorNamespace: "kvorum-system",
+      }) ?? {},
     ],
-    ["ServiceAccount", serviceAccount(plain, "x-kvorum")],
+    ["ServiceAccount", serviceAccount(minimal, "x-kvorum")],
     [
       "Job that calls members with TLS",
       backupJob(
@@ -179,7 +183,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["Job with a bucket", backupJob({ backup, store: etcdBackupStore(BUCKET), task: upload }, PLATFORM)],
     [
       "Job with a bucket and no keys",
-      backupJob({ backup: etcdBackup({}, "role"), store: BY_ROLE, task: upload }, PLATFORM),
+      backupJob({ backup: etcdBackup({}, "role"), store: SERVICE_ACCOUNT_STORE, task: upload }, PLATFORM),
     ],
     ["EtcdBackup of a schedule", scheduledBackup(etcdBackupSchedule(), Date.UTC(2026, 10, 21))],
     [
@@ -216,7 +220,7 @@ function podTemplates(): readonly (readonly [title: string, template: PodTemplat
   ];
 }
 
-function generationOf(text: string): unknown {
+function parseResourceVersion(text: string): unknown {
   try {
     return (JSON.parse(text) as { readonly metadata: { readonly resourceVersion: string } }).metadata.resourceVersion;
   } catch {

@@ -12,11 +12,11 @@ import {
 
 const ODD_QUANTITIES = Object.fromEntries(
   [2, "2", "+2", "-2", "1.", ".5", "1.5Gi", "100n", "100u", "1k", "1E", "1Ei", "1e3", "1E+3", "1e-3", "007"].map(
-    (quantity, at) => [`example.com/r${String(at)}`, quantity],
+    (quantity, index) => [`example.com/r${String(index)}`, quantity],
   ),
 );
 
-const WHOLE_CLUSTER = {
+const FULL_CLUSTER_SPEC = {
   replicas: 5,
   version: "0.2.0-rc.1",
   image: {
@@ -85,9 +85,9 @@ const WHOLE_CLUSTER = {
   paused: true,
 };
 
-const cron = (text: string, at: number): readonly [string, Manifest] => [
+const cron = (text: string, index: number): readonly [string, Manifest] => [
   `a schedule of ${text}`,
-  schedule({ schedule: text }, `cron-${String(at)}`),
+  schedule({ schedule: text }, `cron-${String(index)}`),
 ];
 
 /** What has to be taken. */
@@ -102,7 +102,7 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
   ["an unverified etcd", backup({ external: { endpoints: ["https://a:1"], insecureSkipTLSVerify: true } }, "any")],
   ["an empty spec", cluster({}, "empty")],
   ["a name of 52 characters", cluster({}, "x".repeat(52))],
-  ["every field of a cluster", cluster(WHOLE_CLUSTER, "whole")],
+  ["every field of a cluster", cluster(FULL_CLUSTER_SPEC, "whole")],
   ["storage in bytes", cluster({ storage: { size: 10_737_418_240 } }, "bytes")],
   ["periodic compaction", cluster({ server: { autoCompaction: { retention: "1h30m" } } }, "periodic")],
   ["no spread at all", cluster({ scheduling: { topologySpread: [] } }, "no-spread")],

@@ -5,10 +5,10 @@ import { ETCD_RESTORE_SPEC } from "../../operator/types/restore/etcd-restore.ts"
 import { QUANTITY_PATTERN } from "../../operator/types/schema/quantity.ts";
 import { fillDefaults } from "../../operator/types/schema/schema-defaults.ts";
 import { setCondition } from "../../operator/types/condition.ts";
-import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
+import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { Verdicts } from "../support/verdicts.ts";
-import { CHANGED, type ChangedRow } from "./crd-validation-changed.ts";
+import { INVALID_UPDATES, type InvalidUpdateRow } from "./crd-validation-changed.ts";
 import { checkExtraArgs } from "./crd-validation-flags.ts";
 import { INVALID, type InvalidRow } from "./crd-validation-invalid.ts";
 import { INVALID_STORES } from "./crd-validation-stores.ts";
@@ -23,8 +23,13 @@ import { checkBuiltObjects } from "./crd-validation-objects.ts";
  * subresource works; and what the operator builds out of a cluster is taken too.
  */
 /** What the API server adds to a complaint: rules that it did not come to, the scale subresource's view, a quantity's pattern. */
-const ECHOES = [": some validation rules were not checked", "* .spec.replicas: Invalid value", QUANTITY_PATTERN];
-const COMPLAINT = /: (?:Invalid value|Unsupported value|Required value|Duplicate value|Too long|Too many|Forbidden): /;
+const SECONDARY_ERRORS = [
+  ": some validation rules were not checked",
+  "* .spec.replicas: Invalid value",
+  QUANTITY_PATTERN,
+];
+const VALIDATION_ERROR =
+  /: (?:Invalid value|Unsupported value|Required value|Duplicate value|Too long|Too many|Forbidden): /;
 
 const verdicts = new Verdicts();
 
@@ -32,18 +37,18 @@ await verdicts.conclude(async () => {
   const server = await BareApiServer.start();
   try {
     await install(server);
-    for (const row of [...INVALID, ...INVALID_STORES]) refused(server, row);
-    for (const [title, manifest] of VALID) taken(server, title, manifest);
-    for (const row of CHANGED) changeRefused(server, row);
+    for (const row of [...INVALID, ...INVALID_STORES]) checkRejected(server, row);
+    for (const [title, manifest] of VALID) checkAccepted(server, title, manifest);
+    for (const row of INVALID_UPDATES) checkUpdateRejected(server, row);
     checkExtraArgs(server, verdicts);
-    takenBack(server);
-    renewed(server);
-    keptName(server);
-    defaulted(server);
-    explained(server);
-    scaled(server);
-    latched(server);
-    columns(server);
+    checkSizeRevert(server);
+    checkRenewal(server);
+    checkReservedName(server);
+    checkDefaults(server);
+    checkDescriptions(server);
+    checkScaleSubresource(server);
+    checkStatus(server);
+    checkColumns(server);
     checkBuiltObjects(server, verdicts);
     checkManual(server, verdicts);
   } finally {
@@ -63,87 +68,102 @@ async function install(server: BareApiServer): Promise<void> {
 }
 
 /** Strict, and as a dry run: validation and admission are the same, and a row that is taken by mistake leaves nothing. */
-function create(server: BareApiServer, manifest: Manifest, ...flags: readonly string[]): Answer {
+function create(server: BareApiServer, manifest: Manifest, ...flags: readonly string[]): KubectlResult {
   return server.kubectl(["create", "--validate=strict", ...flags, "-f", "-"], JSON.stringify(manifest));
 }
 
-function refused(server: BareApiServer, { title, manifest, sentence }: InvalidRow): void {
-  judge(title, sentence, create(server, manifest, "--dry-run=server"));
+function checkRejected(server: BareApiServer, { title, manifest, expectedMessage }: InvalidRow): void {
+  checkRejection(title, expectedMessage, create(server, manifest, "--dry-run=server"));
 }
 
-function judge(title: string, sentence: string, { isDone, text }: Answer): void {
-  const isRight = !isDone && text.includes(sentence) && countOf(text) === 1;
-  verdicts.check(isRight, `refused: ${title}\n       ${isDone ? "was taken" : text.split("\n").join("\n       ")}`);
-  if (!isRight) console.log(`       expected: ${sentence}`);
+function checkRejection(title: string, expectedMessage: string, { isDone, text }: KubectlResult): void {
+  const isExpected = !isDone && text.includes(expectedMessage) && countErrors(text) === 1;
+  verdicts.check(isExpected, `refused: ${title}\n       ${isDone ? "was taken" : text.split("\n").join("\n       ")}`);
+  if (!isExpected) console.log(`       expected: ${expectedMessage}`);
 }
 
 /** How many complaints an answer holds; several stand on lines of their own. */
-function countOf(text: string): number {
-  const lines = text.split("\n").filter((line) => !ECHOES.some((echo) => line.includes(echo)));
-  return Math.max(1, lines.filter((line) => COMPLAINT.test(line)).length);
+function countErrors(text: string): number {
+  const lines = text
+    .split("\n")
+    .filter((line) => !SECONDARY_ERRORS.some((secondaryError) => line.includes(secondaryError)));
+  return Math.max(1, lines.filter((line) => VALIDATION_ERROR.test(line)).length);
 }
 
-function taken(server: BareApiServer, title: string, manifest: Manifest): void {
+function checkAccepted(server: BareApiServer, title: string, manifest: Manifest): void {
   const { isDone, text } = create(server, manifest);
   verdicts.check(isDone, `taken: ${title}${isDone ? "" : `\n       ${text}`}`);
 }
 
-function changeRefused(server: BareApiServer, { title, before, change, sentence, status }: ChangedRow): void {
+function checkUpdateRejected(
+  server: BareApiServer,
+  { title, before, change, expectedMessage, status }: InvalidUpdateRow,
+): void {
   const created = create(server, before);
   if (!created.isDone) return void verdicts.check(false, `${title}: the object to change was refused: ${created.text}`);
   const { kind, metadata } = before;
   if (status !== undefined) patchStatus(server, metadata.name, status);
-  judge(title, sentence, server.kubectl(["patch", kind, metadata.name, "--type=merge", "-p", JSON.stringify(change)]));
+  checkRejection(
+    title,
+    expectedMessage,
+    server.kubectl(["patch", kind, metadata.name, "--type=merge", "-p", JSON.stringify(change)]),
+  );
   server.kubectl(["delete", kind, metadata.name, "--wait=false"]);
 }
 
-function patchStatus(server: BareApiServer, name: string, status: unknown): Answer {
+function patchStatus(server: BareApiServer, name: string, status: unknown): KubectlResult {
   const patch = JSON.stringify({ status });
   return server.kubectl(["patch", "etcd", name, "--subresource=status", "--type=merge", "-p", patch]);
 }
 
 /** A size that no volume has got yet may be taken back, and the status can be written whatever the spec says. */
-function takenBack(server: BareApiServer): void {
-  const resize = (size: string): Answer =>
+function checkSizeRevert(server: BareApiServer): void {
+  const resize = (size: string): KubectlResult =>
     server.kubectl(["patch", "etcd", "resized", "--type=merge", "-p", JSON.stringify({ spec: { storage: { size } } })]);
   create(server, cluster({ storage: { size: "10Gi" } }, "resized"));
   verdicts.check(patchStatus(server, "resized", { volumeSize: "10Gi" }).isDone, "status.volumeSize is taken");
   verdicts.check(resize("20Gi").isDone && resize("10Gi").isDone, "a larger size is taken back");
   const adopt = { spec: { bootstrap: { adopt: "0b9d4a6c-8f0e-4c5e-9a53-6f1f0f6b2a11" } } };
-  const wish = server.kubectl(["patch", "etcd", "resized", "--type=merge", "-p", JSON.stringify(adopt)]);
-  verdicts.check(wish.isDone, "a cluster that is there may be told to adopt what it found");
-  const late = patchStatus(server, "resized", { volumeSize: "20Gi" });
-  verdicts.check(late.isDone && patchStatus(server, "resized", { replicas: 3 }).isDone, "volumes may be larger");
+  const adoption = server.kubectl(["patch", "etcd", "resized", "--type=merge", "-p", JSON.stringify(adopt)]);
+  verdicts.check(adoption.isDone, "a cluster that is there may be told to adopt what it found");
+  const statusUpdate = patchStatus(server, "resized", { volumeSize: "20Gi" });
+  verdicts.check(
+    statusUpdate.isDone && patchStatus(server, "resized", { replicas: 3 }).isDone,
+    "volumes may be larger",
+  );
   verdicts.check(resize("15Gi").isDone, "an increase is accepted, even if the volumes are larger already");
 }
 
 /** A change that sets `renewal` together with other storage is accepted, and so is its revert. */
-function renewed(server) {
+function checkRenewal(server) {
   const change = (storage) =>
     server.kubectl(["patch", "etcd", "renewed", "--type=merge", "-p", JSON.stringify({ spec: { storage } })]);
   create(server, cluster({ storage: { size: "10Gi" } }, "renewed"));
   const members = [{ name: "renewed-0", phase: "Running", healthy: true, dbSizeInUseBytes: 429_000_000 }];
   patchStatus(server, "renewed", { volumeSize: "10Gi", members });
-  const forth = change({ renewal: "Automatic", size: "1Gi", storageClassName: "fast", generation: 1 });
-  verdicts.check(forth.isDone, `renewal allows a smaller size, another class and a higher generation: ${forth.text}`);
-  const back = change({ renewal: null, size: "10Gi", storageClassName: null, generation: null });
-  verdicts.check(back.isDone, `all of that can be reverted at once: ${back.text}`);
+  const changed = change({ renewal: "Automatic", size: "1Gi", storageClassName: "fast", generation: 1 });
+  verdicts.check(
+    changed.isDone,
+    `renewal allows a smaller size, another class and a higher generation: ${changed.text}`,
+  );
+  const reverted = change({ renewal: null, size: "10Gi", storageClassName: null, generation: null });
+  verdicts.check(reverted.isDone, `all of that can be reverted at once: ${reverted.text}`);
 }
 
 /** A stored cluster may have a name that is refused for new ones. */
-function keptName(server: BareApiServer): void {
+function checkReservedName(server: BareApiServer): void {
   const adopted = create(server, cluster({ bootstrap: { adopt: "former" } }, "default"));
   const changed = server.kubectl(["patch", "etcd", "default", "--type=merge", "-p", '{"spec":{"bootstrap":null}}']);
-  const isKept = adopted.isDone && changed.isDone && patchStatus(server, "default", { replicas: 3 }).isDone;
-  verdicts.check(isKept, "a cluster named default can be adopted, and changed once it is stored");
+  const isAccepted = adopted.isDone && changed.isDone && patchStatus(server, "default", { replicas: 3 }).isDone;
+  verdicts.check(isAccepted, "a cluster named default can be adopted, and changed once it is stored");
   server.kubectl(["delete", "etcd", "default", "--wait=false"]);
 }
 
 /** The defaults that the operator fills in by itself, in a template or a simulated cluster, are the API server's. */
-function defaulted(server: BareApiServer): void {
+function checkDefaults(server: BareApiServer): void {
   create(server, cluster({}, "unseen"));
-  const unseen = server.kubectl(["get", "etcd", "unseen", "--output=jsonpath={.status.observedGeneration}"]);
-  verdicts.check(unseen.text.trim() === "-1", "a cluster that the operator has not seen has observedGeneration -1");
+  const unobserved = server.kubectl(["get", "etcd", "unseen", "--output=jsonpath={.status.observedGeneration}"]);
+  verdicts.check(unobserved.text.trim() === "-1", "a cluster that the operator has not seen has observedGeneration -1");
   for (const [title, schema, manifest] of [
     ["an EtcdCluster", ETCD_CLUSTER_SPEC, cluster({ server: { autoCompaction: { retention: "1h" } } }, "defaulted")],
     ["an EtcdRestore", ETCD_RESTORE_SPEC, restore({}, "defaulted")],
@@ -158,7 +178,7 @@ function defaulted(server: BareApiServer): void {
 }
 
 /** Asks `kubectl explain` for every kind, and looks for fields without a description. */
-function explained(server: BareApiServer): void {
+function checkDescriptions(server: BareApiServer): void {
   for (const kind of [
     "etcdcluster",
     "etcdbackup",
@@ -168,8 +188,8 @@ function explained(server: BareApiServer): void {
     "etcduser",
   ]) {
     const { isDone, text } = server.kubectl(["explain", `${kind}.spec`]);
-    const bare = text.split("\n").filter((line) => line.trim() === "<no description>");
-    verdicts.check(isDone && bare.length === 0 && text.includes("DESCRIPTION"), `kubectl explain ${kind}.spec`);
+    const undescribed = text.split("\n").filter((line) => line.trim() === "<no description>");
+    verdicts.check(isDone && undescribed.length === 0 && text.includes("DESCRIPTION"), `kubectl explain ${kind}.spec`);
   }
   const { text } = server.kubectl(["explain", "etcd.spec.server.heartbeatInterval"]);
   verdicts.check(
@@ -178,7 +198,7 @@ function explained(server: BareApiServer): void {
   );
 }
 
-function scaled(server: BareApiServer): void {
+function checkScaleSubresource(server: BareApiServer): void {
   create(server, cluster({}, "scaled"));
   const status = { status: { replicas: 3, selector: "kvorum.io/cluster=scaled" } };
   server.kubectl(["patch", "etcd", "scaled", "--subresource=status", "--type=merge", "-p", JSON.stringify(status)]);
@@ -191,7 +211,7 @@ function scaled(server: BareApiServer): void {
     server.kubectl(["scale", "etcd/scaled", "--replicas=5"]).isDone,
     "kubectl scale etcd/scaled --replicas=5",
   );
-  judge(
+  checkRejection(
     "kubectl scale etcd/scaled --replicas=9",
     "replicas must be 0 to 7",
     server.kubectl(["scale", "etcd/scaled", "--replicas=9"]),
@@ -201,8 +221,8 @@ function scaled(server: BareApiServer): void {
 }
 
 /** The status that the operator writes is taken, can be waited for, and keeps what must never change. */
-function latched(server: BareApiServer): void {
-  const patch = (status: unknown): Answer =>
+function checkStatus(server: BareApiServer): void {
+  const patch = (status: unknown): KubectlResult =>
     server.kubectl([
       "patch",
       "etcd",
@@ -223,19 +243,22 @@ function latched(server: BareApiServer): void {
   verdicts.check(written.isDone, `the status is taken${written.isDone ? "" : `: ${written.text}`}`);
   const waited = server.kubectl(["wait", "--for=condition=Available", "etcd/scaled", "--timeout=5s"]);
   verdicts.check(waited.isDone, `kubectl wait --for=condition=Available: ${waited.text}`);
-  judge("another clusterID", "clusterID can change only when", patch({ clusterID: "1" }));
-  judge("no clusterID any more", "clusterID can change only when", patch({ clusterID: null }));
+  checkRejection("another clusterID", "clusterID can change only when", patch({ clusterID: "1" }));
+  checkRejection("no clusterID any more", "clusterID can change only when", patch({ clusterID: null }));
   const restoring = { restoreUID: "r1", storeRef: { name: "s" }, key: "k", startedAt: "2026-11-01T10:20:30Z" };
   const begun = patch({ clusterID: null, restoring });
   verdicts.check(begun.isDone, `a restore in place begins${begun.isDone ? "" : `: ${begun.text}`}`);
-  const founded = patch({ clusterID: "2" });
-  verdicts.check(founded.isDone, `it leads to another clusterID${founded.isDone ? "" : `: ${founded.text}`}`);
-  judge("no clusterID in the same restore", "clusterID can change only when", patch({ clusterID: null }));
+  const bootstrapped = patch({ clusterID: "2" });
+  verdicts.check(
+    bootstrapped.isDone,
+    `it leads to another clusterID${bootstrapped.isDone ? "" : `: ${bootstrapped.text}`}`,
+  );
+  checkRejection("no clusterID in the same restore", "clusterID can change only when", patch({ clusterID: null }));
 }
 
-function columns(server: BareApiServer): void {
+function checkColumns(server: BareApiServer): void {
   const header = server.kubectl(["get", "etcd", "scaled"]).text.split("\n")[0] ?? "";
-  const wanted = [
+  const expected = [
     "NAME",
     "REPLICAS",
     "READY",
@@ -247,5 +270,5 @@ function columns(server: BareApiServer): void {
     "LASTBACKUP",
     "AGE",
   ];
-  verdicts.check(header.split(/\s+/).join(" ") === wanted.join(" "), `kubectl get etcd: ${header}`);
+  verdicts.check(header.split(/\s+/).join(" ") === expected.join(" "), `kubectl get etcd: ${header}`);
 }

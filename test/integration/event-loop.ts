@@ -5,7 +5,7 @@ import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
 import { filledKey, fillKeys } from "../support/fill-keys.ts";
-import { LatenessWatch } from "../support/lateness-watch.ts";
+import { EventLoopMonitor } from "../support/lateness-watch.ts";
 import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
@@ -59,22 +59,22 @@ async function main(): Promise<void> {
     size: 1,
     flags: FLAGS,
   });
-  let isGood = false;
+  let hasPassed = false;
   try {
     await cluster.start();
     const [member] = cluster.members;
     if (!member) throw new Error("there is a member");
-    const watch = await LatenessWatch.start(member, { isPreferred: values.priority });
-    isGood = await measure(member, watch).finally(() => {
+    const watch = await EventLoopMonitor.start(member, { isPreferred: values.priority });
+    hasPassed = await measure(member, watch).finally(() => {
       watch.stop();
     });
   } finally {
-    await cluster.destroy(values.keep || !isGood);
+    await cluster.destroy(values.keep || !hasPassed);
   }
 }
 
-async function measure(member: ClusterMember, watch: LatenessWatch): Promise<boolean> {
-  const during = (name: string, work: () => Promise<unknown>): Promise<void> =>
+async function measure(member: ClusterMember, watch: EventLoopMonitor): Promise<boolean> {
+  const measureDuring = (name: string, work: () => Promise<unknown>): Promise<void> =>
     measureWork({ member, watch, name, work });
   await fillKeys(member.client, keys);
   // Half of it a second time: something to compact.
@@ -89,26 +89,26 @@ async function measure(member: ClusterMember, watch: LatenessWatch): Promise<boo
   load.start();
   const client = new Client({ endpoints: [member.clientUrl] });
   try {
-    await during("writes only", () => sleep(IDLE_MS));
-    await during("snapshot", async () => {
+    await measureDuring("writes only", () => sleep(IDLE_MS));
+    await measureDuring("snapshot", async () => {
       let size = 0;
       for await (const { blob } of client.maintenance.snapshot({})) size += blob.length;
       console.log(`     snapshot of ${mebibytes(size)}`);
     });
-    await during("RangeStream of all keys", () => streamAll(member));
+    await measureDuring("RangeStream of all keys", () => streamAll(member));
     const { header } = await member.client.status();
-    await during("compaction", () =>
+    await measureDuring("compaction", () =>
       client.kv.compact({ revision: header?.revision ?? 0n, physical: true }, { timeoutMs: LONG_CALL_MS }),
     );
-    await during("HashKV", () => client.maintenance.hashKV({ revision: 0n }, { timeoutMs: LONG_CALL_MS }));
-    await during(`${String(READERS)} clients reading 5 MB ranges`, () => readRanges(member));
-    await during("one range over all keys, keys only, sorted", () =>
+    await measureDuring("HashKV", () => client.maintenance.hashKV({ revision: 0n }, { timeoutMs: LONG_CALL_MS }));
+    await measureDuring(`${String(READERS)} clients reading 5 MB ranges`, () => readRanges(member));
+    await measureDuring("one range over all keys, keys only, sorted", () =>
       client.kv.range(
         { key: bytes("filled/"), rangeEnd: bytes("filled0"), keysOnly: true, sortOrder: 2, sortTarget: 3, limit: 100n },
         { timeoutMs: LONG_CALL_MS },
       ),
     );
-    await during("defragmentation", () => client.maintenance.defragment({}, { timeoutMs: LONG_CALL_MS }));
+    await measureDuring("defragmentation", () => client.maintenance.defragment({}, { timeoutMs: LONG_CALL_MS }));
   } finally {
     client.close();
     await load.stop();
@@ -126,25 +126,25 @@ async function streamAll({ client, clientUrl }: ClusterMember): Promise<void> {
     return memstats.HeapAlloc;
   };
   const before = await heapBytes();
-  let [most, count] = [before, 0];
+  let [peakBytes, count] = [before, 0];
   const all = { key: bytes("filled/"), rangeEnd: bytes("filled0") };
   for await (const { rangeResponse } of client.stream(KV.method.rangeStream, all)) {
     count += rangeResponse?.kvs.length ?? 0;
-    most = Math.max(most, await heapBytes());
+    peakBytes = Math.max(peakBytes, await heapBytes());
   }
   verdicts.check(
-    count === keys && most - before < STREAM_HEAP_BYTES,
-    `${String(count)} keys are streamed with at most ${mebibytes(most - before)} more in the heap`,
+    count === keys && peakBytes - before < STREAM_HEAP_BYTES,
+    `${String(count)} keys are streamed with at most ${mebibytes(peakBytes - before)} more in the heap`,
   );
 }
 
 async function readRanges(member: ClusterMember): Promise<void> {
-  const until = performance.now() + READING_MS;
+  const deadlineMs = performance.now() + READING_MS;
   let count = 0;
   let received = 0;
   const reader = async (position: number): Promise<void> => {
     const client = new Client({ endpoints: [member.clientUrl] });
-    while (performance.now() < until) {
+    while (performance.now() < deadlineMs) {
       const from = (position * 7919 + count * KEYS_PER_RANGE) % Math.max(1, keys - KEYS_PER_RANGE);
       const { kvs } = await client.kv.range(
         { key: filledKey(from), rangeEnd: filledKey(from + KEYS_PER_RANGE) },
@@ -162,7 +162,7 @@ async function readRanges(member: ClusterMember): Promise<void> {
 /** Measures from the last reading of the metrics to the end of the work. */
 async function measureWork(options: {
   readonly member: ClusterMember;
-  readonly watch: LatenessWatch;
+  readonly watch: EventLoopMonitor;
   readonly name: string;
   readonly work: () => Promise<unknown>;
 }): Promise<void> {

@@ -4,10 +4,10 @@ import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
-import { defragmentsWithoutRoom } from "./full-disk/defragment.ts";
+import { checkDefragmentOnFullDisk } from "./full-disk/defragment.ts";
 import { MIB, mount, resize, unmountAll } from "./full-disk/small-disk.ts";
-import { startsOnFullDisk } from "./full-disk/start-again.ts";
-import { streamsWithoutRoom } from "./full-disk/stream-snapshots.ts";
+import { checkRestartOnFullDisk } from "./full-disk/start-again.ts";
+import { checkSnapshotsOnFullDisk } from "./full-disk/stream-snapshots.ts";
 
 const HELP = `npm run suite -- full-disk [options]
 
@@ -49,93 +49,93 @@ const binary = serverBinary(values.server);
 await verdicts.conclude(async () => {
   if (process.getuid?.() !== 0) throw new Error("a small file system has to be mounted: run this as root");
   const parts: Readonly<Record<string, () => Promise<void>>> = {
-    alone: () => fills("alone", 1),
-    three: () => fills("one of three", 3),
-    again: () => withCluster(1, [], (cluster) => startsOnFullDisk(cluster, verdicts)),
-    snapshot: snapshotDoesNotFit,
-    streams: () => withCluster(3, SHORT_LOG, (cluster) => streamsWithoutRoom(cluster, verdicts)),
-    defragment: () => withCluster(1, [], (cluster) => defragmentsWithoutRoom(cluster, verdicts)),
+    alone: () => checkFullDisk("alone", 1),
+    three: () => checkFullDisk("one of three", 3),
+    again: () => withCluster(1, [], (cluster) => checkRestartOnFullDisk(cluster, verdicts)),
+    snapshot: checkOversizedSnapshot,
+    streams: () => withCluster(3, SHORT_LOG, (cluster) => checkSnapshotsOnFullDisk(cluster, verdicts)),
+    defragment: () => withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts)),
   };
   for (const [name, run] of Object.entries(parts)) if ((values.only ?? name) === name) await run();
 });
 
 /** The last member of a cluster writes until its disk is full. */
-async function fills(what: string, size: number): Promise<void> {
+async function checkFullDisk(label: string, size: number): Promise<void> {
   await withCluster(size, [], async (cluster) => {
     const victim = cluster.member(size - 1);
     mount(victim, SMALL_MIB);
     await cluster.start();
-    const load = await startLoad(cluster, what);
-    const isEnded = await endsWithin(victim, FULL_TIMEOUT_MS);
-    verdicts.check(isEnded, `${what}: the member ends when its disk is full`);
-    judgeEnd(victim, what);
+    const load = await startLoad(cluster, label);
+    const hasExited = await exitsWithin(victim, FULL_TIMEOUT_MS);
+    verdicts.check(hasExited, `${label}: the member ends when its disk is full`);
+    checkExit(victim, label);
     if (size > 1) {
       await load.progress(STEP_TIMEOUT_MS);
-      verdicts.check(true, `${what}: the other members go on`);
+      verdicts.check(true, `${label}: the other members go on`);
     }
     await load.stop(2000);
-    await startsOnlyWithRoom(victim, what);
-    await judgeData(cluster, load, what);
+    await checkRestartNeedsFreeSpace(victim, label);
+    await checkData(cluster, load, label);
   });
 }
 
 /** A follower comes back to a disk on which the state that it has missed has no room. */
-async function snapshotDoesNotFit(): Promise<void> {
-  const what = "a snapshot that does not fit";
+async function checkOversizedSnapshot(): Promise<void> {
+  const label = "a snapshot that does not fit";
   await withCluster(3, SHORT_LOG, async (cluster) => {
     const victim = cluster.member(2);
     mount(victim, SMALL_MIB);
     await cluster.start();
     await victim.kill();
-    const load = await startLoad(cluster, what);
+    const load = await startLoad(cluster, label);
     while (load.acknowledged * VALUE_BYTES < 2 * SMALL_MIB * MIB) await load.progress(STEP_TIMEOUT_MS);
     victim.start();
     await victim.logged("not enough disk space for the leader's snapshot", FULL_TIMEOUT_MS);
-    verdicts.check(true, `${what}: the member says so`);
+    verdicts.check(true, `${label}: the member says so`);
     await load.progress(STEP_TIMEOUT_MS);
     resize(victim, LARGE_MIB);
     await victim.logged("applied snapshot", FULL_TIMEOUT_MS);
-    verdicts.check(victim.isRunning, `${what}: the member stays, and catches up by itself once there is room`);
+    verdicts.check(victim.isRunning, `${label}: the member stays, and catches up by itself once there is room`);
     await load.stop();
-    await judgeData(cluster, load, what);
+    await checkData(cluster, load, label);
   });
 }
 
 /** One clear line at the end of the log, and exit code 1. */
-function judgeEnd(member: ClusterMember, what: string): void {
-  const last = member.lastLog(1);
-  const { level, msg = "" } = parse(last);
+function checkExit(member: ClusterMember, label: string): void {
+  const lastLine = member.lastLog(1);
+  const { level, msg = "" } = parse(lastLine);
   const isClear = level === "error" && msg.includes(member.dataDir) && msg.includes("free up disk space");
-  verdicts.check(isClear, `${what}: the last line names the file and says what to do: ${msg || last}`);
-  verdicts.check(member.exit === 1, `${what}: exit code ${String(member.exit)}`);
+  verdicts.check(isClear, `${label}: the last line names the file and says what to do: ${msg || lastLine}`);
+  verdicts.check(member.exit === 1, `${label}: exit code ${String(member.exit)}`);
 }
 
 /** Started again it ends again as long as the disk is full (unless it finds room by tidying up), and serves once there is room. */
-async function startsOnlyWithRoom(member: ClusterMember, what: string): Promise<void> {
+async function checkRestartNeedsFreeSpace(member: ClusterMember, label: string): Promise<void> {
   member.start();
-  if (await endsWithin(member, STEP_TIMEOUT_MS)) judgeEnd(member, `${what}, started on the full disk`);
+  if (await exitsWithin(member, STEP_TIMEOUT_MS)) checkExit(member, `${label}, started on the full disk`);
   else await member.kill();
   resize(member, LARGE_MIB);
   member.start();
   await member.ready();
-  verdicts.check(true, `${what}: once there is room, the member serves`);
+  verdicts.check(true, `${label}: once there is room, the member serves`);
 }
 
-async function judgeData(cluster: Cluster, load: WriteLoad, what: string): Promise<void> {
+async function checkData(cluster: Cluster, load: WriteLoad, label: string): Promise<void> {
   const { acknowledged, lost, wrong } = await load.verify((await cluster.leader()).client);
   verdicts.check(
     acknowledged > 0 && lost.length + wrong.length === 0,
-    `${what}: no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
+    `${label}: no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
   );
   const agreement = await hashAgreement(cluster.members);
-  verdicts.check(agreement.isEqual, `${what}: HashKV is equal everywhere ${hashText(agreement)}`);
+  verdicts.check(agreement.isEqual, `${label}: HashKV is equal everywhere ${hashText(agreement)}`);
 }
 
-async function startLoad(cluster: Cluster, what: string): Promise<WriteLoad> {
+async function startLoad(cluster: Cluster, label: string): Promise<WriteLoad> {
   const load = new WriteLoad({
     endpoints: () => cluster.members.filter((member) => member.isRunning).map((member) => member.client),
     perSecond: PER_SECOND,
-    prefix: what.replaceAll(" ", "-"),
+    prefix: label.replaceAll(" ", "-"),
     valueBytes: VALUE_BYTES,
   });
   load.start();
@@ -159,14 +159,14 @@ async function withCluster(
   }
 }
 
-async function endsWithin(member: ClusterMember, timeoutMs: number): Promise<boolean> {
+async function exitsWithin(member: ClusterMember, timeoutMs: number): Promise<boolean> {
   const timeout = Promise.withResolvers<boolean>();
   const timer = setTimeout(() => {
     timeout.resolve(false);
   }, timeoutMs);
-  const isEnded = await Promise.race([member.ended().then(() => true), timeout.promise]);
+  const hasExited = await Promise.race([member.ended().then(() => true), timeout.promise]);
   clearTimeout(timer);
-  return isEnded;
+  return hasExited;
 }
 
 function parse(line: string): { readonly level?: string; readonly msg?: string } {

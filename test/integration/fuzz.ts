@@ -10,7 +10,7 @@ import { fuzzHttp2 } from "./fuzz/fuzz-http2.ts";
 import { fuzzJson } from "./fuzz/fuzz-json.ts";
 import { fuzzPeer } from "./fuzz/fuzz-peer.ts";
 import { GuardedMember } from "./fuzz/guarded-member.ts";
-import type { Tally } from "./fuzz/tally.ts";
+import type { FuzzStats } from "./fuzz/tally.ts";
 
 const HELP = `node test/integration/fuzz.ts [options]
 
@@ -39,7 +39,7 @@ if (values.help) {
 /** Of all cases, so many hundredths go to each kind. */
 const SHARES = { grpc: 55, http2: 10, json: 25, peer: 10 } as const;
 /** Above what the member had before: buffers of requests, garbage that is not collected yet, a heap that has grown. */
-const MORE_MEMORY_MAX_BYTES = 192 * 1024 * 1024;
+const MAX_MEMORY_GROWTH_BYTES = 192 * 1024 * 1024;
 
 const cases = Number(values.cases);
 const seed = Number(values.seed);
@@ -63,23 +63,23 @@ async function fuzz(cluster: Cluster): Promise<void> {
   server.start();
   // It says so only at a lower level.
   const member = new GuardedMember(server.clientUrl);
-  await untilPrepared(member);
+  await prepareMember(member);
   const { pid } = server;
   const [before, memoryBefore] = [await member.state(), processMemory(pid).rss];
   const identity = await member.identity();
   let sent = 0;
-  const run = async (name: string, fuzzing: Promise<Tally>): Promise<void> => {
+  const run = async (name: string, fuzzing: Promise<FuzzStats>): Promise<void> => {
     const startMs = performance.now();
-    const tally = await fuzzing;
+    const stats = await fuzzing;
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    console.log(`${name}: ${tally.text}, ${seconds} s`);
-    sent += tally.sent;
-    verdicts.check(tally.unanswered === 0, `${name}: every request is answered (${String(tally.unanswered)} are not)`);
+    console.log(`${name}: ${stats.text}, ${seconds} s`);
+    sent += stats.sent;
+    verdicts.check(stats.unanswered === 0, `${name}: every request is answered (${String(stats.unanswered)} are not)`);
   };
-  await run("protobuf", fuzzGrpc(server.clientUrl, count(SHARES.grpc), random(0)));
-  await run("HTTP/2", fuzzHttp2(server.clientUrl, count(SHARES.http2), random(1)));
-  await run("JSON", fuzzJson(server.clientUrl, count(SHARES.json), random(2)));
-  await run("peer port", fuzzPeer(server.peerUrl, identity, count(SHARES.peer), random(3)));
+  await run("protobuf", fuzzGrpc(server.clientUrl, caseCount(SHARES.grpc), random(0)));
+  await run("HTTP/2", fuzzHttp2(server.clientUrl, caseCount(SHARES.http2), random(1)));
+  await run("JSON", fuzzJson(server.clientUrl, caseCount(SHARES.json), random(2)));
+  await run("peer port", fuzzPeer(server.peerUrl, identity, caseCount(SHARES.peer), random(3)));
   verdicts.check(server.isRunning && server.pid === pid, `after ${String(sent)} it is the same process`);
   if (!server.isRunning) throw new Error(`it ended with ${String(server.exit)}:\n${server.lastLog()}`);
   const [after, memoryAfter] = [await member.state(), processMemory(pid).rss];
@@ -89,7 +89,7 @@ async function fuzz(cluster: Cluster): Promise<void> {
   );
   if (after !== before) console.log(`before: ${before}\nafter: ${after}`);
   verdicts.check(
-    memoryAfter - memoryBefore < MORE_MEMORY_MAX_BYTES,
+    memoryAfter - memoryBefore < MAX_MEMORY_GROWTH_BYTES,
     `memory: ${mebibytes(memoryBefore)} before, ${mebibytes(memoryAfter)} after`,
   );
   await member.put("after", "all");
@@ -101,11 +101,11 @@ function random(kind: number): Random {
   return seededRandom(seed * 4 + kind);
 }
 
-function count(share: number): number {
+function caseCount(share: number): number {
   return Math.floor((cases * share) / 100);
 }
 
-async function untilPrepared(member: GuardedMember): Promise<void> {
+async function prepareMember(member: GuardedMember): Promise<void> {
   await waitUntil("a first key is written", async () => {
     await member.put("first", "one");
     return true;

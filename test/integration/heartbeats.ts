@@ -3,13 +3,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { fillKeys } from "../support/fill-keys.ts";
 import { harnessArguments } from "../support/harness-arguments.ts";
-import { runFirst } from "../support/run-first.ts";
+import { raisePriority } from "../support/run-first.ts";
 import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
-import { dearRequests, fill, type DearRequest } from "./cost/dear-requests.ts";
+import { expensiveRequests, fill, type ExpensiveRequest } from "./cost/dear-requests.ts";
 import { floods } from "./cost/floods.ts";
-import { largeWorks, logins } from "./heartbeats/large-works.ts";
+import { largeWorkloads, logins } from "./heartbeats/large-works.ts";
 import { Listener } from "./heartbeats/listener.ts";
 import { unreadFloods } from "./heartbeats/unread-floods.ts";
 
@@ -34,7 +34,7 @@ const { values, binary } = harnessArguments(HELP, {
 
 const HEARTBEAT_MS = 10;
 /** What a work has left behind is part of it. */
-const AFTER_MS = 1000;
+const SETTLE_MS = 1000;
 /** What may come of a work. One that timed out, or was refused for another reason, has shown nothing. */
 const OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
 const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "heartbeats/collect-on-signal.mjs")}`;
@@ -62,15 +62,16 @@ await verdicts.conclude(async () => {
 async function measureAll(leader: ClusterMember): Promise<void> {
   const listener = await Listener.join(leader);
   // In earnest it has a machine to itself.
-  runFirst(leader.pid);
+  raisePriority(leader.pid);
   const load = new WriteLoad({ endpoints: () => [leader.client], perSecond: 200, prefix: "going-on", valueBytes: 256 });
-  const measure = async (works: readonly DearRequest[]): Promise<void> => {
-    for (const work of works) if (work.name.includes(values.only)) await judge(work, leader, listener);
+  const measure = async (workloads: readonly ExpensiveRequest[]): Promise<void> => {
+    for (const workload of workloads)
+      if (workload.name.includes(values.only)) await checkWorkload(workload, leader, listener);
   };
   load.start();
   try {
-    const collections = binary.isKvorum ? [collection(leader)] : [];
-    await measure([...collections, ...floods(), ...unreadFloods(), ...dearRequests(), ...largeWorks(keys)]);
+    const collections = binary.isKvorum ? [garbageCollection(leader)] : [];
+    await measure([...collections, ...floods(), ...unreadFloods(), ...expensiveRequests(), ...largeWorkloads(keys)]);
   } finally {
     await load.stop();
   }
@@ -78,7 +79,7 @@ async function measureAll(leader: ClusterMember): Promise<void> {
   listener.stop();
 }
 
-function collection(leader: ClusterMember): DearRequest {
+function garbageCollection(leader: ClusterMember): ExpensiveRequest {
   return {
     name: "a major collection of garbage",
     async send() {
@@ -89,17 +90,17 @@ function collection(leader: ClusterMember): DearRequest {
   };
 }
 
-async function judge(work: DearRequest, leader: ClusterMember, listener: Listener): Promise<void> {
-  await listener.ask();
+async function checkWorkload(workload: ExpensiveRequest, leader: ClusterMember, listener: Listener): Promise<void> {
+  await listener.takeStats();
   const startMs = performance.now();
-  const answer = await work.send(leader.client, leader.clientUrl);
+  const outcome = await workload.send(leader.client, leader.clientUrl);
   const seconds = (performance.now() - startMs) / 1000;
-  await sleep(AFTER_MS);
-  const { longestGapMs, ownDelayMs, terms } = await listener.ask();
+  await sleep(SETTLE_MS);
+  const { longestGapMs, ownDelayMs, terms } = await listener.takeStats();
   const lateMs = longestGapMs - HEARTBEAT_MS;
   verdicts.check(
-    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1 && OUTCOMES.test(answer),
-    `${work.name} (${answer}, ${seconds.toFixed(1)} s): heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ` +
+    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1 && OUTCOMES.test(outcome),
+    `${workload.name} (${outcome}, ${seconds.toFixed(1)} s): heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ` +
       `${ownDelayMs.toFixed(0)}; ${terms === 1 ? "the same term" : "another term"}`,
   );
 }

@@ -7,13 +7,13 @@ import type { ServerBinary } from "../support/server-binary.ts";
 import type { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { WriteLoad } from "../support/write-load.ts";
-import { judgeLog, membershipLog } from "./membership-log.ts";
+import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
 /** What the leader logs when it has entered or left. */
 const APPLIED = "applied a configuration change through raft";
 
 /** Members that are frozen cannot be asked whether they take joint changes: they have to have been asked before. */
-const VERSIONS_KNOWN_MS = 5000;
+const VERSION_DISCOVERY_MS = 5000;
 /** Asking the frozen ones takes its time. */
 const ENTER_TIMEOUT_MS = 20_000;
 
@@ -29,8 +29,8 @@ export async function killBetweenEnterAndLeave(
   keepFiles: boolean,
 ): Promise<void> {
   const cluster = await Cluster.create({ binary, size: 3 });
-  const everybody = new Set(cluster.members);
-  let isGood = false;
+  const allMembers = new Set(cluster.members);
+  let hasPassed = false;
   try {
     await cluster.start();
     const load = new WriteLoad({
@@ -45,7 +45,7 @@ export async function killBetweenEnterAndLeave(
     const driver = new MembershipDriver(cluster);
     for (let kill = 1; kill <= kills; kill++) {
       const learner = await driver.addLearner();
-      everybody.add(learner);
+      allMembers.add(learner);
       await killOnce(cluster, driver, learner, load, verdicts, `kill ${String(kill)}`);
       // Back to three voters for the next time.
       await driver.remove(learner);
@@ -54,17 +54,17 @@ export async function killBetweenEnterAndLeave(
     }
     await load.stop();
     const { acknowledged, lost, wrong } = await load.verify((await cluster.leader()).client);
-    isGood = verdicts.check(
+    hasPassed = verdicts.check(
       lost.length + wrong.length === 0 && acknowledged > 0,
       `leaders killed while joint: none of ${String(acknowledged)} acknowledged writes was lost (${String(lost.length)} lost, ${String(wrong.length)} wrong)`,
     );
     const agreement = await hashAgreement(cluster.members);
     verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
     await Promise.all(cluster.members.map((member) => member.stop()));
-    judgeLog(membershipLog([...everybody].map((member) => member.dataDir)), true, 2 * kills, verdicts);
+    checkMembershipLog(membershipLog([...allMembers].map((member) => member.dataDir)), true, 2 * kills, verdicts);
   } finally {
-    await Promise.all([...everybody].map((member) => member.kill()));
-    await cluster.destroy(keepFiles || !isGood);
+    await Promise.all([...allMembers].map((member) => member.kill()));
+    await cluster.destroy(keepFiles || !hasPassed);
   }
 }
 
@@ -78,10 +78,10 @@ async function killOnce(
 ): Promise<void> {
   const leader = await cluster.leader();
   const id = await driver.idOf(learner);
-  const asleep = [cluster.members.find((member) => member !== leader && member !== learner), learner];
-  await untilPromotable(leader, learner);
-  const logged = occurrences(leader);
-  for (const member of asleep) member?.signal("SIGSTOP");
+  const paused = [cluster.members.find((member) => member !== leader && member !== learner), learner];
+  await waitUntilPromotable(leader, learner);
+  const changesBefore = configChangeCount(leader);
+  for (const member of paused) member?.signal("SIGSTOP");
   const promoted = leader.client
     .call(ClusterService.method.memberPromote, { ID: id }, ENTER_TIMEOUT_MS)
     .catch(() => undefined);
@@ -89,17 +89,17 @@ async function killOnce(
   try {
     isEntered = await waitUntil(
       "the leader enters the joint configuration",
-      () => (occurrences(leader) > logged ? true : undefined),
+      () => (configChangeCount(leader) > changesBefore ? true : undefined),
       { timeoutMs: ENTER_TIMEOUT_MS, everyMs: 2 },
     ).catch(() => undefined);
     // The leave entry is on its way by now, and cannot be committed.
     await sleep(20);
     await leader.kill();
   } finally {
-    for (const member of asleep) member?.signal("SIGCONT");
+    for (const member of paused) member?.signal("SIGCONT");
   }
   await promoted;
-  const isStuck = isEntered === true && occurrences(leader) === logged + 1 && isJoint(leader);
+  const isStuck = isEntered === true && configChangeCount(leader) === changesBefore + 1 && isJoint(leader);
   verdicts.check(isStuck, `${name}: the leader was killed after it had entered and before it could leave`);
   const startMs = performance.now();
   await load.progress(60_000);
@@ -117,28 +117,28 @@ async function killOnce(
 }
 
 /** The learner has what the leader has, or nearly so. */
-async function untilPromotable(leader: ClusterMember, learner: ClusterMember): Promise<void> {
+async function waitUntilPromotable(leader: ClusterMember, learner: ClusterMember): Promise<void> {
   await waitUntil("the learner catches up", async () => {
-    const [ours, theirs] = [await leader.client.status(), await learner.client.status()];
-    return theirs.raftAppliedIndex >= ours.raftAppliedIndex - 100n ? true : undefined;
+    const [leaderStatus, learnerStatus] = [await leader.client.status(), await learner.client.status()];
+    return learnerStatus.raftAppliedIndex >= leaderStatus.raftAppliedIndex - 100n ? true : undefined;
   });
   // The leader knows it from the next answer on, and every few seconds it asks what everybody can do.
-  await sleep(VERSIONS_KNOWN_MS);
+  await sleep(VERSION_DISCOVERY_MS);
 }
 
-function linesAbout(member: ClusterMember): readonly string[] {
+function configChangeLines(member: ClusterMember): readonly string[] {
   return member
     .lastLog(10_000)
     .split("\n")
     .filter((line) => line.includes(APPLIED));
 }
 
-function occurrences(member: ClusterMember): number {
-  return linesAbout(member).length;
+function configChangeCount(member: ClusterMember): number {
+  return configChangeLines(member).length;
 }
 
 /** Whether the last change that it applied has left it with outgoing voters. */
 function isJoint(member: ClusterMember): boolean {
-  const fields = JSON.parse(linesAbout(member).at(-1) ?? "{}") as { "voters-outgoing"?: readonly string[] };
+  const fields = JSON.parse(configChangeLines(member).at(-1) ?? "{}") as { "voters-outgoing"?: readonly string[] };
   return (fields["voters-outgoing"]?.length ?? 0) > 0;
 }

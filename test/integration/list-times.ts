@@ -10,7 +10,7 @@ import { SERVER_HELP, serverBinary, type ServerBinary } from "../support/server-
 import { Verdicts } from "../support/verdicts.ts";
 import type { KubeApi, KubeList } from "./control-plane/kube-api.ts";
 import { makeStoreCertificate, startApiServer } from "./control-plane/start-control-plane.ts";
-import { judgeStreaming } from "./control-plane/judge-streaming.ts";
+import { verifyStreaming } from "./control-plane/judge-streaming.ts";
 
 const HELP = `npm run suite -- list-times [options]
 
@@ -28,11 +28,11 @@ const { values, binary } = harnessArguments(HELP, {
 const PATH = "/api/v1/namespaces/default/configmaps";
 const WRITERS = 64;
 /** For the stores to finish what the writes have left to do. */
-const REST_MS = 15_000;
+const SETTLE_MS = 15_000;
 const objects = Number(values.objects);
 const verdicts = new Verdicts();
 
-interface Side {
+interface Backend {
   readonly name: string;
   readonly api: KubeApi;
   readonly pid: number;
@@ -45,27 +45,27 @@ interface Side {
 
 await verdicts.conclude(async () => {
   await using cleanup = new AsyncDisposableStack();
-  const [ours, theirs] = [await prepare(binary, cleanup), await prepare(serverBinary("etcd-3.7"), cleanup)];
-  await sleep(REST_MS);
+  const [tested, etcd] = [await prepare(binary, cleanup), await prepare(serverBinary("etcd-3.7"), cleanup)];
+  await sleep(SETTLE_MS);
   for (let round = 0; round < Number(values.rounds); round++)
-    for (const side of round % 2 === 0 ? [ours, theirs] : [theirs, ours]) await list(side);
-  for (const { name, timesMs, cpuSeconds, api, log } of [ours, theirs]) {
+    for (const backend of round % 2 === 0 ? [tested, etcd] : [etcd, tested]) await list(backend);
+  for (const { name, timesMs, cpuSeconds, api, log } of [tested, etcd]) {
     console.log(
       `${name}: ${timesMs.join(", ")} ms; the store's CPU ${(cpuSeconds / timesMs.length).toFixed(2)} s a list`,
     );
-    await judgeStreaming(verdicts, api, log());
+    await verifyStreaming(verdicts, api, log());
   }
   verdicts.check(
-    medianMs(ours) <= medianMs(theirs),
-    `a list takes ${String(medianMs(ours))} ms, over etcd ${String(medianMs(theirs))} ms`,
+    medianMs(tested) <= medianMs(etcd),
+    `a list takes ${String(medianMs(tested))} ms, over etcd ${String(medianMs(etcd))} ms`,
   );
   verdicts.check(
-    growth(ours) <= growth(theirs),
-    `memory grows by ${mebibytes(growth(ours))}, etcd's by ${mebibytes(growth(theirs))}`,
+    growth(tested) <= growth(etcd),
+    `memory grows by ${mebibytes(growth(tested))}, etcd's by ${mebibytes(growth(etcd))}`,
   );
 });
 
-async function prepare(server: ServerBinary, cleanup: AsyncDisposableStack): Promise<Side> {
+async function prepare(server: ServerBinary, cleanup: AsyncDisposableStack): Promise<Backend> {
   console.log(`${server.name}: writing ${values.objects} objects`);
   const folder = mkdtempSync(join(tmpdir(), "kvorum-list-times-"));
   cleanup.defer(() => rmSync(folder, { recursive: true }));
@@ -101,22 +101,22 @@ async function fill(api: KubeApi): Promise<void> {
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
 
-async function list(side: Side): Promise<void> {
-  const sample = (): void => void side.memory.push(processMemory(side.pid).anonymous);
+async function list(backend: Backend): Promise<void> {
+  const sample = (): void => void backend.memory.push(processMemory(backend.pid).anonymous);
   sample();
   const sampling = setInterval(sample, 20);
-  const [startMs, cpuBefore] = [performance.now(), processCpuSeconds(side.pid)];
-  const text = await side.api.text("GET", PATH, { timeoutMs: 60_000 }).finally(() => clearInterval(sampling));
-  side.timesMs.push(Math.round(performance.now() - startMs));
-  side.cpuSeconds += processCpuSeconds(side.pid) - cpuBefore;
+  const [startMs, cpuBefore] = [performance.now(), processCpuSeconds(backend.pid)];
+  const text = await backend.api.text("GET", PATH, { timeoutMs: 60_000 }).finally(() => clearInterval(sampling));
+  backend.timesMs.push(Math.round(performance.now() - startMs));
+  backend.cpuSeconds += processCpuSeconds(backend.pid) - cpuBefore;
   const { length } = (JSON.parse(text) as KubeList).items;
-  if (length !== objects) throw new Error(`${side.name} listed ${String(length)} objects`);
+  if (length !== objects) throw new Error(`${backend.name} listed ${String(length)} objects`);
 }
 
-function medianMs({ timesMs }: Side): number {
+function medianMs({ timesMs }: Backend): number {
   return timesMs.toSorted((a, b) => a - b)[timesMs.length >> 1] ?? Number.NaN;
 }
 
-function growth({ memory }: Side): number {
+function growth({ memory }: Backend): number {
   return memory.reduce((a, b) => Math.max(a, b)) - (memory[0] ?? 0);
 }

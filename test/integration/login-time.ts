@@ -17,7 +17,7 @@ const TIMEOUT_MS = 60_000;
 const ROOT = { name: "root", password: "secret" };
 
 const { binary } = harnessArguments(HELP, {});
-const clusters = [await withAuth(binary), await withAuth(serverBinary("etcd"))];
+const clusters = [await startWithAuth(binary), await startWithAuth(serverBinary("etcd"))];
 // Each one also exits by itself, in case this process is killed.
 const busy = Array.from({ length: BUSY_PER_CORE * availableParallelism() }, () =>
   spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
@@ -25,12 +25,14 @@ const busy = Array.from({ length: BUSY_PER_CORE * availableParallelism() }, () =
 try {
   const times: number[][] = [[], []];
   for (let login = 0; login < LOGINS; login++) {
-    for (const [at, cluster] of clusters.entries()) times[at]?.push(await loginMs(cluster));
+    for (const [index, cluster] of clusters.entries()) times[index]?.push(await loginMs(cluster));
   }
-  const [ours = NaN, theirs = NaN] = times.map((each) => each.toSorted((a, b) => a - b)[(LOGINS - 1) / 2]);
-  const ratio = ours / theirs;
+  const [medianMs = NaN, etcdMedianMs = NaN] = times.map(
+    (samples) => samples.toSorted((a, b) => a - b)[(LOGINS - 1) / 2],
+  );
+  const ratio = medianMs / etcdMedianMs;
   console.log(
-    `median login: ${binary.name} ${ours.toFixed(0)} ms, etcd ${theirs.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
+    `median login: ${binary.name} ${medianMs.toFixed(0)} ms, etcd ${etcdMedianMs.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
   );
   console.log(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
   process.exitCode = ratio <= MAX_RATIO ? 0 : 1;
@@ -39,7 +41,7 @@ try {
   for (const cluster of clusters) await cluster.destroy();
 }
 
-async function withAuth(server: ServerBinary): Promise<Cluster> {
+async function startWithAuth(server: ServerBinary): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: server, size: 1 });
   await cluster.start();
   const { client } = cluster.member(0);

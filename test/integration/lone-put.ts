@@ -14,7 +14,7 @@ const TRACED = `${SYNC_CALLS},write,writev,pwritev,pwritev2,sendto,sendmsg`;
 const PUTS = 3;
 
 /** The bytes by which the write and the reply of a put are known. */
-interface Marks {
+interface PutMarkers {
   readonly written: string;
   readonly replied: string;
 }
@@ -23,7 +23,7 @@ interface Marks {
  * A lone put under strace: its bytes go to a file of the log, that file is synced, and only then the reply leaves. The
  * put asks for the previous value, so that both the write and the reply have bytes to be known by.
  */
-export async function lonePut(binary: ServerBinary, verdicts: Verdicts): Promise<void> {
+export async function checkLonePut(binary: ServerBinary, verdicts: Verdicts): Promise<void> {
   const cluster = await Cluster.create({
     binary,
     size: 1,
@@ -54,7 +54,7 @@ export async function lonePut(binary: ServerBinary, verdicts: Verdicts): Promise
     await sleep(200);
     await cluster.member(0).kill();
     const calls = systemCalls(join(folder, TRACE));
-    for (const marks of puts) judge(calls, marks, verdicts);
+    for (const markers of puts) checkSyncOrder(calls, markers, verdicts);
   } finally {
     await cluster.destroy();
   }
@@ -62,7 +62,7 @@ export async function lonePut(binary: ServerBinary, verdicts: Verdicts): Promise
 
 const WAL_FILE = /<[^>]*\.wal>/;
 
-function judge(calls: readonly SystemCall[], { written, replied }: Marks, verdicts: Verdicts): void {
+function checkSyncOrder(calls: readonly SystemCall[], { written, replied }: PutMarkers, verdicts: Verdicts): void {
   const write = calls.find(({ text }) => text.includes(written) && WAL_FILE.test(text));
   const reply = calls.find(({ text }) => text.includes(replied) && /<socket:|<TCP/.test(text));
   const sync = calls.find(
@@ -70,10 +70,10 @@ function judge(calls: readonly SystemCall[], { written, replied }: Marks, verdic
       call.isSync &&
       WAL_FILE.test(call.text) &&
       write &&
-      (call === write || call.begun > write.done) &&
+      (call === write || call.startLine > write.endLine) &&
       covers(call, write),
   );
-  const isInOrder = sync !== undefined && reply !== undefined && sync.done < reply.begun;
+  const isInOrder = sync !== undefined && reply !== undefined && sync.endLine < reply.startLine;
   verdicts.check(isInOrder, `strace: "${written}" is written to the log and synced, and only then the reply leaves`);
   if (!isInOrder) console.log({ write, sync, reply });
 }

@@ -11,7 +11,7 @@ export interface MembershipLog {
   /** Changes that were begun while another was under way, and leaves of what was not entered. */
   readonly overlaps: readonly string[];
   /** An index that two members have different committed entries at. */
-  readonly contradictions: readonly string[];
+  readonly conflicts: readonly string[];
   readonly isLeft: boolean;
   readonly lines: readonly string[];
 }
@@ -19,27 +19,27 @@ export interface MembershipLog {
 /** Reads the dumped logs of members, removed ones too, and puts them together. */
 export function membershipLog(dataDirs: readonly string[]): MembershipLog {
   const entries = new Map<number, string>();
-  const contradictions: string[] = [];
+  const conflicts: string[] = [];
   for (const dataDir of dataDirs) {
-    for (const line of dump(dataDir)) {
+    for (const line of dumpLog(dataDir)) {
       const index = Number(line.slice(0, line.indexOf("\t")));
       const known = entries.get(index);
       if (known === undefined) entries.set(index, line);
-      else if (known !== line) contradictions.push(`${known} | ${line}`);
+      else if (known !== line) conflicts.push(`${known} | ${line}`);
     }
   }
-  return { ...follow(entries), contradictions, entries: entries.size };
+  return { ...summarizeChanges(entries), conflicts, entries: entries.size };
 }
 
 /** The committed entries of one log, without the part that a snapshot stands for. */
-function dump(dataDir: string): readonly string[] {
+function dumpLog(dataDir: string): readonly string[] {
   const main = join(repositoryRoot, "server/cli/kvorum-main.ts");
   const args = ["--no-warnings", main, "dump-log", dataDir, "--format", "text"];
   const text = execFileSync(process.execPath, args, { encoding: "utf8", maxBuffer: 1 << 30 });
   return text.split("\n").filter((line) => /^\d+\t\d+\t(request|empty|conf-change|conf-change-v2)\t/.test(line));
 }
 
-function follow(entries: ReadonlyMap<number, string>) {
+function summarizeChanges(entries: ReadonlyMap<number, string>) {
   const overlaps: string[] = [];
   const lines: string[] = [];
   let entered: string | undefined;
@@ -62,11 +62,16 @@ function follow(entries: ReadonlyMap<number, string>) {
 }
 
 /** Judges a log; etcd's own never holds a joint change. */
-export function judgeLog(log: MembershipLog, isKvorum: boolean, voterChanges: number, verdicts: Verdicts): void {
+export function checkMembershipLog(
+  log: MembershipLog,
+  isKvorum: boolean,
+  voterChanges: number,
+  verdicts: Verdicts,
+): void {
   const counts = `${String(log.joint)} joint and ${String(log.simple)} simple changes in ${String(log.entries)} entries`;
   verdicts.check(
-    log.contradictions.length === 0,
-    `the logs of all members agree on every committed entry ${log.contradictions.slice(0, 3).join("; ")}`,
+    log.conflicts.length === 0,
+    `the logs of all members agree on every committed entry ${log.conflicts.slice(0, 3).join("; ")}`,
   );
   verdicts.check(
     log.overlaps.length === 0 && log.isLeft,

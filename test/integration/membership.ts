@@ -7,7 +7,7 @@ import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { killBetweenEnterAndLeave } from "./joint-leader-kill.ts";
-import { judgeLog, membershipLog } from "./membership-log.ts";
+import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
 const HELP = `npm run suite -- membership [options]
 
@@ -44,14 +44,14 @@ const ATTEMPT_TIMEOUT_MS = 250;
 const WRITES_PER_SECOND = 200;
 /** After each step, so that what it causes later counts for it. */
 const AFTER_STEP_MS = 1500;
-const REMOVED_ENDS_MS = 60_000;
+const REMOVED_EXIT_TIMEOUT_MS = 60_000;
 
 const verdicts = new Verdicts();
 const binary = serverBinary(values.server);
 async function changesUnderLoad(): Promise<void> {
   const cluster = await Cluster.create({ binary, size: 1 });
-  const everybody = new Set(cluster.members);
-  let isGood = false;
+  const allMembers = new Set(cluster.members);
+  let hasPassed = false;
   try {
     await cluster.start();
     const load = new WriteLoad({
@@ -63,18 +63,23 @@ async function changesUnderLoad(): Promise<void> {
       maxInFlight: 1,
     });
     load.start();
-    const voterChanges = await new Steps(cluster, load, everybody).all();
+    const voterChanges = await new Steps(cluster, load, allMembers).runAll();
     await load.stop();
-    isGood = await judge(cluster, load);
+    hasPassed = await checkData(cluster, load);
     await Promise.all(cluster.members.map((member) => member.stop()));
-    judgeLog(membershipLog([...everybody].map((member) => member.dataDir)), binary.isKvorum, voterChanges, verdicts);
+    checkMembershipLog(
+      membershipLog([...allMembers].map((member) => member.dataDir)),
+      binary.isKvorum,
+      voterChanges,
+      verdicts,
+    );
   } finally {
-    await Promise.all([...everybody].map((member) => member.kill()));
-    await cluster.destroy(values.keep || !isGood);
+    await Promise.all([...allMembers].map((member) => member.kill()));
+    await cluster.destroy(values.keep || !hasPassed);
   }
 }
 
-async function judge(cluster: Cluster, load: WriteLoad): Promise<boolean> {
+async function checkData(cluster: Cluster, load: WriteLoad): Promise<boolean> {
   const leader = await cluster.leader();
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
   const agreement = await hashAgreement(cluster.members);
@@ -90,27 +95,27 @@ async function judge(cluster: Cluster, load: WriteLoad): Promise<boolean> {
 class Steps {
   readonly #cluster: Cluster;
   readonly #load: WriteLoad;
-  readonly #everybody: Set<ClusterMember>;
+  readonly #allMembers: Set<ClusterMember>;
   readonly #driver: MembershipDriver;
   #voterChanges = 0;
 
-  constructor(cluster: Cluster, load: WriteLoad, everybody: Set<ClusterMember>) {
+  constructor(cluster: Cluster, load: WriteLoad, allMembers: Set<ClusterMember>) {
     this.#cluster = cluster;
     this.#load = load;
-    this.#everybody = everybody;
+    this.#allMembers = allMembers;
     this.#driver = new MembershipDriver(cluster);
   }
 
   /** All of them; says how many changes of voters were made. */
-  async all(): Promise<number> {
+  async runAll(): Promise<number> {
     await this.#load.progress(60_000);
     this.#load.takeLongestGapMs();
-    if (values.only !== "replaces") await this.#upAndDown();
-    if (binary.isKvorum) await this.#replaces();
+    if (values.only !== "replaces") await this.#growAndShrink();
+    if (binary.isKvorum) await this.#replaceMembers();
     return this.#voterChanges;
   }
 
-  async #upAndDown(): Promise<void> {
+  async #growAndShrink(): Promise<void> {
     await this.#grow("1 → 3");
     await this.#grow("3 → 5");
     await this.#step("5 → 4, the leader is removed", () => this.#removeLeader());
@@ -122,7 +127,7 @@ class Steps {
     }
   }
 
-  async #replaces(): Promise<void> {
+  async #replaceMembers(): Promise<void> {
     await this.#grow("1 → 3 again");
     await this.#step("a follower is replaced", async () => this.#replace(await this.#follower()));
     await this.#step("the leader is replaced", async () => this.#replace(await this.#cluster.leader()));
@@ -133,15 +138,15 @@ class Steps {
   async #replaceDead(): Promise<void> {
     const dead = await this.#follower();
     await dead.kill();
-    this.#everybody.add(await this.#driver.replace(dead, true));
+    this.#allMembers.add(await this.#driver.replace(dead, true));
     this.#voterChanges++;
   }
 
   async #grow(name: string): Promise<void> {
-    for (const place of ["first", "second"]) {
-      await this.#step(`${name}, ${place} learner added and promoted`, async () => {
+    for (const ordinal of ["first", "second"]) {
+      await this.#step(`${name}, ${ordinal} learner added and promoted`, async () => {
         const learner = await this.#driver.addLearner();
-        this.#everybody.add(learner);
+        this.#allMembers.add(learner);
         await this.#driver.promote(learner);
         this.#voterChanges++;
       });
@@ -166,17 +171,17 @@ class Steps {
   async #remove(member: ClusterMember): Promise<void> {
     await this.#driver.remove(member);
     this.#voterChanges++;
-    await this.#endsByItself(member);
+    await this.#checkExits(member);
   }
 
   async #replace(member: ClusterMember): Promise<void> {
-    this.#everybody.add(await this.#driver.replace(member));
+    this.#allMembers.add(await this.#driver.replace(member));
     this.#voterChanges++;
-    await this.#endsByItself(member);
+    await this.#checkExits(member);
   }
 
-  async #endsByItself(member: ClusterMember): Promise<void> {
-    await Promise.race([member.ended(), sleep(REMOVED_ENDS_MS, undefined, { ref: false })]);
+  async #checkExits(member: ClusterMember): Promise<void> {
+    await Promise.race([member.ended(), sleep(REMOVED_EXIT_TIMEOUT_MS, undefined, { ref: false })]);
     if (member.isRunning) verdicts.check(false, `${member.name}, removed, ends by itself`);
     await member.kill();
   }

@@ -53,29 +53,29 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
   const keys = await fill(member);
   await waitUntil("the metric names memory", async () => (await metric(member, "alarm")) === 1 || undefined);
   await member.logged("the key index has reached its memory limit");
-  await passed(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
+  await checkStillRunning(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
 
   await member.stop();
-  if (Number(values.mib) >= 2 * SMALLEST_MIB) await startsWithTooLittle(member.dataDir);
+  if (Number(values.mib) >= 2 * SMALLEST_MIB) await checkStartWithTooLittleMemory(member.dataDir);
   await restart(member);
   verdicts.check((await metric(member, "alarm")) === 1, "the metric names memory after a restart");
 
-  await maintain(member);
+  await runMaintenance(member);
 
   await deleteBelow(member, keys);
   await restart(member);
-  await passed(member, "the member starts after a crash during the largest deletion");
+  await checkStillRunning(member, "the member starts after a crash during the largest deletion");
   let requests = 2;
   while (!(await deleteBelow(member, keys))) requests++;
-  await passed(member, `${requests} requests delete all keys`);
+  await checkStillRunning(member, `${requests} requests delete all keys`);
   await restart(member);
-  await passed(member, "the member starts with every key deleted and nothing compacted");
+  await checkStillRunning(member, "the member starts with every key deleted and nothing compacted");
 
   await compactAndDisarm(member);
   verdicts.check((await metric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
-  await passed(member, "the member compacts");
-  const again = await fill(member);
-  verdicts.check(again > keys * 0.9, `the member takes ${again} keys again`);
+  await checkStillRunning(member, "the member compacts");
+  const refilledKeys = await fill(member);
+  verdicts.check(refilledKeys > keys * 0.9, `the member takes ${refilledKeys} keys again`);
 }
 
 async function restartNearTheLimit(member: ClusterMember): Promise<void> {
@@ -88,28 +88,28 @@ async function restartNearTheLimit(member: ClusterMember): Promise<void> {
   while ((await metric(member, "bytes")) < 0.96 * limit)
     await Promise.all(Array.from({ length: WRITERS }, () => putRandom(5)));
   const before = await metric(member, "bytes");
-  await passed(member, `${keys} random keys fill ${Math.round((100 * before) / limit)}% of the limit`);
+  await checkStillRunning(member, `${keys} random keys fill ${Math.round((100 * before) / limit)}% of the limit`);
   await member.stop();
   await restart(member);
   verdicts.check((await metric(member, "bytes")) <= before, "the index counts for no more after a restart");
   await putRandom(Math.floor(keys / 50 / KEYS_PER_TXN));
-  await passed(member, "the member takes 2% more keys");
-  await maintain(member);
+  await checkStillRunning(member, "the member takes 2% more keys");
+  await runMaintenance(member);
 }
 
 /** The work that needs the most memory beside the index. */
-async function maintain(member: ClusterMember): Promise<void> {
+async function runMaintenance(member: ClusterMember): Promise<void> {
   const { client } = member;
   for await (const _ of client.stream(Maintenance.method.snapshot, {}));
-  await passed(member, "the member sends a snapshot");
+  await checkStillRunning(member, "the member sends a snapshot");
   let limit = Number((await client.range({ ...ALL_KEYS, countOnly: true }, TIMEOUT_MS)).count);
   while (!(await servesList(member, limit))) limit = Math.floor(limit * 0.8);
-  await passed(member, `the member serves a list of ${limit} keys, and refuses larger ones`);
+  await checkStillRunning(member, `the member serves a list of ${limit} keys, and refuses larger ones`);
   const { header } = await client.status();
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
-  await passed(member, "the member compacts");
+  await checkStillRunning(member, "the member compacts");
   await client.call(Maintenance.method.defragment, {}, TIMEOUT_MS);
-  await passed(member, "the member defragments");
+  await checkStillRunning(member, "the member defragments");
 }
 
 async function servesList({ client }: ClusterMember, limit: number): Promise<boolean> {
@@ -147,7 +147,7 @@ async function restart(member: ClusterMember): Promise<void> {
   await waitUntil("the member serves", () => member.client.status(1000));
 }
 
-function startsWithTooLittle(dataDir: string): Promise<void> {
+function checkStartWithTooLittleMemory(dataDir: string): Promise<void> {
   return withMember(SMALLEST_MIB, async (member) => {
     member.start("--data-dir", dataDir);
     await member.logged("raise its memory limit");
@@ -196,9 +196,9 @@ async function deleteBelow(member: ClusterMember, end: number): Promise<boolean>
     await member.client.call(KV.method.deleteRange, { key: keyOf(1), rangeEnd: keyOf(end) }, TIMEOUT_MS);
     return true;
   } catch (error) {
-    const [, wanted, allowed] = /would delete (\d+) keys.* delete (\d+) at once/.exec(String(error)) ?? [];
+    const [, requested, allowed] = /would delete (\d+) keys.* delete (\d+) at once/.exec(String(error)) ?? [];
     if (allowed === undefined) throw error;
-    await deleteBelow(member, end - Number(wanted) + Number(allowed));
+    await deleteBelow(member, end - Number(requested) + Number(allowed));
     return false;
   }
 }
@@ -217,8 +217,8 @@ async function metric({ clientUrl }: ClusterMember, name: "alarm" | "bytes" | "l
   return seriesValue(text, `kvorum_index_memory_${name}`) ?? Number.NaN;
 }
 
-async function passed(member: ClusterMember, sentence: string): Promise<void> {
+async function checkStillRunning(member: ClusterMember, description: string): Promise<void> {
   const indexMib = Math.round((await metric(member, "bytes")) / 2 ** 20);
   const kib = Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, "utf8"))?.[1]);
-  verdicts.check(member.isRunning, `${sentence} (index ${indexMib} MiB, process ${Math.round(kib / 1024)} MiB)`);
+  verdicts.check(member.isRunning, `${description} (index ${indexMib} MiB, process ${Math.round(kib / 1024)} MiB)`);
 }

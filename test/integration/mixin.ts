@@ -8,7 +8,7 @@ import { mixinBinaries } from "../../tools/mixin-binaries.ts";
 import { Client } from "../../server/client/client.ts";
 import { Cluster } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
-import { Prometheus, promtoolComplaint, selectorsOf } from "../support/prometheus.ts";
+import { Prometheus, promtoolError, selectorsOf } from "../support/prometheus.ts";
 import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { JOB, Mixin } from "./mixin/mixin-rules.ts";
@@ -39,7 +39,7 @@ if (values.help) {
 const ETCD = "go.etcd.io/etcd/v3@v3.6.8";
 const PUT_EVERY_MS = 10;
 /** The part of the time in which one member is away, so that there are failures to count. */
-const AWAY = 0.2;
+const DOWNTIME_FRACTION = 0.2;
 
 const verdicts = new Verdicts();
 const folder = mkdtempSync(join(tmpdir(), "kvorum-mixin-"));
@@ -56,8 +56,8 @@ async function checkMixin(): Promise<void> {
   const binaries = mixinBinaries();
   const mixin = new Mixin({ binaries, source: join(goModuleSource(ETCD), "contrib/mixin"), folder });
   const rules = mixin.writeRules();
-  const complaint = promtoolComplaint(binaries, ["check", "rules", rules]);
-  verdicts.check(complaint === undefined, `promtool check rules${complaint === undefined ? "" : `: ${complaint}`}`);
+  const problem = promtoolError(binaries, ["check", "rules", rules]);
+  verdicts.check(problem === undefined, `promtool check rules${problem === undefined ? "" : `: ${problem}`}`);
   const binary = serverBinary(values.server);
   const cluster = await Cluster.create({ binary, size: 3, flags: ["--metrics", "extensive"] });
   let prometheus: Prometheus | undefined;
@@ -66,8 +66,8 @@ async function checkMixin(): Promise<void> {
     const targets = cluster.endpoints.map((url) => new URL(url).host);
     const jobs = [{ job_name: JOB, static_configs: [{ targets }] }];
     prometheus = await Prometheus.start({ binaries, folder, rules, jobs });
-    await traffic(cluster, Number(values.seconds) * 1000);
-    await askFor(prometheus, mixin);
+    await generateTraffic(cluster, Number(values.seconds) * 1000);
+    await checkQueries(prometheus, mixin);
   } finally {
     prometheus?.stop();
     await cluster.destroy();
@@ -75,17 +75,17 @@ async function checkMixin(): Promise<void> {
 }
 
 /** Puts, reads, a watch, and a member that is away and comes back. */
-async function traffic(cluster: Cluster, durationMs: number): Promise<void> {
+async function generateTraffic(cluster: Cluster, durationMs: number): Promise<void> {
   const client = new Client({ endpoints: [cluster.member(0).clientUrl] });
   const watch = client.watch.watch();
   await watch.send({ requestUnion: { case: "createRequest", value: { key: bytes("k") } } });
   const read = readAll(watch);
-  const away = cluster.member(2);
-  await away.kill();
-  await putsFor(client, durationMs * AWAY);
-  away.start();
-  await away.ready();
-  await putsFor(client, durationMs * (1 - AWAY));
+  const victim = cluster.member(2);
+  await victim.kill();
+  await writeFor(client, durationMs * DOWNTIME_FRACTION);
+  victim.start();
+  await victim.ready();
+  await writeFor(client, durationMs * (1 - DOWNTIME_FRACTION));
   watch.cancel();
   await read;
   client.close();
@@ -95,16 +95,16 @@ async function traffic(cluster: Cluster, durationMs: number): Promise<void> {
 async function readAll(stream: AsyncIterable<unknown>): Promise<number> {
   let count = 0;
   try {
-    for await (const answer of stream) if (answer !== undefined) count++;
+    for await (const response of stream) if (response !== undefined) count++;
   } catch {
     return count;
   }
   return count;
 }
 
-async function putsFor(client: Client, durationMs: number): Promise<void> {
-  const untilMs = performance.now() + durationMs;
-  for (let i = 0; performance.now() < untilMs; i++) {
+async function writeFor(client: Client, durationMs: number): Promise<void> {
+  const deadlineMs = performance.now() + durationMs;
+  for (let i = 0; performance.now() < deadlineMs; i++) {
     // Who leads may be the one that went away.
     await client.kv.put({ key: bytes("k"), value: bytes(String(i)) }).catch(() => undefined);
     if (i % 10 === 0) await client.kv.range({ key: bytes("k") }).catch(() => undefined);
@@ -112,20 +112,20 @@ async function putsFor(client: Client, durationMs: number): Promise<void> {
   }
 }
 
-async function askFor(prometheus: Prometheus, mixin: Mixin): Promise<void> {
+async function checkQueries(prometheus: Prometheus, mixin: Mixin): Promise<void> {
   for (const { name, health, lastError } of await prometheus.rules()) {
     verdicts.check(health === "ok", `alert ${name} is evaluated${lastError ? `: ${lastError}` : ""}`);
   }
-  for (const { of, text } of [...mixin.alerts, ...mixin.queries]) {
+  for (const { origin, text } of [...mixin.alerts, ...mixin.queries]) {
     const selectors = selectorsOf(text);
-    verdicts.check(selectors.length > 0, `${of} asks for series`);
+    verdicts.check(selectors.length > 0, `${origin} asks for series`);
     for (const selector of selectors) {
       const count = await prometheus.count(selector);
-      verdicts.check(count > 0, `${of}: ${String(count)} series of ${selector}`);
+      verdicts.check(count > 0, `${origin}: ${String(count)} series of ${selector}`);
     }
   }
-  for (const { of, text } of mixin.queries) {
+  for (const { origin, text } of mixin.queries) {
     const count = await prometheus.count(text);
-    verdicts.check(count > 0, `${of}: ${String(count)} results of ${text.replaceAll(/\s+/g, " ").trim()}`);
+    verdicts.check(count > 0, `${origin}: ${String(count)} results of ${text.replaceAll(/\s+/g, " ").trim()}`);
   }
 }

@@ -10,7 +10,7 @@ import { RpcError } from "../../server/rpc/status.ts";
 import type { SimulatedMembers } from "../simulation/operator/controllers/simulated-members.ts";
 
 /** The methods that the operator calls, each with the part of a client that has it. */
-const METHODS: readonly (readonly [part: string, method: DescMethod])[] = [
+const METHODS: readonly (readonly [service: string, method: DescMethod])[] = [
   ["kv", KV.method.range],
   ["maintenance", Maintenance.method.status],
   ["maintenance", Maintenance.method.moveLeader],
@@ -21,7 +21,7 @@ const METHODS: readonly (readonly [part: string, method: DescMethod])[] = [
   ["membership", Membership.method.replace],
 ];
 
-type Parts = Readonly<Record<string, Readonly<Record<string, (request: unknown) => Promise<object>>>>>;
+type ClientServices = Readonly<Record<string, Readonly<Record<string, (request: unknown) => Promise<object>>>>>;
 
 /** Simulated members behind real sockets: each pod's address is one of this machine's own, with both ports of a member. */
 export class MemberEndpoints {
@@ -33,12 +33,12 @@ export class MemberEndpoints {
   }
 
   /** Listens at the addresses of pods that have come up; with TLS where their cluster has a Secret for its members. */
-  async listen(secretOf: (cluster: string) => SecretData | undefined): Promise<void> {
+  async listen(findSecret: (cluster: string) => SecretData | undefined): Promise<void> {
     for (const { ip, cluster } of this.#members.processes.values()) {
       if (this.#servers.has(ip)) continue;
       const grpc = this.#grpcServer(ip);
       this.#servers.set(ip, grpc);
-      const secret = secretOf(cluster);
+      const secret = findSecret(cluster);
       const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");
       const [ca, cert, key] = [pem("ca.crt"), pem("tls.crt"), pem("tls.key")];
       const credentials = secret
@@ -62,8 +62,11 @@ export class MemberEndpoints {
   /** One for each pod: with TLS a call names the Service, not the address. */
   #grpcServer(ip: string): Server {
     const server = new Server();
-    for (const [part, method] of METHODS)
-      server.addService({ [method.name]: definitionOf(method) }, { [method.name]: this.#handler(ip, part, method) });
+    for (const [service, method] of METHODS)
+      server.addService(
+        { [method.name]: methodDefinition(method) },
+        { [method.name]: this.#handler(ip, service, method) },
+      );
     return server;
   }
 
@@ -72,7 +75,7 @@ export class MemberEndpoints {
     for await (const chunk of request as AsyncIterable<Buffer>) body += chunk.toString();
     try {
       const url = `http://${request.socket.localAddress ?? ""}${request.url ?? "/"}`;
-      const { status, text } = await this.#members.askPeer(url, body === "" ? {} : { body });
+      const { status, text } = await this.#members.requestPeer(url, body === "" ? {} : { body });
       response.writeHead(status).end(text);
     } catch {
       // The pod is gone.
@@ -80,11 +83,11 @@ export class MemberEndpoints {
     }
   }
 
-  #handler(ip: string, part: string, method: DescMethod): handleUnaryCall<unknown, unknown> {
+  #handler(ip: string, service: string, method: DescMethod): handleUnaryCall<unknown, unknown> {
     return (call, callback) => {
-      const client = this.#members.clients.of(`http://${ip}:${String(PORTS.client)}`) as unknown as Parts;
-      const answer = client[part]?.[method.localName]?.(call.request) ?? Promise.resolve({});
-      answer.then(
+      const client = this.#members.clients.of(`http://${ip}:${String(PORTS.client)}`) as unknown as ClientServices;
+      const result = client[service]?.[method.localName]?.(call.request) ?? Promise.resolve({});
+      result.then(
         (response) => callback(null, response),
         (error: unknown) => {
           const { code, message } = error instanceof RpcError ? error : { code: 2, message: String(error) };
@@ -95,7 +98,7 @@ export class MemberEndpoints {
   }
 }
 
-function definitionOf(method: DescMethod): ServiceDefinition[string] {
+function methodDefinition(method: DescMethod): ServiceDefinition[string] {
   return {
     path: `/${method.parent.typeName}/${method.name}`,
     requestStream: false,

@@ -40,7 +40,7 @@ if (values.help) {
 }
 const clusters = Number(values.clusters);
 const seconds = Number(values.seconds);
-const FOUNDED_LIMIT_MS = 600_000;
+const BOOTSTRAP_TIMEOUT_MS = 600_000;
 /** Events that come late, such as the ends of series, are over after this time. */
 const SETTLE_MS = 20_000;
 
@@ -48,7 +48,7 @@ const verdicts = new Verdicts();
 const simulated = new SimulatedKubernetes();
 const { kube, objects, members } = simulated;
 
-async function heapOf(child: ChildProcess): Promise<number> {
+async function requestHeapBytes(child: ChildProcess): Promise<number> {
   return new Promise((done) => {
     child.once("message", (message) => done((message as { heapBytes: number }).heapBytes));
     child.send("tell");
@@ -56,7 +56,7 @@ async function heapOf(child: ChildProcess): Promise<number> {
 }
 
 /** How often each of these came, as times a minute. */
-function ratesOf(names: readonly string[]): readonly string[] {
+function formatRates(names: readonly string[]): readonly string[] {
   const counts = new Map<string, number>();
   for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
   return [...counts]
@@ -64,7 +64,7 @@ function ratesOf(names: readonly string[]): readonly string[] {
     .map(([name, count]) => `${perMinute(count)} ${name}`);
 }
 
-function nameOf({ verb, resource }: FakeCall): string {
+function describeCall({ verb, resource }: FakeCall): string {
   return `${verb} ${resource.split("/").at(-1) ?? ""}`;
 }
 
@@ -77,10 +77,10 @@ function isChange(call: FakeCall): boolean {
   return kube.writes.includes(call) && !call.resource.endsWith("/leases");
 }
 
-async function found(): Promise<void> {
+async function waitForBootstrap(): Promise<void> {
   const startMs = performance.now();
-  await waitUntil("all clusters are founded", () => (simulated.isFounded ? true : undefined), {
-    timeoutMs: FOUNDED_LIMIT_MS,
+  await waitUntil("all clusters are founded", () => (simulated.isBootstrapped ? true : undefined), {
+    timeoutMs: BOOTSTRAP_TIMEOUT_MS,
     everyMs: 200,
   });
   const writes = kube.writes.filter(isChange).length;
@@ -88,29 +88,29 @@ async function found(): Promise<void> {
   verdicts.check(true, `${String(clusters)} clusters of three are founded in ${time} s, with ${String(writes)} writes`);
 }
 
-async function look(child: ChildProcess): Promise<void> {
+async function measureIdleCost(child: ChildProcess): Promise<void> {
   const pid = child.pid ?? 0;
   await sleep(SETTLE_MS);
-  const busy = processMemory(pid);
+  const memoryBefore = processMemory(pid);
   const cpuBefore = processCpuSeconds(pid);
-  const [firstCall, firstAsked] = [kube.calls.length, members.calls.length];
+  const [firstCall, firstMemberCall] = [kube.calls.length, members.calls.length];
   await sleep(seconds * 1000);
   const calls = kube.calls.slice(firstCall);
-  const asked = members.calls.slice(firstAsked);
+  const memberCalls = members.calls.slice(firstMemberCall);
   const { rss, anonymous } = processMemory(pid);
   const cpu = processCpuSeconds(pid) - cpuBefore;
   console.log(`API calls a minute: ${perMinute(calls.length)}`);
-  for (const rate of ratesOf(calls.map(nameOf))) console.log(`  ${rate}`);
-  console.log(`calls to members a minute: ${perMinute(asked.length)}`);
-  for (const rate of ratesOf(asked)) console.log(`  ${rate}`);
+  for (const rate of formatRates(calls.map(describeCall))) console.log(`  ${rate}`);
+  console.log(`calls to members a minute: ${perMinute(memberCalls.length)}`);
+  for (const rate of formatRates(memberCalls)) console.log(`  ${rate}`);
   console.log(`CPU: ${((cpu * 1000) / seconds).toFixed(1)} ms a second`);
   console.log(
-    `memory: ${mebibytes(rss)} resident, ${mebibytes(anonymous)} of it its own; ${mebibytes(busy.rss)} before`,
+    `memory: ${mebibytes(rss)} resident, ${mebibytes(anonymous)} of it its own; ${mebibytes(memoryBefore.rss)} before`,
   );
-  console.log(`live objects: ${mebibytes(await heapOf(child))}`);
+  console.log(`live objects: ${mebibytes(await requestHeapBytes(child))}`);
   const writes = calls.filter(isChange);
   verdicts.check(
-    asked.filter((name) => name === "memberList").length >= clusters,
+    memberCalls.filter((name) => name === "memberList").length >= clusters,
     "every cluster was looked at again and again",
   );
   verdicts.check(writes.length === 0, `nothing was written but the lease (${String(writes.length)} other writes)`);
@@ -118,8 +118,8 @@ async function look(child: ChildProcess): Promise<void> {
 }
 
 await verdicts.conclude(async () => {
-  for (let at = 0; at < clusters; at++) {
-    const name = `db-${String(at)}`;
+  for (let index = 0; index < clusters; index++) {
+    const name = `db-${String(index)}`;
     objects.create(
       "clusters",
       etcdCluster({ replicas: 3, storage: { size: "10Gi" }, ...(values.plain && PLAIN) }, name),
@@ -127,6 +127,6 @@ await verdicts.conclude(async () => {
   }
   await using running = simulated;
   const child = await running.start({ built: values.built, nodeFlags: values.flags.split(",") });
-  await found();
-  await look(child);
+  await waitForBootstrap();
+  await measureIdleCost(child);
 });

@@ -8,7 +8,7 @@ import type { IdentityResponse } from "../../server/main/pod/phase.ts";
 import { permitFromJson } from "../../server/data-dir/permits/permit.ts";
 import { permittedMember } from "../../server/data-dir/permits/permitted-member.ts";
 import { bytes } from "../support/etcd-client.ts";
-import { HandOperator } from "../support/hand-operator.ts";
+import { ManualOperator } from "../support/hand-operator.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { kvorumTool } from "../support/kvorum-tool.ts";
 import { PermitSigner, type PermitFields } from "../support/permit-signer.ts";
@@ -47,14 +47,14 @@ const SNAPSHOT = join(import.meta.dirname, "../conformance/golden/snapshots/keys
 const verdicts = new Verdicts();
 
 /** An EtcdCluster: its pods, its operator, its folder. */
-class World {
+class TestCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "kvorum-permits-"));
   readonly pods = new Map<string, Pod>();
-  readonly operator: HandOperator;
+  readonly operator: ManualOperator;
   readonly cluster: PodCluster;
 
   constructor(clusterUid: string) {
-    this.operator = new HandOperator(clusterUid, () => [...this.pods.values()].filter((pod) => pod.server.isRunning));
+    this.operator = new ManualOperator(clusterUid, () => [...this.pods.values()].filter((pod) => pod.server.isRunning));
     this.cluster = {
       clusterUid,
       publicKey: this.operator.signer.publicKey,
@@ -84,28 +84,34 @@ class World {
   }
 }
 
-async function inWorld(clusterUid: string, run: (world: World) => Promise<void>): Promise<void> {
-  const world = new World(clusterUid);
+async function withTestCluster(clusterUid: string, run: (testCluster: TestCluster) => Promise<void>): Promise<void> {
+  const testCluster = new TestCluster(clusterUid);
   try {
-    await run(world);
+    await run(testCluster);
   } finally {
-    await world.destroy();
+    await testCluster.destroy();
   }
 }
 
 /** Offers a permit that has to be refused with a status and a part of a sentence. */
-async function refused(pod: Pod, what: string, body: string, status: number, sentence: string): Promise<void> {
-  const answer = await pod.permit(body);
+async function checkRejected(
+  pod: Pod,
+  description: string,
+  body: string,
+  status: number,
+  expectedMessage: string,
+): Promise<void> {
+  const response = await pod.permit(body);
   verdicts.check(
-    answer.status === status && answer.error.includes(sentence),
-    `${what} is refused (${String(answer.status)}): ${answer.error}`,
+    response.status === status && response.error.includes(expectedMessage),
+    `${description} is refused (${String(response.status)}): ${response.error}`,
   );
 }
 
-async function write(world: World, prefix: string): Promise<void> {
+async function write(testCluster: TestCluster, prefix: string): Promise<void> {
   for (let i = 0; i < KEYS; i++) {
     const key = `${prefix}/${String(i)}`;
-    await world.operator.anywhere("a write", (client) => client.put(key, key, 2000));
+    await testCluster.operator.callAnyPod("a write", (client) => client.put(key, key, 2000));
   }
 }
 
@@ -117,33 +123,33 @@ async function hasKeys(pod: Pod, prefix: string): Promise<boolean> {
   return count === BigInt(KEYS);
 }
 
-async function agree(world: World, when: string): Promise<void> {
-  const agreement = await hashAgreement(world.running.map((pod) => pod.server));
+async function checkAgreement(testCluster: TestCluster, when: string): Promise<void> {
+  const agreement = await hashAgreement(testCluster.running.map((pod) => pod.server));
   verdicts.check(agreement.isEqual, `${when}: data are equal everywhere, ${hashText(agreement)}`);
 }
 
 // ---- a cluster's life
 
-async function life(world: World): Promise<void> {
-  const { operator } = world;
-  const seed = await (await world.pod("x-0")).start();
-  await waiting(world, seed);
-  await founded(world, seed);
-  for (const name of ["x-1", "x-2"]) await operator.join(await (await world.pod(name)).start());
-  await write(world, "a");
+async function testLifecycle(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
+  const seed = await (await testCluster.pod("x-0")).start();
+  await checkWaitingPod(testCluster, seed);
+  await checkBootstrap(testCluster, seed);
+  for (const name of ["x-1", "x-2"]) await operator.join(await (await testCluster.pod(name)).start());
+  await write(testCluster, "a");
   const voters = (await operator.members()).filter(({ isLearner }) => !isLearner);
   verdicts.check(voters.length === 3, "seed and two joins: three voters");
-  await agree(world, "after two joins");
-  await comesBack(world);
-  await losesQuorum(world);
-  await wipedDisk(world);
-  await lostLog(world);
-  await foreignVolume(world);
-  await removed(world);
-  await adopted(world);
+  await checkAgreement(testCluster, "after two joins");
+  await checkRecreatedPod(testCluster);
+  await checkQuorumLoss(testCluster);
+  await checkWipedDisk(testCluster);
+  await checkLostWal(testCluster);
+  await checkForeignVolume(testCluster);
+  await checkRemovedMember(testCluster);
+  await checkAdoption(testCluster);
 }
 
-async function waiting(world: World, seed: Pod): Promise<void> {
+async function checkWaitingPod(testCluster: TestCluster, seed: Pod): Promise<void> {
   const identity = await seed.identity();
   verdicts.check(
     identity.phase === "Waiting" && identity.volume === "Empty" && identity.podUid === seed.uid,
@@ -168,7 +174,7 @@ async function waiting(world: World, seed: Pod): Promise<void> {
     call.includes("UNAVAILABLE"),
     "a gRPC client is hung up on at once, so that it tries another endpoint",
   );
-  await refusals(world, seed);
+  await checkInvalidPermits(testCluster, seed);
   verdicts.check(
     readdirSync(seed.server.dataDir).join(",") === "lock" && (await seed.identity()).volume === "Empty",
     "what was refused has left nothing in the volume",
@@ -178,51 +184,63 @@ async function waiting(world: World, seed: Pod): Promise<void> {
   await seed.start();
 }
 
-async function refusals(world: World, seed: Pod): Promise<void> {
-  const { operator, cluster } = world;
+async function checkInvalidPermits(testCluster: TestCluster, seed: Pod): Promise<void> {
+  const { operator, cluster } = testCluster;
   const { signer } = operator;
   const sign = (change: PermitFields): string => signer.sign(operator.newPermit(seed, change));
   const forged = new PermitSigner().sign(operator.newPermit(seed));
-  await refused(seed, "a permit signed by another key", forged, 403, "invalid permit signature");
+  await checkRejected(seed, "a permit signed by another key", forged, 403, "invalid permit signature");
   const { payload, signature } = JSON.parse(sign({})) as { payload: string; signature: string };
   const changed = Buffer.from(Buffer.from(payload, "base64").toString().replace(seed.uid, "other")).toString("base64");
-  await refused(seed, "a changed permit", JSON.stringify({ payload: changed, signature }), 403, "signature");
-  await refused(seed, "what is no JSON", "{", 400, "not JSON");
-  await refused(seed, "64 KiB and more", " ".repeat(64 * 1024 + 1), 413, "must not exceed 65536 bytes");
-  await refused(seed, "a permit without mode", sign({ mode: undefined }), 400, "New, Join, Restore or Adopt");
-  await refused(
+  await checkRejected(seed, "a changed permit", JSON.stringify({ payload: changed, signature }), 403, "signature");
+  await checkRejected(seed, "what is no JSON", "{", 400, "not JSON");
+  await checkRejected(seed, "64 KiB and more", " ".repeat(64 * 1024 + 1), 413, "must not exceed 65536 bytes");
+  await checkRejected(seed, "a permit without mode", sign({ mode: undefined }), 400, "New, Join, Restore or Adopt");
+  await checkRejected(
     seed,
     "another cluster's permit",
     sign({ clusterUid: "other" }),
     409,
     `belongs to ${cluster.clusterUid}`,
   );
-  await refused(seed, "another pod's permit", sign({ podName: "x-9" }), 409, "this is pod x-0");
-  await refused(seed, "a permit for an earlier pod", sign({ podUid: "old" }), 409, "has UID x-0-uid-1");
-  await refused(seed, "a permit with another token", sign({ token: "t" }), 409, "it must be the cluster's UID");
-  const two = [
+  await checkRejected(seed, "another pod's permit", sign({ podName: "x-9" }), 409, "this is pod x-0");
+  await checkRejected(seed, "a permit for an earlier pod", sign({ podUid: "old" }), 409, "has UID x-0-uid-1");
+  await checkRejected(seed, "a permit with another token", sign({ token: "t" }), 409, "it must be the cluster's UID");
+  const twoMembers = [
     { name: "x-0", peerUrls: [seed.server.peerUrl] },
     { name: "x-1", peerUrls: ["http://x-1:2380"] },
   ];
-  await refused(seed, "a New permit for two members", sign({ initialCluster: two }), 409, "is for one member");
-  await refused(seed, "a Restore permit", sign({ mode: "Restore" }), 409, "holds no restored data");
-  const old = { issuedAt: new Date(Date.now() - 16 * 60 * 1000).toISOString() };
-  await refused(seed, "a permit that somebody has kept", sign(old), 409, "is valid for 15 minutes");
-  const alone = { mode: "Join", memberId: "1", etcdClusterId: "2" };
-  await refused(seed, "a Join permit that names nobody else", sign(alone), 409, "must list the running members");
+  await checkRejected(
+    seed,
+    "a New permit for two members",
+    sign({ initialCluster: twoMembers }),
+    409,
+    "is for one member",
+  );
+  await checkRejected(seed, "a Restore permit", sign({ mode: "Restore" }), 409, "holds no restored data");
+  const expired = { issuedAt: new Date(Date.now() - 16 * 60 * 1000).toISOString() };
+  await checkRejected(seed, "a permit that somebody has kept", sign(expired), 409, "is valid for 15 minutes");
+  const joinWithoutPeers = { mode: "Join", memberId: "1", etcdClusterId: "2" };
+  await checkRejected(
+    seed,
+    "a Join permit that names nobody else",
+    sign(joinWithoutPeers),
+    409,
+    "must list the running members",
+  );
   const get = await fetch(`${seed.server.listenPeerUrl}/kvorum/v1/permit`);
   verdicts.check(get.status === 405, `GET of the permit is refused (${String(get.status)})`);
 }
 
-async function founded(world: World, seed: Pod): Promise<void> {
-  const { operator } = world;
+async function checkBootstrap(testCluster: TestCluster, seed: Pod): Promise<void> {
+  const { operator } = testCluster;
   const permit = operator.newPermit(seed);
   // Which of the two arrives first is the network's affair.
-  const answers = await Promise.all([operator.offer(seed, permit), operator.offer(seed, permit)]);
-  const isOnce =
-    answers.some(({ status }) => status === 200) &&
-    answers.every(({ status, error }) => status === 200 || error.includes("has been used"));
-  verdicts.check(isOnce, "a New permit is taken, also if it is sent twice at once");
+  const responses = await Promise.all([operator.offer(seed, permit), operator.offer(seed, permit)]);
+  const isAcceptedOnce =
+    responses.some(({ status }) => status === 200) &&
+    responses.every(({ status, error }) => status === 200 || error.includes("has been used"));
+  verdicts.check(isAcceptedOnce, "a New permit is taken, also if it is sent twice at once");
   const identity = await seed.reaches("Running");
   const [member, ...others] = await operator.members();
   verdicts.check(
@@ -234,33 +252,36 @@ async function founded(world: World, seed: Pod): Promise<void> {
     "it is alive and ready",
   );
   await checkHealthPort(seed, "200,200,200");
-  await refused(seed, "the same permit once more", operator.signer.sign(permit), 409, "the permit has been used");
+  await checkRejected(seed, "the same permit once more", operator.signer.sign(permit), 409, "the permit has been used");
   const next = operator.signer.sign(operator.newPermit(seed));
-  await refused(seed, "a second New permit", next, 409, "which needs no permit");
+  await checkRejected(seed, "a second New permit", next, 409, "which needs no permit");
 }
 
 /** A pod that is recreated is the same member; its leader hands over before it ends. */
-async function comesBack(world: World): Promise<void> {
-  const leader = await leaderOf(world);
+async function checkRecreatedPod(testCluster: TestCluster): Promise<void> {
+  const leader = await waitForLeader(testCluster);
   const before = await leader.identity();
   const startMs = performance.now();
   await leader.server.stop();
   verdicts.check(leader.server.exit === 0, `SIGTERM ends a leader with status ${String(leader.server.exit)}`);
-  verdicts.check(handedOver(leader, before.memberId), "it has seen another leader elected before it ended");
-  await leaderOf(world);
+  verdicts.check(
+    hasTransferredLeadership(leader, before.memberId),
+    "it has seen another leader elected before it ended",
+  );
+  await waitForLeader(testCluster);
   console.log(`     stop and a new leader: ${(performance.now() - startMs).toFixed(0)} ms`);
-  const next = world.put(leader.recreated({ uid: `${leader.name}-uid-2` }));
+  const next = testCluster.put(leader.recreated({ uid: `${leader.name}-uid-2` }));
   await next.start();
   const after = await next.reaches("Running");
   verdicts.check(
     after.memberId === before.memberId && after.podUid === next.uid,
     "a pod with a new UID and the old volume serves at once, as the same member",
   );
-  await agree(world, "after it came back");
+  await checkAgreement(testCluster, "after it came back");
 }
 
-async function losesQuorum(world: World): Promise<void> {
-  const [first, second, third] = [...world.pods.values()];
+async function checkQuorumLoss(testCluster: TestCluster): Promise<void> {
+  const [first, second, third] = [...testCluster.pods.values()];
   if (!first || !second || !third) throw new Error("three pods are there");
   await Promise.all([second.server.kill(), third.server.kill()]);
   await waitUntil("x-0 notices", async () => ((await first.probe("/readyz")).status === 503 ? true : undefined));
@@ -275,27 +296,27 @@ async function losesQuorum(world: World): Promise<void> {
   );
   await Promise.all([second.start(), third.start()]);
   for (const pod of [first, second, third]) await pod.reaches("Running");
-  await agree(world, "with quorum again");
+  await checkAgreement(testCluster, "with quorum again");
 }
 
 /** The disk of x-2 is empty: its old id must not come back, by no permit. */
-async function wipedDisk(world: World): Promise<void> {
-  const { operator } = world;
-  const pod = mustPod(world, "x-2");
-  const old = BigInt(`0x${(await pod.identity()).memberId ?? "0"}`);
+async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
+  const pod = mustPod(testCluster, "x-2");
+  const oldId = BigInt(`0x${(await pod.identity()).memberId ?? "0"}`);
   await pod.server.kill();
   rmSync(pod.server.dataDir, { recursive: true });
   await pod.start();
   verdicts.check((await pod.identity()).volume === "Empty", "a wiped disk is Empty, and the member waits");
-  const replayed = await operator.joinPermit(pod, old);
+  const replayed = await operator.joinPermit(pod, oldId);
   const { status } = await operator.offer(pod, replayed);
   const stuck = await pod.reaches("Waiting");
   verdicts.check(
     status === 200 && stuck.volume === "Granted" && (stuck.message ?? "").includes("has run before"),
     `a permit under the old id leads to no start: ${stuck.message ?? ""}`,
   );
-  const id = await operator.startReplace(pod, old);
-  const fresh = world.put(pod.recreated({ uid: "x-2-uid-2" }));
+  const id = await operator.startReplace(pod, oldId);
+  const fresh = testCluster.put(pod.recreated({ uid: "x-2-uid-2" }));
   await pod.server.kill();
   await fresh.start();
   const granted = await fresh.identity();
@@ -303,100 +324,106 @@ async function wipedDisk(world: World): Promise<void> {
     granted.phase === "Waiting" && granted.volume === "Granted",
     `another pod waits: ${granted.message ?? ""}`,
   );
-  const wrongId = operator.signer.sign(await operator.joinPermit(fresh, old));
+  const oldIdPermit = operator.signer.sign(await operator.joinPermit(fresh, oldId));
   verdicts.check(
-    (await fresh.permit(wrongId)).status === 200,
+    (await fresh.permit(oldIdPermit)).status === 200,
     "a permit under the old id, while the learner has its URL, is tried",
   );
   const starting = await waitUntil("it says why", async () => {
-    const now = await fresh.identity();
-    return (now.message ?? "").includes("start it with the ID that the cluster lists") ? now : undefined;
+    const current = await fresh.identity();
+    return (current.message ?? "").includes("start it with the ID that the cluster lists") ? current : undefined;
   });
   verdicts.check(starting.volume === "Granted", `and fails: ${starting.message ?? ""}`);
-  const third = world.put(fresh.recreated({ uid: "x-2-uid-3" }));
+  const third = testCluster.put(fresh.recreated({ uid: "x-2-uid-3" }));
   await fresh.server.kill();
   await third.start();
   const offered = await operator.offer(third, await operator.joinPermit(third, id));
   verdicts.check(offered.status === 200, "a Join permit for the learner that takes its place is taken");
   const running = await third.reaches("Running");
-  await operator.finishReplace(third, old);
+  await operator.finishReplace(third, oldId);
   const ids = (await operator.members()).map(({ ID }) => ID);
   verdicts.check(
-    running.memberId === hexId(id) && ids.includes(id) && !ids.includes(old) && ids.length === 3,
-    `it has taken the place of ${hexId(old)} as ${hexId(id)}`,
+    running.memberId === hexId(id) && ids.includes(id) && !ids.includes(oldId) && ids.length === 3,
+    `it has taken the place of ${hexId(oldId)} as ${hexId(id)}`,
   );
   // It refuses the read until it has applied its own promotion; its first answer counts.
   verdicts.check(await waitUntil(`${third.name} answers a read`, () => hasKeys(third, "a")), "it has all the data");
-  await agree(world, "after the disk was replaced");
+  await checkAgreement(testCluster, "after the disk was replaced");
 }
 
 /** The log of x-1 is gone, and its owner file says that there was one. */
-async function lostLog(world: World): Promise<void> {
-  const { operator } = world;
+async function checkLostWal(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
   const { signer } = operator;
-  const pod = mustPod(world, "x-1");
-  const old = BigInt(`0x${(await pod.identity()).memberId ?? "0"}`);
+  const pod = mustPod(testCluster, "x-1");
+  const formerId = BigInt(`0x${(await pod.identity()).memberId ?? "0"}`);
   await pod.server.kill();
   rmSync(join(pod.server.dataDir, "member"), { recursive: true });
   await pod.start();
   const lost = await pod.identity();
   verdicts.check(
-    lost.phase === "Waiting" && lost.volume === "Lost" && lost.memberId === hexId(old),
+    lost.phase === "Waiting" && lost.volume === "Lost" && lost.memberId === hexId(formerId),
     `lost data are not started without: ${lost.message ?? ""}`,
   );
   const owner = JSON.parse(readFileSync(join(pod.server.dataDir, "owner.json"), "utf8")) as { permit: PermitFields };
-  await refused(pod, "the permit that it had", signer.sign(owner.permit), 409, "the permit has been used");
-  await refused(pod, "a New permit", signer.sign(operator.newPermit(pod)), 409, "would create a second cluster");
-  const oldId = signer.sign(await operator.joinPermit(pod, old));
-  await refused(pod, "a Join permit under the old id", oldId, 409, "must not rejoin without its WAL");
-  const elsewhere = signer.sign(await operator.joinPermit(pod, old + 1n, { etcdClusterId: "1" }));
-  await refused(pod, "a Join permit for another cluster", elsewhere, 409, "is for another cluster");
-  const id = await operator.startReplace(pod, old);
+  await checkRejected(pod, "the permit that it had", signer.sign(owner.permit), 409, "the permit has been used");
+  await checkRejected(pod, "a New permit", signer.sign(operator.newPermit(pod)), 409, "would create a second cluster");
+  const oldIdPermit = signer.sign(await operator.joinPermit(pod, formerId));
+  await checkRejected(pod, "a Join permit under the old id", oldIdPermit, 409, "must not rejoin without its WAL");
+  const otherClusterPermit = signer.sign(await operator.joinPermit(pod, formerId + 1n, { etcdClusterId: "1" }));
+  await checkRejected(pod, "a Join permit for another cluster", otherClusterPermit, 409, "is for another cluster");
+  const id = await operator.startReplace(pod, formerId);
   const offered = await operator.offer(pod, await operator.joinPermit(pod, id));
   await pod.reaches("Running");
-  await operator.finishReplace(pod, old);
-  verdicts.check(offered.status === 200, `under a new id it joins: ${hexId(old)} is now ${hexId(id)}`);
-  await agree(world, "after the lost log was replaced");
+  await operator.finishReplace(pod, formerId);
+  verdicts.check(offered.status === 200, `under a new id it joins: ${hexId(formerId)} is now ${hexId(id)}`);
+  await checkAgreement(testCluster, "after the lost log was replaced");
 }
 
-async function foreignVolume(world: World): Promise<void> {
-  const pod = mustPod(world, "x-2");
+async function checkForeignVolume(testCluster: TestCluster): Promise<void> {
+  const pod = mustPod(testCluster, "x-2");
   await pod.server.stop();
   const before = filesIn(pod.server.dataDir);
-  const otherCluster = { ...world.cluster, clusterUid: "other-uid" };
-  const cases: readonly (readonly [what: string, pod: Pod, sentence: string])[] = [
+  const otherCluster = { ...testCluster.cluster, clusterUid: "other-uid" };
+  const cases: readonly (readonly [description: string, pod: Pod, expectedMessage: string])[] = [
     ["another pod", pod.recreated({ name: "x-7", uid: "x-7-uid" }), "belongs to pod x-2"],
     ["a pod of another cluster", pod.recreated({ cluster: otherCluster, uid: "y" }), "of cluster life-uid"],
   ];
-  for (const [what, other, sentence] of cases) {
-    world.put(other);
+  for (const [description, other, expectedMessage] of cases) {
+    testCluster.put(other);
     await other.start();
     const { phase, volume, message = "" } = await other.identity();
     verdicts.check(
-      phase === "Waiting" && volume === "Foreign" && message.includes(sentence),
-      `${what} does not touch the volume: ${message}`,
+      phase === "Waiting" && volume === "Foreign" && message.includes(expectedMessage),
+      `${description} does not touch the volume: ${message}`,
     );
-    const permit = new HandOperator(other === cases[1]?.[1] ? "other-uid" : "life-uid", () => []).newPermit(other);
-    await refused(other, "a permit there", world.operator.signer.sign(permit), 409, "the volume is left untouched");
+    const permit = new ManualOperator(other === cases[1]?.[1] ? "other-uid" : "life-uid", () => []).newPermit(other);
+    await checkRejected(
+      other,
+      "a permit there",
+      testCluster.operator.signer.sign(permit),
+      409,
+      "the volume is left untouched",
+    );
     await other.server.stop();
-    world.pods.delete("x-7");
-    world.put(pod);
+    testCluster.pods.delete("x-7");
+    testCluster.put(pod);
   }
   verdicts.check(filesIn(pod.server.dataDir) === before, "the volume is as it was");
-  const orphan = await world.pod("x-5");
+  const orphan = await testCluster.pod("x-5");
   cpSync(join(pod.server.dataDir, "member"), join(orphan.server.dataDir, "member"), { recursive: true });
   await orphan.start();
   const { volume, message = "" } = await orphan.identity();
   verdicts.check(volume === "Foreign" && message.includes("no owner.json"), `data without an owner file: ${message}`);
   await orphan.server.kill();
-  world.pods.delete("x-5");
+  testCluster.pods.delete("x-5");
   await pod.start();
   await pod.reaches("Running");
 }
 
-async function removed(world: World): Promise<void> {
-  const { operator } = world;
-  const pod = mustPod(world, "x-1");
+async function checkRemovedMember(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
+  const pod = mustPod(testCluster, "x-1");
   const id = BigInt(`0x${(await pod.identity()).memberId ?? "0"}`);
   await operator.remove(id);
   for (const when of ["at once", "after a restart"]) {
@@ -408,27 +435,27 @@ async function removed(world: World): Promise<void> {
     );
     verdicts.check(metrics.status === 200, "its metrics can be read");
     const permit = operator.signer.sign(operator.newPermit(pod));
-    await refused(pod, "a New permit", permit, 409, "was removed from the cluster");
+    await checkRejected(pod, "a New permit", permit, 409, "was removed from the cluster");
     await pod.server.kill();
     await pod.start();
   }
   await pod.reaches("Waiting");
   await pod.server.stop();
   verdicts.check(pod.server.exit === 0, "SIGTERM ends it with status 0");
-  world.pods.delete("x-1");
-  await agree(world, "without the removed member");
+  testCluster.pods.delete("x-1");
+  await checkAgreement(testCluster, "without the removed member");
 }
 
 /** The EtcdCluster was deleted, its volumes stayed, and the same manifest is applied again. */
-async function adopted(world: World): Promise<void> {
-  const { clusterUid: former } = world.cluster;
-  const operator = new HandOperator("next-uid", () => world.running);
-  const cluster = { ...world.cluster, clusterUid: "next-uid", publicKey: operator.signer.publicKey };
-  const left = world.running;
-  const ids = new Map(await Promise.all(left.map(async (pod) => [pod.name, await pod.identity()] as const)));
-  await Promise.all(left.map((pod) => pod.server.stop()));
-  for (const pod of left) await world.put(pod.recreated({ cluster, uid: `${pod.name}-next` })).start();
-  for (const pod of world.running) {
+async function checkAdoption(testCluster: TestCluster): Promise<void> {
+  const { clusterUid: former } = testCluster.cluster;
+  const operator = new ManualOperator("next-uid", () => testCluster.running);
+  const cluster = { ...testCluster.cluster, clusterUid: "next-uid", publicKey: operator.signer.publicKey };
+  const retained = testCluster.running;
+  const ids = new Map(await Promise.all(retained.map(async (pod) => [pod.name, await pod.identity()] as const)));
+  await Promise.all(retained.map((pod) => pod.server.stop()));
+  for (const pod of retained) await testCluster.put(pod.recreated({ cluster, uid: `${pod.name}-next` })).start();
+  for (const pod of testCluster.running) {
     const { memberId, etcdClusterId } = ids.get(pod.name) ?? {};
     const found = await pod.identity();
     verdicts.check(
@@ -436,58 +463,72 @@ async function adopted(world: World): Promise<void> {
       `${pod.name} says whose the volume is: ${JSON.stringify(found)}`,
     );
     const permit = operator.newPermit(pod, { mode: "Adopt", memberId, etcdClusterId, formerClusterUid: former });
-    const another = operator.signer.sign({ ...permit, memberId: "1" });
-    await refused(pod, "an Adopt permit for another member", another, 409, "the permit is for member 1");
-    const ofAnother = operator.signer.sign({ ...permit, formerClusterUid: "y" });
-    await refused(pod, "one for another EtcdCluster's", ofAnother, 409, "the permit is for a volume of cluster y");
+    const otherMemberPermit = operator.signer.sign({ ...permit, memberId: "1" });
+    await checkRejected(
+      pod,
+      "an Adopt permit for another member",
+      otherMemberPermit,
+      409,
+      "the permit is for member 1",
+    );
+    const otherClusterPermit = operator.signer.sign({ ...permit, formerClusterUid: "y" });
+    await checkRejected(
+      pod,
+      "one for another EtcdCluster's",
+      otherClusterPermit,
+      409,
+      "the permit is for a volume of cluster y",
+    );
     const { error } = await operator.offer(pod, permit);
     verdicts.check(error === "", `${pod.name} takes its Adopt permit ${error}`);
-    await refused(pod, "a New permit beside it", operator.signer.sign(operator.newPermit(pod)), 409, "");
+    await checkRejected(pod, "a New permit beside it", operator.signer.sign(operator.newPermit(pod)), 409, "");
   }
-  for (const pod of world.running) {
+  for (const pod of testCluster.running) {
     const { memberId, etcdClusterId } = await pod.reaches("Running");
     const before = ids.get(pod.name);
     const isSame = memberId === before?.memberId && etcdClusterId === before?.etcdClusterId;
     verdicts.check(isSame && (await hasKeys(pod, "a")), `${pod.name} goes on as the member that it was, with its data`);
   }
-  await agree(world, "adopted by another EtcdCluster");
-  const [first] = world.running;
+  await checkAgreement(testCluster, "adopted by another EtcdCluster");
+  const [first] = testCluster.running;
   if (!first) throw new Error("nobody runs");
   await first.server.kill();
   await first.start();
   await first.reaches("Running");
   verdicts.check(true, "after kill -9 it needs no permit");
   await first.server.stop();
-  const back = await first.recreated({ cluster: world.cluster }).start();
+  const formerPod = await first.recreated({ cluster: testCluster.cluster }).start();
   verdicts.check(
-    (await back.identity()).volume === "Foreign",
+    (await formerPod.identity()).volume === "Foreign",
     "for the former EtcdCluster the volume is another's now",
   );
-  await back.server.stop();
+  await formerPod.server.stop();
 }
 
 // ---- kill -9 between any two steps of a start
 
-async function kills(world: World): Promise<void> {
-  const { operator } = world;
-  let seed = await world.pod("x-0");
-  for (const step of STEPS) seed = await killedSeed(world, step);
-  await write(world, "k");
+async function testKills(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
+  let seed = await testCluster.pod("x-0");
+  for (const step of STEPS) seed = await checkKilledSeed(testCluster, step);
+  await write(testCluster, "k");
   const clusterId = (await seed.identity()).etcdClusterId;
-  for (const step of STEPS) await killedJoin(world, step);
-  await replacedAtGranted(world);
-  const ids = new Set((await Promise.all(world.running.map((pod) => pod.identity()))).map((now) => now.etcdClusterId));
+  for (const step of STEPS) await checkKilledJoin(testCluster, step);
+  await checkReplacedGrantedPod(testCluster);
+  const ids = new Set(
+    (await Promise.all(testCluster.running.map((pod) => pod.identity()))).map((current) => current.etcdClusterId),
+  );
   verdicts.check(ids.size === 1 && ids.has(clusterId), `there is one cluster, ${String(clusterId)}`);
   verdicts.check((await operator.members()).length === 1, "and its members are those that were added");
 }
 
 /** A seed on a fresh volume that dies at a step; what starts afterwards is the member that it was to be. */
-async function killedSeed(world: World, step: MemberStep): Promise<Pod> {
-  const { operator } = world;
-  const before = world.pods.get("x-0");
+async function checkKilledSeed(testCluster: TestCluster, step: MemberStep): Promise<Pod> {
+  const { operator } = testCluster;
+  const before = testCluster.pods.get("x-0");
   await before?.server.kill();
-  rmSync(join(world.folder, "x-0", "data"), { recursive: true, force: true });
-  const pod = await world.pod("x-0");
+  rmSync(join(testCluster.folder, "x-0", "data"), { recursive: true, force: true });
+  const pod = await testCluster.pod("x-0");
   const dying = await pod.recreated({ killAt: step }).start();
   const permit = operator.newPermit(pod);
   await operator.offer(dying, permit).catch(() => undefined);
@@ -507,9 +548,9 @@ async function killedSeed(world: World, step: MemberStep): Promise<Pod> {
   return pod;
 }
 
-async function killedJoin(world: World, step: MemberStep): Promise<void> {
-  const { operator } = world;
-  const pod = await world.pod(`x-${String(STEPS.indexOf(step) + 1)}`);
+async function checkKilledJoin(testCluster: TestCluster, step: MemberStep): Promise<void> {
+  const { operator } = testCluster;
+  const pod = await testCluster.pod(`x-${String(STEPS.indexOf(step) + 1)}`);
   const dying = await pod.recreated({ killAt: step }).start();
   const id = await operator.addLearner(pod);
   const permit = await operator.joinPermit(pod, id);
@@ -519,29 +560,31 @@ async function killedJoin(world: World, step: MemberStep): Promise<void> {
   if (step === "permit-accepted") await operator.offer(pod, permit);
   const running = await pod.reaches("Running");
   verdicts.check(
-    dying.server.exit === "SIGKILL" && running.memberId === hexId(id) && (await hasKeysSoon(pod, "k")),
+    dying.server.exit === "SIGKILL" && running.memberId === hexId(id) && (await waitForKeys(pod, "k")),
     `learner killed at ${step}: it joins as ${hexId(id)} and has the data`,
   );
   await operator.remove(id);
   await pod.reaches("Waiting");
   await pod.server.kill();
-  world.pods.delete(pod.name);
+  testCluster.pods.delete(pod.name);
 }
 
 /** The pod is gone, with a permit in its volume that nobody has heard of: the next pod gets one of its own. */
-async function replacedAtGranted(world: World): Promise<void> {
-  const { operator } = world;
-  const first = await world.pod("x-9");
+async function checkReplacedGrantedPod(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
+  const first = await testCluster.pod("x-9");
   const dying = await first.recreated({ killAt: "log-written" }).start();
   const id = await operator.addLearner(first);
   await operator.offer(dying, await operator.joinPermit(first, id)).catch(() => undefined);
   await dying.server.ended();
-  const next = world.put(first.recreated({ uid: "x-9-uid-2" }));
+  const next = testCluster.put(first.recreated({ uid: "x-9-uid-2" }));
   await next.start();
-  const waits = await next.identity();
+  const waitingIdentity = await next.identity();
   verdicts.check(
-    waits.phase === "Waiting" && waits.volume === "Granted" && existsSync(join(next.server.dataDir, "member/wal")),
-    `a log that nobody has heard of is not started by another pod: ${waits.message ?? ""}`,
+    waitingIdentity.phase === "Waiting" &&
+      waitingIdentity.volume === "Granted" &&
+      existsSync(join(next.server.dataDir, "member/wal")),
+    `a log that nobody has heard of is not started by another pod: ${waitingIdentity.message ?? ""}`,
   );
   await operator.offer(next, await operator.joinPermit(next, id));
   const running = await next.reaches("Running");
@@ -549,14 +592,14 @@ async function replacedAtGranted(world: World): Promise<void> {
   await operator.remove(id);
   await next.reaches("Waiting");
   await next.server.kill();
-  world.pods.delete(next.name);
+  testCluster.pods.delete(next.name);
 }
 
 // ---- restore
 
-async function restore(world: World): Promise<void> {
-  const { operator } = world;
-  const pod = await world.pod("x-0");
+async function testRestore(testCluster: TestCluster): Promise<void> {
+  const { operator } = testCluster;
+  const pod = await testCluster.pod("x-0");
   const marker = restoreInto(pod, "restore-uid", "another-uid");
   await pod.start();
   const foreign = await pod.identity();
@@ -564,10 +607,10 @@ async function restore(world: World): Promise<void> {
   await pod.server.kill();
   writeFileSync(marker, JSON.stringify({ clusterUid: "restore-uid", backup: "nightly" }));
   await pod.start();
-  const waits = await pod.identity();
-  verdicts.check(waits.volume === "Empty", `restored data wait: ${waits.message ?? ""}`);
-  const founding = operator.signer.sign(operator.newPermit(pod));
-  await refused(pod, "a New permit on restored data", founding, 409, "which a New permit would discard");
+  const waitingIdentity = await pod.identity();
+  verdicts.check(waitingIdentity.volume === "Empty", `restored data wait: ${waitingIdentity.message ?? ""}`);
+  const bootstrapPermit = operator.signer.sign(operator.newPermit(pod));
+  await checkRejected(pod, "a New permit on restored data", bootstrapPermit, 409, "which a New permit would discard");
   const dying = pod.recreated({ killAt: "granted" });
   await pod.server.kill();
   await dying.start();
@@ -577,30 +620,31 @@ async function restore(world: World): Promise<void> {
   await pod.reaches("Running");
   const { count } = await pod.server.client.range({ key: bytes("\0"), rangeEnd: bytes("\0"), countOnly: true });
   verdicts.check(count > 0n, `a Restore permit, killed at granted, starts them: ${String(count)} keys`);
-  const joined = await (await world.pod("x-1")).start();
+  const joined = await (await testCluster.pod("x-1")).start();
   await operator.join(joined);
-  await agree(world, "restored, and one joined");
-  await otherMembersLog(world);
+  await checkAgreement(testCluster, "restored, and one joined");
+  await checkOtherMembersWal(testCluster);
 }
 
 /** A restore that was made with another name: the log is not the member's that the permit means. */
-async function otherMembersLog(world: World): Promise<void> {
-  const pod = await world.pod("x-4");
+async function checkOtherMembersWal(testCluster: TestCluster): Promise<void> {
+  const pod = await testCluster.pod("x-4");
   restoreInto(pod, "some-other-token", "restore-uid");
   await pod.start();
-  await world.operator.offer(pod, world.operator.newPermit(pod, { mode: "Restore" }));
-  const waits = await pod.reaches("Waiting");
+  await testCluster.operator.offer(pod, testCluster.operator.newPermit(pod, { mode: "Restore" }));
+  const waitingIdentity = await pod.reaches("Waiting");
   verdicts.check(
-    waits.volume === "Granted" && (waits.message ?? "").includes("the WAL in the volume belongs to member"),
-    `data restored under another token are not started: ${waits.message ?? ""}`,
+    waitingIdentity.volume === "Granted" &&
+      (waitingIdentity.message ?? "").includes("the WAL in the volume belongs to member"),
+    `data restored under another token are not started: ${waitingIdentity.message ?? ""}`,
   );
 }
 
 /** As the step before the member does it: beside first, then the marker, then the data by one rename. */
 function restoreInto(pod: Pod, token: string, clusterUid: string): string {
   const { dataDir, peerUrl } = pod.server;
-  const beside = join(dataDir, "restoring");
-  const own = ["--name", pod.name, "--initial-advertise-peer-urls", peerUrl];
+  const stagingDir = join(dataDir, "restoring");
+  const memberFlags = ["--name", pod.name, "--initial-advertise-peer-urls", peerUrl];
   const cluster = ["--initial-cluster", `${pod.name}=${peerUrl}`, "--initial-cluster-token", token];
   const { status, stderr } = kvorumTool(
     "etcdutl",
@@ -608,14 +652,14 @@ function restoreInto(pod: Pod, token: string, clusterUid: string): string {
     "restore",
     SNAPSHOT,
     "--data-dir",
-    beside,
-    ...own,
+    stagingDir,
+    ...memberFlags,
     ...cluster,
   );
   if (status !== 0) throw new Error(stderr);
   const marker = join(dataDir, "restored.json");
   writeFileSync(marker, JSON.stringify({ clusterUid, backup: "nightly" }));
-  renameSync(join(beside, "member"), join(dataDir, "member"));
+  renameSync(join(stagingDir, "member"), join(dataDir, "member"));
   return marker;
 }
 
@@ -627,7 +671,7 @@ function isAsPermitted(identity: IdentityResponse, permit: PermitFields, listed:
 }
 
 /** Whether the log of a pod that was told to stop shows another leader after that. */
-function handedOver(pod: Pod, memberId: string | undefined): boolean {
+function hasTransferredLeadership(pod: Pod, memberId: string | undefined): boolean {
   const lines = readFileSync(pod.server.logPath, "utf8").trimEnd().split("\n");
   const after = lines.slice(lines.findLastIndex((line) => line.includes("received signal")));
   return after.some((line) => {
@@ -636,15 +680,15 @@ function handedOver(pod: Pod, memberId: string | undefined): boolean {
   });
 }
 
-function mustPod(world: World, name: string): Pod {
-  const pod = world.pods.get(name);
+function mustPod(testCluster: TestCluster, name: string): Pod {
+  const pod = testCluster.pods.get(name);
   if (!pod) throw new Error(`there is no ${name}`);
   return pod;
 }
 
-function leaderOf(world: World): Promise<Pod> {
+function waitForLeader(testCluster: TestCluster): Promise<Pod> {
   return waitUntil("there is a leader", async () => {
-    for (const pod of world.running) {
+    for (const pod of testCluster.running) {
       const status = await pod.server.client.status(1000).catch(() => undefined);
       if (status?.header && status.leader !== 0n && status.leader === status.header.memberId) return pod;
     }
@@ -652,7 +696,7 @@ function leaderOf(world: World): Promise<Pod> {
   });
 }
 
-async function hasKeysSoon(pod: Pod, prefix: string): Promise<boolean> {
+async function waitForKeys(pod: Pod, prefix: string): Promise<boolean> {
   // A learner serves its own state only.
   const request = { key: bytes(`${prefix}/`), rangeEnd: bytes(`${prefix}0`), countOnly: true, serializable: true };
   return waitUntil(`${pod.name} has the keys`, async () => {
@@ -668,14 +712,14 @@ function filesIn(folder: string): string {
     .join("\n");
 }
 
-function isWanted(part: string): boolean {
+function isSelected(part: string): boolean {
   return values.only === undefined || values.only === part;
 }
 
 await verdicts.conclude(async () => {
-  if (isWanted("life")) await inWorld("life-uid", life);
-  if (isWanted("kills")) await inWorld("kills-uid", kills);
-  if (isWanted("restore")) await inWorld("restore-uid", restore);
+  if (isSelected("life")) await withTestCluster("life-uid", testLifecycle);
+  if (isSelected("kills")) await withTestCluster("kills-uid", testKills);
+  if (isSelected("restore")) await withTestCluster("restore-uid", testRestore);
 });
 
 async function checkHealthPort(pod: Pod, expected: string): Promise<void> {

@@ -29,7 +29,7 @@ const { values, binary } = harnessArguments(HELP, {
 
 const MEMBERS = 3;
 /** The suite's own pause. */
-const AWAY_MS = 20;
+const DOWNTIME_MS = 20;
 const READY_TIMEOUT_MS = 20_000;
 /** What the suite's proxy bears before it takes no connection any more. */
 const MAX_FAILURES = 16;
@@ -60,7 +60,7 @@ async function restartLoop(kills: number, perSecond: number, seed: number): Prom
   });
   // A member that hangs tells with SIGUSR2 where.
   if (binary.isKvorum) process.env["NODE_OPTIONS"] = `--report-on-signal --report-directory=${cluster.folder}`;
-  let isGood = false;
+  let hasPassed = false;
   try {
     await cluster.start();
     const load = new WriteLoad({
@@ -72,11 +72,11 @@ async function restartLoop(kills: number, perSecond: number, seed: number): Prom
     });
     load.start();
     await load.progress(READY_TIMEOUT_MS);
-    isGood = await killAndRestart({ cluster, proxies, load, kills, random: seededRandom(seed) });
+    hasPassed = await killAndRestart({ cluster, proxies, load, kills, random: seededRandom(seed) });
     await load.stop();
-    isGood = (await judge(cluster, load)) && isGood;
+    hasPassed = (await checkData(cluster, load)) && hasPassed;
   } finally {
-    await cluster.destroy(values.keep || !isGood);
+    await cluster.destroy(values.keep || !hasPassed);
     for (const proxy of proxies) proxy.stop();
   }
 }
@@ -102,10 +102,10 @@ async function killAndRestart({ cluster, proxies, load, kills, random }: Loop): 
     if (victim === leader) leadersKilled++;
     for (const proxy of proxies) proxy.takeFailures();
     await victim.kill();
-    await sleep(AWAY_MS);
+    await sleep(DOWNTIME_MS);
     const startMs = performance.now();
     victim.start();
-    await ready(victim);
+    await waitUntilReady(victim);
     readyMs.push(performance.now() - startMs);
     failures.push(proxies[index]?.takeFailures() ?? 0);
     await load.progress(READY_TIMEOUT_MS);
@@ -113,15 +113,18 @@ async function killAndRestart({ cluster, proxies, load, kills, random }: Loop): 
     if (killed % 20 === 0) console.log(`  ${String(killed)} kills, ${String(load.acknowledged)} writes acknowledged`);
   }
   console.log(
-    `a leader was killed ${String(leadersKilled)} times; from restart to ready: ${spread(readyMs)} ms; ` +
-      `connections to a member that was away, per restart: ${spread(failures)}`,
+    `a leader was killed ${String(leadersKilled)} times; from restart to ready: ${formatSpread(readyMs)} ms; ` +
+      `connections to a member that was away, per restart: ${formatSpread(failures)}`,
   );
-  const most = Math.max(...failures);
-  return verdicts.check(most <= MAX_FAILURES, `no restart saw more than ${String(MAX_FAILURES)}: ${String(most)}`);
+  const maxFailures = Math.max(...failures);
+  return verdicts.check(
+    maxFailures <= MAX_FAILURES,
+    `no restart saw more than ${String(MAX_FAILURES)}: ${String(maxFailures)}`,
+  );
 }
 
 /** Waits until the member serves. One that hangs writes down where, for whoever reads the files that are kept. */
-async function ready(member: ClusterMember): Promise<void> {
+async function waitUntilReady(member: ClusterMember): Promise<void> {
   try {
     await member.ready(READY_TIMEOUT_MS);
   } catch (error) {
@@ -139,20 +142,20 @@ async function compact({ client }: ClusterMember): Promise<void> {
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n });
 }
 
-async function judge(cluster: Cluster, load: WriteLoad): Promise<boolean> {
+async function checkData(cluster: Cluster, load: WriteLoad): Promise<boolean> {
   const { acknowledged, lost, wrong } = await load.verify((await cluster.leader()).client);
   const agreement = await hashAgreement(cluster.members);
-  const verdict = [
+  const results = [
     verdicts.check(
       acknowledged > 0 && lost.length + wrong.length === 0,
       `no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
     ),
     verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`),
   ];
-  return verdict.every(Boolean);
+  return results.every(Boolean);
 }
 
-function spread(figures: readonly number[]): string {
+function formatSpread(figures: readonly number[]): string {
   const sorted = figures.toSorted((a, b) => a - b);
   return `median ${(sorted[sorted.length >> 1] ?? 0).toFixed(0)}, most ${(sorted.at(-1) ?? 0).toFixed(0)}`;
 }

@@ -7,7 +7,7 @@ import { findCondition } from "../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../operator/types/cluster/etcd-cluster.ts";
 import { memberSecretName } from "../../operator/types/names.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { Nature } from "../simulation/operator/controllers/nature.ts";
+import { SimulatedEnvironment } from "../simulation/operator/controllers/nature.ts";
 import { SimulatedMembers } from "../simulation/operator/controllers/simulated-members.ts";
 import { StoredObjects } from "../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../support/fake-kube/fake-kube.ts";
@@ -18,8 +18,8 @@ const POD_BYTES = 6_000;
 /** kube-apiserver sends bookmarks about so often. */
 const BOOKMARK_MS = 60_000;
 /** How often nature goes on, and how much happens then at most. */
-const NATURE_MS = 5;
-const HAPPENINGS_MAX = 20;
+const STEP_INTERVAL_MS = 5;
+const MAX_STEPS_PER_INTERVAL = 20;
 
 export interface OperatorOptions {
   /** The folder of a build, or "source". */
@@ -33,17 +33,17 @@ export class SimulatedKubernetes implements AsyncDisposable {
   readonly kube = new FakeKube();
   readonly objects = new StoredObjects(this.kube.store);
   readonly members = new SimulatedMembers(() => Date.now());
-  readonly nature = new Nature(this.objects, this.members, () => Date.now(), {
+  readonly environment = new SimulatedEnvironment(this.objects, this.members, () => Date.now(), {
     network: "127.77",
     podFiller: "x".repeat(POD_BYTES),
   });
   readonly #endpoints = new MemberEndpoints(this.members);
-  readonly #over = new AbortController();
+  readonly #shutdown = new AbortController();
   #operator: ChildProcess | undefined;
-  #going: Promise<void> | undefined;
+  #simulationLoop: Promise<void> | undefined;
 
   /** Whether every cluster has three ready members and matches its spec. */
-  get isFounded(): boolean {
+  get isBootstrapped(): boolean {
     return this.objects.list("clusters").every((object) => {
       const { status } = object as unknown as EtcdCluster;
       return status?.readyReplicas === 3 && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
@@ -64,25 +64,25 @@ export class SimulatedKubernetes implements AsyncDisposable {
       execArgv: [...nodeFlags, "--expose-gc"],
       stdio: ["ignore", "inherit", "ignore", "ipc"],
     });
-    this.#going = this.#letNatureGoOn();
+    this.#simulationLoop = this.#runSimulation();
     return this.#operator;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#over.abort();
+    this.#shutdown.abort();
     this.#operator?.kill("SIGKILL");
-    await this.#going;
+    await this.#simulationLoop;
     this.#endpoints.close();
     await this.kube.down();
   }
 
-  async #letNatureGoOn(): Promise<void> {
-    const secretOf = (cluster: string): SecretData | undefined =>
+  async #runSimulation(): Promise<void> {
+    const findSecret = (cluster: string): SecretData | undefined =>
       this.objects.find("secrets", memberSecretName(cluster, 0))?.["data"] as SecretData | undefined;
-    while (!this.#over.signal.aborted) {
-      for (let count = 0; count < HAPPENINGS_MAX && this.nature.step() !== undefined; count++)
-        await this.#endpoints.listen(secretOf);
-      await sleep(NATURE_MS);
+    while (!this.#shutdown.signal.aborted) {
+      for (let count = 0; count < MAX_STEPS_PER_INTERVAL && this.environment.step() !== undefined; count++)
+        await this.#endpoints.listen(findSecret);
+      await sleep(STEP_INTERVAL_MS);
     }
   }
 }

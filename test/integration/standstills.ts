@@ -10,7 +10,7 @@ import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { LeaseOwner } from "./standstills/lease-owner.ts";
-import { LockRecord, rivalForLock } from "./standstills/lock-rival.ts";
+import { LockRecord, contendForLock } from "./standstills/lock-rival.ts";
 
 const HELP = `npm run suite -- standstills [options]
 
@@ -32,9 +32,9 @@ const RECOVERY_TIMEOUT_MS = 60_000;
 const LEASE_TTLS_MS = [4000, 5000, 8000, 15_000];
 const PREFIX = "standstill";
 const verdicts = new Verdicts();
-await verdicts.conclude(() => standstills(Number(values.seconds), Number(values.seed)));
+await verdicts.conclude(() => testProcessPauses(Number(values.seconds), Number(values.seed)));
 
-async function standstills(seconds: number, seed: number): Promise<void> {
+async function testProcessPauses(seconds: number, seed: number): Promise<void> {
   console.log(`${binary.name}: ${String(seconds)} s of standstills, --seed ${String(seed)}`);
   const cluster = await Cluster.create({ binary, size: 3 });
   try {
@@ -50,26 +50,26 @@ async function standstills(seconds: number, seed: number): Promise<void> {
     const watches = cluster.endpoints.map((endpoint) => watchAll(endpoint));
     const owners = LEASE_TTLS_MS.map((ttlMs) => new LeaseOwner(cluster.endpoints, ttlMs, isOver));
     const record = new LockRecord();
-    const rivals = ["a", "b", "c"].map((name) => rivalForLock(name, cluster.endpoints, record, isOver));
-    const clients = Promise.all([...owners.map((owner) => owner.run()), ...rivals]);
+    const contenders = ["a", "b", "c"].map((name) => contendForLock(name, cluster.endpoints, record, isOver));
+    const clients = Promise.all([...owners.map((owner) => owner.run()), ...contenders]);
     load.start();
-    await stopAndGo(cluster, 1000 * seconds, seededRandom(seed));
+    await pauseRandomMembers(cluster, 1000 * seconds, seededRandom(seed));
     await load.progress(RECOVERY_TIMEOUT_MS);
     state.isOver = true;
     await clients;
     await load.stop();
-    await judge(cluster, load, owners, record);
-    await judgeWatches(cluster, watches);
+    await checkResults(cluster, load, owners, record);
+    await checkWatches(cluster, watches);
   } finally {
     await cluster.destroy(values.keep || verdicts.hasFailed);
   }
 }
 
 /** One at a time, the leader more often than the others; now and then a second one joins it, and there is no quorum. */
-async function stopAndGo(cluster: Cluster, lengthMs: number, random: Random): Promise<void> {
-  const endMs = performance.now() + lengthMs;
+async function pauseRandomMembers(cluster: Cluster, durationMs: number, random: Random): Promise<void> {
+  const endMs = performance.now() + durationMs;
   let count = 0;
-  const standStill = async (index: number): Promise<void> => {
+  const pause = async (index: number): Promise<void> => {
     const member = cluster.member(index);
     member.signal("SIGSTOP");
     await sleep(Math.max(SHORTEST_MS, Math.min(random.below(LONGEST_MS), endMs - performance.now())));
@@ -80,14 +80,14 @@ async function stopAndGo(cluster: Cluster, lengthMs: number, random: Random): Pr
     await sleep(random.below(2000));
     const leader = await cluster.leader(RECOVERY_TIMEOUT_MS);
     const first = random.below(2) === 0 ? cluster.members.indexOf(leader) : random.below(3);
-    const standing = [standStill(first)];
-    if (random.below(6) === 0) standing.push(standStill((first + 1) % 3));
-    await Promise.all(standing);
+    const pauses = [pause(first)];
+    if (random.below(6) === 0) pauses.push(pause((first + 1) % 3));
+    await Promise.all(pauses);
   }
   console.log(`${String(count)} standstills`);
 }
 
-async function judge(
+async function checkResults(
   cluster: Cluster,
   load: WriteLoad,
   owners: readonly LeaseOwner[],
@@ -105,17 +105,17 @@ async function judge(
     renewals > 0 && expired.length === 0,
     `no lease expired that was renewed, ${String(renewals)} times ${expired.join("; ")}`,
   );
-  const doubles = record.doubles.join("; ");
+  const overlaps = record.overlaps.join("; ");
   verdicts.check(
-    record.held > 0 && doubles === "",
-    `the lock was held by one at a time, ${String(record.held)} times ${doubles}`,
+    record.acquisitions > 0 && overlaps === "",
+    `the lock was held by one at a time, ${String(record.acquisitions)} times ${overlaps}`,
   );
   const agreement = await hashAgreement(cluster.members);
   verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
 }
 
 interface Watch {
-  readonly seen: string[];
+  readonly received: string[];
   readonly end: () => Promise<void>;
 }
 
@@ -123,11 +123,11 @@ interface Watch {
 function watchAll(endpoint: string): Watch {
   const client = new Client({ endpoints: [endpoint] });
   const abort = new AbortController();
-  const seen: string[] = [];
+  const received: string[] = [];
   const range = { key: bytes(`${PREFIX}/`), rangeEnd: bytes(`${PREFIX}0`), startRevision: 1 };
   const watching = (async () => {
     for await (const { events } of watchChanges(client, { ...range, signal: abort.signal })) {
-      for (const { kv } of events) seen.push(`${String(kv?.modRevision)} ${Buffer.from(kv?.key ?? []).toString()}`);
+      for (const { kv } of events) received.push(`${String(kv?.modRevision)} ${Buffer.from(kv?.key ?? []).toString()}`);
     }
   })();
   const end = async (): Promise<void> => {
@@ -135,26 +135,26 @@ function watchAll(endpoint: string): Watch {
     await watching;
     client.close();
   };
-  return { seen, end };
+  return { received, end };
 }
 
 /** They are complete when they agree with a watch that is made now and has nothing to miss. */
-async function judgeWatches(cluster: Cluster, watches: readonly Watch[]): Promise<void> {
-  const whole = watchAll((await cluster.leader(RECOVERY_TIMEOUT_MS)).clientUrl);
+async function checkWatches(cluster: Cluster, watches: readonly Watch[]): Promise<void> {
+  const reference = watchAll((await cluster.leader(RECOVERY_TIMEOUT_MS)).clientUrl);
   const { kvs } = await cluster
     .member(0)
     .client.range({ key: bytes(`${PREFIX}/`), rangeEnd: bytes(`${PREFIX}0`) }, 60_000);
   // A write that was tried again is two events of one key: the newest one is the end, not a count of keys.
-  const last = kvs.reduce((newest, { modRevision }) => (modRevision > newest ? modRevision : newest), 0n);
+  const lastRevision = kvs.reduce((newest, { modRevision }) => (modRevision > newest ? modRevision : newest), 0n);
   const deadlineMs = performance.now() + RECOVERY_TIMEOUT_MS;
-  const all = [whole, ...watches];
-  const isAtEnd = ({ seen }: Watch): boolean => seen.at(-1)?.startsWith(`${String(last)} `) ?? false;
+  const all = [reference, ...watches];
+  const isAtEnd = ({ received }: Watch): boolean => received.at(-1)?.startsWith(`${String(lastRevision)} `) ?? false;
   while (!all.every(isAtEnd) && performance.now() < deadlineMs) await sleep(100);
   await Promise.all(all.map(({ end }) => end()));
-  const expected = whole.seen.join("\n");
-  const isComplete = watches.every(({ seen }) => seen.join("\n") === expected);
+  const expected = reference.received.join("\n");
+  const isComplete = watches.every(({ received }) => received.join("\n") === expected);
   verdicts.check(
-    isComplete && isAtEnd(whole) && whole.seen.length >= kvs.length,
-    `every watch told of all ${String(whole.seen.length)} writes, in order`,
+    isComplete && isAtEnd(reference) && reference.received.length >= kvs.length,
+    `every watch told of all ${String(reference.received.length)} writes, in order`,
   );
 }

@@ -14,13 +14,13 @@ const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") 
 
 test("a store holds none of its files while it reopens after a full disk, and holds them again afterwards", async () => {
   const folder = join(tempFolder(), "db");
-  const openMeanwhile: (readonly string[])[] = [];
+  const openDuringReopen: (readonly string[])[] = [];
   const release = (): Promise<void> => {
-    openMeanwhile.push(openFilesIn(folder));
+    openDuringReopen.push(openFilesIn(folder));
     return Promise.resolve();
   };
-  const spare = { ensureReserved: () => Promise.resolve(true), release, reserve: () => {} };
-  const store = await openLeveldownStore(folder, { reservedSpace: spare as never, onUnreadable: () => {} });
+  const reservedSpace = { ensureReserved: () => Promise.resolve(true), release, reserve: () => {} };
+  const store = await openLeveldownStore(folder, { reservedSpace: reservedSpace as never, onUnreadable: () => {} });
   const row = { key: Buffer.from("a"), value: Buffer.from("1") };
   await store.write([row], { sync: true });
   // LevelDB maps its tables and closes them: one that is open is held.
@@ -31,7 +31,7 @@ test("a store holds none of its files while it reopens after a full disk, and ho
     process.nextTick(done, new Error("IO error: /d/000005.ldb: No space left on device"));
   });
   await store.write([row], { sync: true });
-  expect(openMeanwhile).toEqual([[]]);
+  expect(openDuringReopen).toEqual([[]]);
   await expect.poll(heldTables).not.toEqual([]);
   await store.close();
   expect(openFilesIn(folder)).toEqual([]);

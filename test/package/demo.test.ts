@@ -1,16 +1,16 @@
 import { expect, test } from "vitest";
-import { packedKvorum, projectWith, typed } from "../support/installed-kvorum.ts";
+import { packKvorum, installInNewProject, runInShell } from "../support/installed-kvorum.ts";
 
 test("an installed package runs the demo on this machine, and removes it", { timeout: 3_600_000 }, async () => {
-  const { folder } = await projectWith(await packedKvorum());
+  const { folder } = await installInNewProject(await packKvorum());
   try {
-    const { stdout } = await typed("npx kvorum demo --on machine", folder);
+    const { stdout } = await runInShell("npx kvorum demo --on machine", folder);
     expect(stdout).toContain("Wrote 5 keys.");
     expect(stdout).toContain("5 of 5 keys are equal");
     expect(stdout).toMatch(/\$ kubectl kvorum status example.*\nCluster: +kvorum-demo\/example\nStatus: +Ready/);
-    const look = /^Look around:\n(.*)/m.exec(stdout)![1]!;
-    expect((await typed(look, "/")).stdout).toContain("etcdcluster.kvorum.io/copy");
+    const suggestedCommand = /^Look around:\n(.*)/m.exec(stdout)![1]!;
+    expect((await runInShell(suggestedCommand, "/")).stdout).toContain("etcdcluster.kvorum.io/copy");
   } finally {
-    expect((await typed("npx kvorum demo --down --on machine", folder)).stdout).toContain("the cluster is gone");
+    expect((await runInShell("npx kvorum demo --down --on machine", folder)).stdout).toContain("the cluster is gone");
   }
 });

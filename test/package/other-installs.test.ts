@@ -2,7 +2,13 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { expectDevToWork, packedKvorum, projectWith, typed, userEnvironment } from "../support/installed-kvorum.ts";
+import {
+  expectDevToWork,
+  packKvorum,
+  installInNewProject,
+  runInShell,
+  userEnvironment,
+} from "../support/installed-kvorum.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
 const LIMIT_MS = 900_000;
@@ -10,17 +16,17 @@ const LIMIT_MS = 900_000;
 const GIT_URL = `git+file://${repositoryRoot}`;
 
 test("a local installation from a git URL works", { timeout: LIMIT_MS }, async () => {
-  const { folder } = await projectWith(GIT_URL);
+  const { folder } = await installInNewProject(GIT_URL);
   expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);
 });
 
 test.each([
-  ["the tarball", packedKvorum],
+  ["the tarball", packKvorum],
   ["a git URL", () => GIT_URL],
 ])("a global installation from %s works", { timeout: LIMIT_MS }, async (_name, source) => {
   const prefix = tempFolder();
-  await typed(`npm install --global --no-audit --no-fund --prefix '${prefix}' '${await source()}'`, prefix);
+  await runInShell(`npm install --global --no-audit --no-fund --prefix '${prefix}' '${await source()}'`, prefix);
   expect(readdirSync(join(prefix, "bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   const { lines } = await expectDevToWork(["kvorum"], userEnvironment(join(prefix, "bin")));
   expect(lines).toContain("\n  kvorum put greeting hello");

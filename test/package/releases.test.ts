@@ -8,14 +8,14 @@ import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import type { ClusterMember } from "../support/cluster.ts";
-import { HandOperator } from "../support/hand-operator.ts";
+import { ManualOperator } from "../support/hand-operator.ts";
 import { atEnd } from "../support/lifetime.ts";
 import { tempFolder } from "../support/temp-folder.ts";
-import { builtRelease } from "../integration/promises/built-release.ts";
+import { ensureReleaseBuilt } from "../integration/promises/built-release.ts";
 import { interfacesOf, listFile } from "../integration/promises/interfaces.ts";
-import { CLUSTER_UID, foundedPod, killAtEnd, podCluster, runningMember } from "../integration/promises/members.ts";
+import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, runningMember } from "../integration/promises/members.ts";
 import { RELEASES } from "../integration/promises/releases.ts";
-import { contentsOf, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
+import { readContents, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
 
 /** `npm run verify -- promises`: builds every release, and runs it on the same data as the current build. */
 
@@ -30,48 +30,52 @@ function run(root: string, program: string, ...args: readonly string[]): string 
 /** Starts a member on the folder, expects the contents, and shows that it takes writes. Returns the new contents. */
 async function expectOpens(root: string, folder: string, expected: unknown, ...flags: string[]): Promise<unknown> {
   const member = await runningMember(root, folder, ...FLAGS, ...flags);
-  expect(await contentsOf(member.client)).toEqual(expected);
+  expect(await readContents(member.client)).toEqual(expected);
   await writeSample(member.client, `after-${String(member.pid)}`);
-  const contents = await contentsOf(member.client);
+  const contents = await readContents(member.client);
   await member.stop();
   return contents;
 }
 
-async function filledMember(root: string, folder: string, ...flags: string[]): Promise<[ClusterMember, unknown]> {
+async function startMemberWithSample(
+  root: string,
+  folder: string,
+  ...flags: string[]
+): Promise<[ClusterMember, unknown]> {
   const member = await runningMember(root, folder, ...FLAGS, ...flags);
   await writeSample(member.client, "before");
-  return [member, await contentsOf(member.client)];
+  return [member, await readContents(member.client)];
 }
 
 /** The tests that one build's data open in another. */
-function dataOpens(writer: () => string, reader: () => string, isReversible: boolean): void {
+function defineDataCompatibilityTests(writer: () => string, reader: () => string, isReversible: boolean): void {
   test.each([
     ["after a clean stop", "stop", false],
     ["after a crash", "kill", false],
     ["with a separate WAL folder", "stop", true],
-  ] as const)("a data dir %s", async (_, ending, hasWalFolder) => {
+  ] as const)("a data dir %s", async (_, stopMethod, hasWalFolder) => {
     const folder = tempFolder();
     const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
-    const [member, written] = await filledMember(writer(), folder, ...flags);
-    await member[ending]();
+    const [member, written] = await startMemberWithSample(writer(), folder, ...flags);
+    await member[stopMethod]();
     const contents = await expectOpens(reader(), folder, written, ...flags);
     if (isReversible) await expectOpens(writer(), folder, contents, ...flags);
   });
 
   test("the volume of a pod, without a new permit", async () => {
-    const operator = new HandOperator(CLUSTER_UID, () => []);
-    const pod = await foundedPod(writer(), operator);
+    const operator = new ManualOperator(CLUSTER_UID, () => []);
+    const pod = await bootstrapPod(writer(), operator);
     await writeSample(pod.server.client, "before");
-    const written = await contentsOf(pod.server.client);
+    const written = await readContents(pod.server.client);
     await pod.server.stop();
     const next = pod.recreated({ uid: "second", cluster: podCluster(reader(), operator) });
     killAtEnd(next.server);
     await (await next.start()).reaches("Running");
-    expect(await contentsOf(next.server.client)).toEqual(written);
+    expect(await readContents(next.server.client)).toEqual(written);
   });
 
   test("a backup with its manifest, and a data dir that was restored from it", async () => {
-    const [member, written] = await filledMember(writer(), tempFolder());
+    const [member, written] = await startMemberWithSample(writer(), tempFolder());
     const [store, fetched, restored] = [tempFolder(), tempFolder(), tempFolder()];
     const key = "ns/x/uid/nightly/snapshot.db";
     const job = [`--store=file://${store}`, `--key=${key}`, `--result-file=${join(store, "result")}`];
@@ -130,7 +134,7 @@ async function expectArchiveRebuilds(writer: string, reader: string): Promise<vo
 }
 
 describe.each(RELEASES)("release $name", (release) => {
-  const [released, current] = [(): string => builtRelease(release), (): string => repositoryRoot];
+  const [released, current] = [(): string => ensureReleaseBuilt(release), (): string => repositoryRoot];
   beforeAll(() => void released(), BUILD_TIMEOUT_MS);
 
   test("has the interfaces in its committed list", async () => {
@@ -145,11 +149,12 @@ describe.each(RELEASES)("release $name", (release) => {
     );
   });
 
-  describe("writes data that the current build opens:", () => dataOpens(released, current, release.opensCurrentData));
+  describe("writes data that the current build opens:", () =>
+    defineDataCompatibilityTests(released, current, release.opensCurrentData));
   if (release.hasArchive) {
     test("writes an archive that the current build rebuilds", () => expectArchiveRebuilds(released(), current()));
     test("rebuilds an archive that the current build writes", () => expectArchiveRebuilds(current(), released()));
   }
   if (release.opensCurrentData)
-    describe("opens data that the current build writes:", () => dataOpens(current, released, true));
+    describe("opens data that the current build writes:", () => defineDataCompatibilityTests(current, released, true));
 });

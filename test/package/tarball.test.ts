@@ -2,20 +2,26 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { NODE_VERSION } from "../../tools/pinned-node.ts";
-import { expectDevToWork, packedKvorum, projectWith, typed } from "../support/installed-kvorum.ts";
+import { expectDevToWork, packKvorum, installInNewProject, runInShell } from "../support/installed-kvorum.ts";
 
 test("the tarball installs outside the checkout, and its commands run on the pinned Node", async () => {
   // Without install scripts, the first command has to fetch Node.
-  const { folder, warnings } = await projectWith(await packedKvorum(), "--ignore-scripts");
-  const output = async (line: string) => (await typed(line, folder)).stdout;
+  const { folder, warnings } = await installInNewProject(await packKvorum(), "--ignore-scripts");
+  const output = async (line: string) => (await runInShell(line, folder)).stdout;
   const installed = join(folder, "node_modules/kvorum");
   expect(warnings).not.toContain("EBADENGINE");
 
   expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   expect(await output("npm run --silent which")).toBe(await output("command -v node"));
 
-  const held = ["charts/kvorum/Chart.yaml", "charts/kvorum/examples/cluster.yaml", "crds/kvorum.io_etcdclusters.yaml"];
-  expect([...held, "test", "server", "operator"].filter((path) => existsSync(join(installed, path)))).toEqual(held);
+  const packagedFiles = [
+    "charts/kvorum/Chart.yaml",
+    "charts/kvorum/examples/cluster.yaml",
+    "crds/kvorum.io_etcdclusters.yaml",
+  ];
+  expect([...packagedFiles, "test", "server", "operator"].filter((path) => existsSync(join(installed, path)))).toEqual(
+    packagedFiles,
+  );
 
   const version = await output("npx kvorum etcd --version");
   expect(version).toContain(`Node.js v${NODE_VERSION}`);
@@ -34,6 +40,6 @@ test("the tarball installs outside the checkout, and its commands run on the pin
   );
   const context = join(folder, "cache/kvorum/demo-image");
   expect(readFileSync(join(context, "dist/bin/etcd"), "utf8")).toMatch(/^#!\/usr\/bin\/env -S node /);
-  const inImage = await typed(`'${process.execPath}' dist/lib/server/start-etcd.js --version`, context);
+  const inImage = await runInShell(`'${process.execPath}' dist/lib/server/start-etcd.js --version`, context);
   expect(inImage.stdout).toBe(version);
 }, 900_000);

@@ -7,8 +7,8 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { bytesSource } from "../../operator/backup/store/object-store.ts";
 import { openStore } from "../../operator/backup/store/open-store.ts";
 import { AZURE_ACCOUNT, startAzurite } from "../support/azurite.ts";
-import { TestAuthority, type CertificateFiles } from "../support/certificates.ts";
-import { testWorld } from "../support/job-world.ts";
+import { TestCA, type CertificateFiles } from "../support/certificates.ts";
+import { testJobDependencies } from "../support/job-world.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
 const TENANT = "11111111-1111-1111-1111-111111111111";
@@ -52,9 +52,9 @@ async function startEntra({ certFile, keyFile }: CertificateFiles) {
 
 test("a Job exchanges its ServiceAccount's token for access, and reports a refusal or an outage of Entra ID", async () => {
   const folder = tempFolder();
-  const authority = await TestAuthority.make(folder, "private");
-  const certificate = await authority.issue("server", ["127.0.0.1"]);
-  const azurite = await startAzurite(tempFolder(), { tls: { ...certificate, caFile: authority.caFile } });
+  const ca = await TestCA.make(folder, "private");
+  const certificate = await ca.issue("server", ["127.0.0.1"]);
+  const azurite = await startAzurite(tempFolder(), { tls: { ...certificate, caFile: ca.caFile } });
   onTestFinished(() => azurite.stop());
   const entra = await startEntra(certificate);
   const open = async (client: string, assertion: string) => {
@@ -63,8 +63,8 @@ test("a Job exchanges its ServiceAccount's token for access, and reports a refus
     vi.stubEnv("AZURE_TENANT_ID", TENANT);
     vi.stubEnv("AZURE_CLIENT_ID", client);
     vi.stubEnv("AZURE_FEDERATED_TOKEN_FILE", join(folder, client));
-    const flags = { azureAccount: AZURE_ACCOUNT, azureEndpoint: azurite.endpoint, azureCaFile: authority.caFile };
-    const store = await openStore({ store: "az://backups", ...flags }, testWorld());
+    const flags = { azureAccount: AZURE_ACCOUNT, azureEndpoint: azurite.endpoint, azureCaFile: ca.caFile };
+    const store = await openStore({ store: "az://backups", ...flags }, testJobDependencies());
     onTestFinished(() => store.close());
     return store;
   };

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { bytesSource, type ObjectStore } from "../../operator/backup/store/object-store.ts";
 import { openStore } from "../../operator/backup/store/open-store.ts";
 import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../support/azurite.ts";
-import { testWorld } from "../support/job-world.ts";
+import { testJobDependencies } from "../support/job-world.ts";
 import { S3Gateway } from "../support/s3-gateway.ts";
 import { TcpProxy, type ProxiedConnection } from "../support/tcp-proxy.ts";
 import { tempFolder } from "../support/temp-folder.ts";
@@ -44,7 +44,7 @@ const KINDS = [
   },
 ];
 
-async function listed(store: ObjectStore, prefix = "") {
+async function listObjects(store: ObjectStore, prefix = "") {
   return (await Array.fromAsync(store.list(prefix))).map(({ key, size }) => `${key}:${String(size)}`).toSorted();
 }
 
@@ -68,20 +68,20 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     const credentials = tempFolder();
     for (const [name, text] of Object.entries({ ...keys, ...otherKeys })) writeFileSync(join(credentials, name), text);
     const proxy = await TcpProxy.start(server.port, onSent);
-    const world = testWorld();
-    const store = await openStore(flags(path, `http://127.0.0.1:${String(proxy.port)}`, credentials), world);
+    const dependencies = testJobDependencies();
+    const store = await openStore(flags(path, `http://127.0.0.1:${String(proxy.port)}`, credentials), dependencies);
     onTestFinished(() => {
       store.close();
       proxy.stop();
     });
-    return { store, path, proxy, lines: world.lines };
+    return { store, path, proxy, lines: dependencies.lines };
   }
 
   test.each([
     ["an empty object", Buffer.alloc(0), 1],
     ["a small object", HELLO, 1],
     ["a large object", LARGE, 3],
-  ])("%s is stored whole", async (_what, bytes, parts) => {
+  ])("%s is stored whole", async (_label, bytes, parts) => {
     const { store } = await open();
     expect(await store.put("a/b", bytesSource(bytes))).toEqual({ parts });
     expect(await store.head("a/b")).toEqual({ key: "a/b", size: bytes.length });
@@ -99,31 +99,31 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     const { store } = await open();
     const key = "imports/a b+c%41?d=é#.db";
     await store.put(key, bytesSource(HELLO));
-    expect(await listed(store)).toEqual([`${key}:5`]);
+    expect(await listObjects(store)).toEqual([`${key}:5`]);
     expect(HELLO.equals(await store.read(key, 0, 5))).toBe(true);
   });
 
   test("a listing has the objects under its prefix, and a deletion can be repeated", async () => {
     const { store } = await open();
     for (const key of ["a/1", "a/2/x", "ab", "b/1"]) await store.put(key, bytesSource(HELLO));
-    expect(await listed(store, "a/")).toEqual(["a/1:5", "a/2/x:5"]);
+    expect(await listObjects(store, "a/")).toEqual(["a/1:5", "a/2/x:5"]);
     await store.delete("a/1");
     await store.delete("a/1");
-    expect(await listed(store)).toEqual(["a/2/x:5", "ab:5", "b/1:5"]);
+    expect(await listObjects(store)).toEqual(["a/2/x:5", "ab:5", "b/1:5"]);
     expect(await store.head("a/1")).toBeUndefined();
     await expect(store.read("a/1", 0, 1)).rejects.toMatchObject({ fault: "NotFound" });
   });
 
   test("an object is never overwritten, even if it appears during the upload", async () => {
     const { store } = await open();
-    let rival: Promise<unknown> | undefined;
+    let competingPut: Promise<unknown> | undefined;
     const read = async (position: number, length: number) => {
-      await (rival ??= store.put("k", bytesSource(HELLO)));
+      await (competingPut ??= store.put("k", bytesSource(HELLO)));
       return LARGE.subarray(position, position + length);
     };
     await expect(store.put("k", { size: LARGE.length, read })).rejects.toMatchObject({ fault: "AlreadyExists" });
     await expect(store.put("k", bytesSource(LARGE))).rejects.toMatchObject({ fault: "AlreadyExists" });
-    expect(await listed(store)).toEqual(["k:5"]);
+    expect(await listObjects(store)).toEqual(["k:5"]);
   });
 
   test("a part whose connection is cut is sent again", async () => {
@@ -149,7 +149,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
       message: expect.stringMatching(/sending part \d of 3 failed \(ECONNREFUSED/),
     });
     const { store: later } = await open({ path });
-    expect([await listed(later), await later.head("k")]).toEqual([[], undefined]);
+    expect([await listObjects(later), await later.head("k")]).toEqual([[], undefined]);
     await later.put("k", bytesSource(LARGE));
     expect(LARGE.equals(await later.read("k", 0, LARGE.length))).toBe(true);
   });
@@ -157,14 +157,14 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
   test.each([
     ["a wrong key", { otherKeys: wrongKeys }, "AccessDenied", /check the (store's )?credentials/],
     ["a missing bucket or container", { path: "nowhere" }, "Invalid", missing],
-  ])("%s fails every operation at once, with the cause", async (_what, options, fault, message) => {
+  ])("%s fails every operation at once, with the cause", async (_label, options, fault, message) => {
     const { store, lines } = await open(options);
     const failure = { fault, message: expect.stringMatching(message) };
     await expect(store.head("k")).rejects.toMatchObject(failure);
     await expect(store.put("k", bytesSource(HELLO))).rejects.toMatchObject(failure);
     await expect(store.read("k", 0, 1)).rejects.toMatchObject(failure);
     await expect(store.delete("k")).rejects.toMatchObject(failure);
-    await expect(listed(store)).rejects.toMatchObject(failure);
+    await expect(listObjects(store)).rejects.toMatchObject(failure);
     expect(lines).toEqual([]);
   });
 });

@@ -52,17 +52,17 @@ export class ArchivedCluster {
   #backups = 0;
 
   static async start(binary) {
-    const own = new ArchivedCluster();
-    mkdirSync(own.root);
-    writeFileSync(own.keyFile, await generateIdentity());
-    own.cluster = await Cluster.create({ binary, size: 1, flags: ["--unsafe-no-fsync"] });
-    atEnd(() => own.cluster.destroy());
-    await own.cluster.start();
-    own.client = new Client({ endpoints: own.cluster.endpoints });
-    atEnd(() => own.client.close());
-    const { header } = await own.client.maintenance.status({});
-    own.timeline = { namespace: "ns", cluster: "x", clusterUid: "uid", clusterId: hexId(header.clusterId) };
-    return own;
+    const archivedCluster = new ArchivedCluster();
+    mkdirSync(archivedCluster.root);
+    writeFileSync(archivedCluster.keyFile, await generateIdentity());
+    archivedCluster.cluster = await Cluster.create({ binary, size: 1, flags: ["--unsafe-no-fsync"] });
+    atEnd(() => archivedCluster.cluster.destroy());
+    await archivedCluster.cluster.start();
+    archivedCluster.client = new Client({ endpoints: archivedCluster.cluster.endpoints });
+    atEnd(() => archivedCluster.client.close());
+    const { header } = await archivedCluster.client.maintenance.status({});
+    archivedCluster.timeline = { namespace: "ns", cluster: "x", clusterUid: "uid", clusterId: hexId(header.clusterId) };
+    return archivedCluster;
   }
 
   /** Returns when the archive has a segment. */

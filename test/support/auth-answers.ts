@@ -5,11 +5,11 @@ import { faultStatus } from "../../server/rpc/fault-status.ts";
 import { RpcError } from "../../server/rpc/status.ts";
 
 type Calls = Client["auth"];
-type Answers = { readonly [Name in keyof Calls]?: (request: never) => unknown };
+type AuthHandlers = { readonly [Name in keyof Calls]?: (request: never) => unknown };
 
 /** What a member answers to calls about users and roles: those are kept as in our own members. */
-export function authAnswers(store: AuthStore): Answers {
-  const answers: Answers = {
+export function authHandlers(store: AuthStore): AuthHandlers {
+  const handlers: AuthHandlers = {
     authStatus: () => ({ enabled: store.isEnabled }),
     authEnable: () => store.enable(),
     authDisable: () => store.disable(),
@@ -25,13 +25,16 @@ export function authAnswers(store: AuthStore): Answers {
     roleRevokePermission: (request) => store.revokePermission(request),
   };
   return Object.fromEntries(
-    Object.entries(answers).map(([name, answer]) => [name, (request: never) => orRefusal(() => answer(request))]),
+    Object.entries(handlers).map(([name, handler]) => [
+      name,
+      (request: never) => withRpcErrors(() => handler(request)),
+    ]),
   );
 }
 
-function orRefusal(answer: () => unknown): unknown {
+function withRpcErrors(handler: () => unknown): unknown {
   try {
-    return answer() ?? {};
+    return handler() ?? {};
   } catch (error) {
     if (!(error instanceof DomainError)) throw error;
     const [code, message] = faultStatus[error.fault];

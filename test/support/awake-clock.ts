@@ -1,7 +1,7 @@
 /** How often it is looked whether this process runs. */
-const LOOK_MS = 10;
+const POLL_INTERVAL_MS = 10;
 /** Who is late by less is merely busy. */
-const STANDSTILL_MIN_MS = 100;
+const MIN_PAUSE_MS = 100;
 
 /**
  * A clock that stands while this process does: when its machine is paused by a host, or when something else blocks it. A
@@ -10,8 +10,8 @@ const STANDSTILL_MIN_MS = 100;
 export class AwakeClock {
   readonly #now: () => number;
   #lastMs: number;
-  #lostMs = 0;
-  #looking: NodeJS.Timeout | undefined;
+  #pausedMs = 0;
+  #pollTimer: NodeJS.Timeout | undefined;
 
   constructor(now: () => number = () => performance.now()) {
     this.#now = now;
@@ -21,20 +21,20 @@ export class AwakeClock {
   /** Looks from now on; until then nothing is known of standstills. */
   start(): void {
     this.#lastMs = this.#now();
-    this.#looking = setInterval(() => this.nowMs(), LOOK_MS).unref();
+    this.#pollTimer = setInterval(() => this.nowMs(), POLL_INTERVAL_MS).unref();
   }
 
   stop(): void {
-    clearInterval(this.#looking);
-    this.#looking = undefined;
+    clearInterval(this.#pollTimer);
+    this.#pollTimer = undefined;
   }
 
   /** Milliseconds, to be compared with its own only. */
   nowMs(): number {
     const nowMs = this.#now();
-    const lateMs = nowMs - this.#lastMs - LOOK_MS;
-    if (this.#looking && lateMs >= STANDSTILL_MIN_MS) this.#lostMs += lateMs;
+    const lateMs = nowMs - this.#lastMs - POLL_INTERVAL_MS;
+    if (this.#pollTimer && lateMs >= MIN_PAUSE_MS) this.#pausedMs += lateMs;
     this.#lastMs = nowMs;
-    return nowMs - this.#lostMs;
+    return nowMs - this.#pausedMs;
   }
 }

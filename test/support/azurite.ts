@@ -34,7 +34,7 @@ export async function startAzurite(
     stdio: ["ignore", "ignore", "inherit"],
   });
   const kill = () => child.kill("SIGKILL");
-  const ended = once(child, "exit");
+  const exited = once(child, "exit");
   process.once("exit", kill);
   const endpoint = `${tls ? "https" : "http"}://${host}:${String(port)}/${AZURE_ACCOUNT}`;
   const agent = azureAgent(endpoint, { ca: tls && readFileSync(tls.caFile, "utf8") });
@@ -49,7 +49,7 @@ export async function startAzurite(
     stop: async () => {
       process.off("exit", kill);
       kill();
-      await ended;
+      await exited;
     },
   };
 }

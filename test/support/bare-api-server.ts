@@ -12,7 +12,7 @@ const TOKEN = "the-only-user-of-this-server";
 const START_TIMEOUT_MS = 180_000;
 
 /** What kubectl said. */
-export interface Answer {
+export interface KubectlResult {
   readonly isDone: boolean;
   /** What it printed, both streams. */
   readonly text: string;
@@ -70,7 +70,7 @@ export class BareApiServer {
   }
 
   /** Runs kubectl as the one user. */
-  kubectl(args: readonly string[], input?: string): Answer {
+  kubectl(args: readonly string[], input?: string): KubectlResult {
     const { status, stdout, stderr } = spawnSync(
       this.#kubectl,
       ["--kubeconfig", this.kubeconfig, "--cache-dir", join(this.#folder, "cache"), ...args],
@@ -82,9 +82,9 @@ export class BareApiServer {
   async stop(): Promise<void> {
     for (const process of this.#processes.toReversed()) {
       if (process.exitCode !== null || process.signalCode !== null) continue;
-      const ended = new Promise((resolve) => process.once("exit", resolve));
+      const exited = new Promise((resolve) => process.once("exit", resolve));
       process.kill("SIGKILL");
-      await ended;
+      await exited;
     }
     rmSync(this.#folder, { recursive: true, force: true });
   }

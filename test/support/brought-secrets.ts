@@ -8,7 +8,7 @@ import {
 const DAY_MS = 86_400_000;
 
 /** `spec.tls.secrets` of cluster x. */
-export const BROUGHT = {
+export const PROVIDED_SECRETS = {
   members: { name: "members" },
   operator: { name: "operator" },
   backup: { name: "backup" },
@@ -16,7 +16,7 @@ export const BROUGHT = {
 } as const;
 
 /** A company's root, and the intermediate that signs. */
-export interface Company {
+export interface CompanyCA {
   readonly root: string;
   readonly signer: IssuedCertificate;
 }
@@ -26,20 +26,20 @@ function validity(): Pick<CertificateRequest, "notBefore" | "notAfter"> {
 }
 
 /** Makes one. */
-export async function company(name: string): Promise<Company> {
-  const authority = { hosts: [], isCA: true, ...validity() };
-  const issuer = await issueCertificate({ ...authority, subject: `CN=${name}` });
+export async function createCompanyCA(name: string): Promise<CompanyCA> {
+  const caRequest = { hosts: [], isCA: true, ...validity() };
+  const issuer = await issueCertificate({ ...caRequest, subject: `CN=${name}` });
   return {
     root: issuer.certificate,
-    signer: await issueCertificate({ ...authority, subject: `CN=${name} signs`, issuer }),
+    signer: await issueCertificate({ ...caRequest, subject: `CN=${name} signs`, issuer }),
   };
 }
 
 /** A Secret as a user brings it for cluster x, with no more in it than the docs ask for. */
-export async function broughtSecret(
-  { name, namespace }: { readonly name: keyof typeof BROUGHT; readonly namespace: string },
-  { root, signer }: Company,
-  different: Partial<CertificateRequest> = {},
+export async function providedTlsSecret(
+  { name, namespace }: { readonly name: keyof typeof PROVIDED_SECRETS; readonly namespace: string },
+  { root, signer }: CompanyCA,
+  overrides: Partial<CertificateRequest> = {},
 ) {
   const commonName = { members: "member of x", operator: "root", backup: "root", connection: "shop" }[name];
   const hosts = name === "members" ? ["x-client", `x-client.${namespace}.svc`, `*.x-peers.${namespace}.svc`] : [];
@@ -49,7 +49,7 @@ export async function broughtSecret(
     isCA: false,
     isClientOnly: name !== "members",
   };
-  const { certificate, key } = await issueCertificate({ ...request, ...validity(), issuer: signer, ...different });
+  const { certificate, key } = await issueCertificate({ ...request, ...validity(), issuer: signer, ...overrides });
   return {
     apiVersion: "v1",
     kind: "Secret",

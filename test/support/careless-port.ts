@@ -5,17 +5,17 @@ import { ServerTls, type TlsFiles } from "../../server/host/tls/tls-files.ts";
 import { silentLogger } from "./peer-member.ts";
 
 /** A TLS port whose owner ignores errors. `ends` holds the first error of each connection that was closed. */
-export async function carelessPort(
+export async function errorIgnoringPort(
   files: TlsFiles,
-): Promise<{ readonly port: number; readonly ends: readonly string[] }> {
+): Promise<{ readonly port: number; readonly closeErrors: readonly string[] }> {
   const tls = new ServerTls(files, silentLogger);
-  const ends: string[] = [];
+  const closeErrors: string[] = [];
   const server = createServer((plain) => {
     const socket = tls.accept(plain, [], () => Promise.resolve()).resume();
     socket.once("secure", () => socket.write("hello"));
-    socket.once("error", ({ message }: Error) => socket.once("close", () => ends.push(message)));
+    socket.once("error", ({ message }: Error) => socket.once("close", () => closeErrors.push(message)));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
-  return { port: (server.address() as AddressInfo).port, ends };
+  return { port: (server.address() as AddressInfo).port, closeErrors };
 }

@@ -13,24 +13,24 @@ const ANY_PURPOSE = "2.5.29.37.0";
 const NAME_CONSTRAINTS = "2.5.29.30";
 
 /** A certificate with its key. */
-export interface Made {
+export interface CertificateWithKey {
   readonly certificate: x509.X509Certificate;
   readonly keys: webcrypto.CryptoKeyPair;
 }
 
 /** Its key in PEM. */
-export async function keyText({ keys }: Made): Promise<string> {
+export async function privateKeyPem({ keys }: CertificateWithKey): Promise<string> {
   return x509.PemConverter.encode(await crypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
 }
 
-interface Wish {
+interface CertificateOptions {
   /** Who signs; itself, if nobody is named. */
-  readonly by?: Made;
+  readonly signer?: CertificateWithKey;
   /** Whom it says that it is from, if that is not who signs. */
   readonly issuer?: string;
   readonly subject?: string;
   /** Undefined: it does not say whether it is an authority. */
-  readonly isAuthority?: boolean | undefined;
+  readonly isCA?: boolean | undefined;
   readonly pathLength?: number;
   readonly usage?: number;
   readonly purposes?: readonly string[];
@@ -41,53 +41,57 @@ interface Wish {
   readonly hash?: string;
   readonly key?: typeof ECDSA | typeof RSA;
   readonly keys?: webcrypto.CryptoKeyPair;
-  readonly more?: readonly x509.Extension[];
+  readonly extraExtensions?: readonly x509.Extension[];
 }
 
 let count = 0;
 
-async function signed(wish: Wish): Promise<Made> {
+async function createCertificate(options: CertificateOptions): Promise<CertificateWithKey> {
   const {
-    by,
+    signer,
     subject = `CN=${String(++count)}`,
-    isAuthority,
+    isCA,
     from = -1,
     to = 24,
     hosts = [],
     hash = "SHA-256",
     key = ECDSA,
-  } = wish;
-  const keys = wish.keys ?? (await crypto.subtle.generateKey(key, true, ["sign", "verify"]));
+  } = options;
+  const keys = options.keys ?? (await crypto.subtle.generateKey(key, true, ["sign", "verify"]));
   const names = hosts.map((value) => ({ type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value }));
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: (++count).toString(16).padStart(4, "0"),
     subject,
-    issuer: wish.issuer ?? by?.certificate.subject ?? subject,
+    issuer: options.issuer ?? signer?.certificate.subject ?? subject,
     notBefore: new Date(Date.now() + from * HOUR_MS),
     notAfter: new Date(Date.now() + to * HOUR_MS),
     signingAlgorithm: { ...ECDSA, hash },
     publicKey: keys.publicKey,
-    signingKey: (by?.keys ?? keys).privateKey,
+    signingKey: (signer?.keys ?? keys).privateKey,
     extensions: [
-      ...(isAuthority === undefined ? [] : [new x509.BasicConstraintsExtension(isAuthority, wish.pathLength, true)]),
-      ...(wish.usage === undefined ? [] : [new x509.KeyUsagesExtension(wish.usage, true)]),
-      ...(wish.purposes ? [new x509.ExtendedKeyUsageExtension([...wish.purposes])] : []),
+      ...(isCA === undefined ? [] : [new x509.BasicConstraintsExtension(isCA, options.pathLength, true)]),
+      ...(options.usage === undefined ? [] : [new x509.KeyUsagesExtension(options.usage, true)]),
+      ...(options.purposes ? [new x509.ExtendedKeyUsageExtension([...options.purposes])] : []),
       ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
-      ...(wish.more ?? []),
+      ...(options.extraExtensions ?? []),
     ],
   });
   return { certificate, keys };
 }
 
-const authority = (wish: Wish = {}): Promise<Made> => signed({ isAuthority: true, usage: keyCertSign, ...wish });
-const member = (by: Made | undefined, wish: Wish = {}): Promise<Made> =>
-  signed({ ...(by && { by }), hosts: ["localhost", "127.0.0.1"], ...wish });
+const createCA = (options: CertificateOptions = {}): Promise<CertificateWithKey> =>
+  createCertificate({ isCA: true, usage: keyCertSign, ...options });
+const createLeaf = (
+  signer: CertificateWithKey | undefined,
+  options: CertificateOptions = {},
+): Promise<CertificateWithKey> =>
+  createCertificate({ ...(signer && { signer }), hosts: ["localhost", "127.0.0.1"], ...options });
 
 /** One chain: the certificate that is shown, those that are sent with it, and those that the other side trusts. */
 export interface Chain {
-  readonly own: Made;
-  readonly sent: readonly Made[];
-  readonly trusted: readonly Made[];
+  readonly own: CertificateWithKey;
+  readonly sent: readonly CertificateWithKey[];
+  readonly trusted: readonly CertificateWithKey[];
 }
 
 export interface CertificateCase {
@@ -100,15 +104,18 @@ export interface CertificateCase {
 }
 
 /** An authority, perhaps one between, and what it vouches for. */
-async function under(root: Wish, leaf: Wish = {}): Promise<Chain> {
-  const top = await authority(root);
-  return { own: await member(top, leaf), sent: [], trusted: [top] };
+async function directChain(root: CertificateOptions, leaf: CertificateOptions = {}): Promise<Chain> {
+  const rootCA = await createCA(root);
+  return { own: await createLeaf(rootCA, leaf), sent: [], trusted: [rootCA] };
 }
 
-async function between(middle: Wish, { root = {}, leaf = {} }: { root?: Wish; leaf?: Wish } = {}): Promise<Chain> {
-  const top = await authority(root);
-  const link = await authority({ by: top, ...middle });
-  return { own: await member(link, leaf), sent: [link], trusted: [top] };
+async function chainWithIntermediate(
+  intermediateOptions: CertificateOptions,
+  { root = {}, leaf = {} }: { root?: CertificateOptions; leaf?: CertificateOptions } = {},
+): Promise<Chain> {
+  const rootCA = await createCA(root);
+  const intermediate = await createCA({ signer: rootCA, ...intermediateOptions });
+  return { own: await createLeaf(intermediate, leaf), sent: [intermediate], trusted: [rootCA] };
 }
 
 const unknownExtension = (isCritical: boolean): x509.Extension =>
@@ -132,110 +139,155 @@ const host = (name: string): readonly [number, Buffer] => [0x82, Buffer.from(nam
 const network = (...bytes: readonly number[]): readonly [number, Buffer] => [0x87, Buffer.from(bytes)];
 const loopback = network(127, 0, 0, 0, 255, 0, 0, 0);
 
-const both = (name: string, isGood: boolean, make: () => Promise<Chain>): CertificateCase => ({
+const caseForBothRoles = (name: string, isAccepted: boolean, make: () => Promise<Chain>): CertificateCase => ({
   name,
-  asClient: isGood,
-  asServer: isGood,
+  asClient: isAccepted,
+  asServer: isAccepted,
   make,
 });
 
 /** Chains as installations and attackers have them, each with an authority of its own. */
 export const CERTIFICATE_CASES: readonly CertificateCase[] = [
-  both("an authority and what it vouches for", true, () => under({})),
-  both("a key for encipherment alone", true, () => under({}, { usage: keyEncipherment | dataEncipherment })),
-  both("a key for signing certificates alone", true, () => under({}, { usage: keyCertSign })),
-  both("a key identifier that does not fit", true, () => under({}, { more: [foreignKeyId] })),
-  { name: "a server's purpose", asClient: false, asServer: true, make: () => under({}, { purposes: [serverAuth] }) },
-  { name: "a client's purpose", asClient: true, asServer: false, make: () => under({}, { purposes: [clientAuth] }) },
-  both("any purpose", true, () => under({}, { purposes: [ANY_PURPOSE] })),
-  both("a purpose of somebody else's", false, () => under({}, { purposes: ["1.2.3.4"] })),
-  both("a date that has passed", false, () => under({}, { from: -2, to: -1 })),
-  both("a date to come", false, () => under({}, { from: 1 })),
-  both("an authority whose date has passed", false, () => under({ from: -2, to: -1 })),
-  both("an authority between", true, () => between({})),
-  both("an authority between whose date has passed", false, () => between({ from: -2, to: -1 })),
-  both("an authority between that is not sent", false, async () => ({ ...(await between({})), sent: [] })),
-  both("an authority between that is trusted without its root", true, async () => {
-    const chain = await between({});
+  caseForBothRoles("an authority and what it vouches for", true, () => directChain({})),
+  caseForBothRoles("a key for encipherment alone", true, () =>
+    directChain({}, { usage: keyEncipherment | dataEncipherment }),
+  ),
+  caseForBothRoles("a key for signing certificates alone", true, () => directChain({}, { usage: keyCertSign })),
+  caseForBothRoles("a key identifier that does not fit", true, () =>
+    directChain({}, { extraExtensions: [foreignKeyId] }),
+  ),
+  {
+    name: "a server's purpose",
+    asClient: false,
+    asServer: true,
+    make: () => directChain({}, { purposes: [serverAuth] }),
+  },
+  {
+    name: "a client's purpose",
+    asClient: true,
+    asServer: false,
+    make: () => directChain({}, { purposes: [clientAuth] }),
+  },
+  caseForBothRoles("any purpose", true, () => directChain({}, { purposes: [ANY_PURPOSE] })),
+  caseForBothRoles("a purpose of somebody else's", false, () => directChain({}, { purposes: ["1.2.3.4"] })),
+  caseForBothRoles("a date that has passed", false, () => directChain({}, { from: -2, to: -1 })),
+  caseForBothRoles("a date to come", false, () => directChain({}, { from: 1 })),
+  caseForBothRoles("an authority whose date has passed", false, () => directChain({ from: -2, to: -1 })),
+  caseForBothRoles("an authority between", true, () => chainWithIntermediate({})),
+  caseForBothRoles("an authority between whose date has passed", false, () =>
+    chainWithIntermediate({ from: -2, to: -1 }),
+  ),
+  caseForBothRoles("an authority between that is not sent", false, async () => ({
+    ...(await chainWithIntermediate({})),
+    sent: [],
+  })),
+  caseForBothRoles("an authority between that is trusted without its root", true, async () => {
+    const chain = await chainWithIntermediate({});
     return { ...chain, sent: [], trusted: chain.sent };
   }),
-  both("authorities between in the wrong order, and a stranger's", true, async () => {
-    const top = await authority();
-    const one = await authority({ by: top });
-    const two = await authority({ by: one });
-    return { own: await member(two), sent: [await authority(), one, two], trusted: [top] };
+  caseForBothRoles("authorities between in the wrong order, and a stranger's", true, async () => {
+    const rootCA = await createCA();
+    const upper = await createCA({ signer: rootCA });
+    const lower = await createCA({ signer: upper });
+    return { own: await createLeaf(lower), sent: [await createCA(), upper, lower], trusted: [rootCA] };
   }),
-  both("a certificate that is trusted itself", true, async () => {
-    const own = await member(undefined);
+  caseForBothRoles("a certificate that is trusted itself", true, async () => {
+    const own = await createLeaf(undefined);
     return { own, sent: [], trusted: [own] };
   }),
-  both("a certificate that vouches for itself", false, async () => ({
-    own: await member(undefined),
+  caseForBothRoles("a certificate that vouches for itself", false, async () => ({
+    own: await createLeaf(undefined),
     sent: [],
     trusted: [],
   })),
-  both("a member's certificate that vouches for another", false, () => between({ isAuthority: false })),
-  both("a certificate between that does not say whether it is an authority", false, () =>
-    between({ isAuthority: undefined }),
+  caseForBothRoles("a member's certificate that vouches for another", false, () =>
+    chainWithIntermediate({ isCA: false }),
   ),
-  both("a trusted certificate that does not say whether it is an authority", false, () =>
-    under({ isAuthority: undefined }),
+  caseForBothRoles("a certificate between that does not say whether it is an authority", false, () =>
+    chainWithIntermediate({ isCA: undefined }),
   ),
-  both("an authority between whose key may not sign certificates", false, () => between({ usage: digitalSignature })),
-  both("an authority whose key may not sign certificates", false, () => under({ usage: digitalSignature })),
-  both("an authority that wants none between, and has one", false, () => between({}, { root: { pathLength: 0 } })),
-  both("an authority that wants one between, and has one", true, () => between({}, { root: { pathLength: 1 } })),
+  caseForBothRoles("a trusted certificate that does not say whether it is an authority", false, () =>
+    directChain({ isCA: undefined }),
+  ),
+  caseForBothRoles("an authority between whose key may not sign certificates", false, () =>
+    chainWithIntermediate({ usage: digitalSignature }),
+  ),
+  caseForBothRoles("an authority whose key may not sign certificates", false, () =>
+    directChain({ usage: digitalSignature }),
+  ),
+  caseForBothRoles("an authority that wants none between, and has one", false, () =>
+    chainWithIntermediate({}, { root: { pathLength: 0 } }),
+  ),
+  caseForBothRoles("an authority that wants one between, and has one", true, () =>
+    chainWithIntermediate({}, { root: { pathLength: 1 } }),
+  ),
   {
     name: "an authority between for servers only",
     asClient: false,
     asServer: true,
-    make: () => between({ purposes: [serverAuth] }),
+    make: () => chainWithIntermediate({ purposes: [serverAuth] }),
   },
-  both("a short RSA key", true, () => under({}, { key: { ...RSA, modulusLength: 1024 } })),
-  both("somebody else's signature under the authority's name", false, async () => {
-    const top = await authority();
-    const impostor = await authority({ subject: top.certificate.subject });
-    return { own: await member(impostor), sent: [], trusted: [top] };
+  caseForBothRoles("a short RSA key", true, () => directChain({}, { key: { ...RSA, modulusLength: 1024 } })),
+  caseForBothRoles("somebody else's signature under the authority's name", false, async () => {
+    const rootCA = await createCA();
+    const impostor = await createCA({ subject: rootCA.certificate.subject });
+    return { own: await createLeaf(impostor), sent: [], trusted: [rootCA] };
   }),
-  both("an impostor that is sent under the authority's name", false, async () => {
-    const top = await authority();
-    const impostor = await authority({ subject: top.certificate.subject });
-    return { own: await member(impostor), sent: [impostor], trusted: [top] };
+  caseForBothRoles("an impostor that is sent under the authority's name", false, async () => {
+    const rootCA = await createCA();
+    const impostor = await createCA({ subject: rootCA.certificate.subject });
+    return { own: await createLeaf(impostor), sent: [impostor], trusted: [rootCA] };
   }),
-  both("two authorities of one name", true, async () => {
-    const first = await authority();
-    const second = await authority({ subject: first.certificate.subject });
-    return { own: await member(second), sent: [], trusted: [first, second] };
+  caseForBothRoles("two authorities of one name", true, async () => {
+    const first = await createCA();
+    const second = await createCA({ subject: first.certificate.subject });
+    return { own: await createLeaf(second), sent: [], trusted: [first, second] };
   }),
-  both("the authority's signature under another name", false, async () => {
-    const top = await authority();
-    return { own: await member(top, { issuer: "CN=nobody" }), sent: [], trusted: [top] };
+  caseForBothRoles("the authority's signature under another name", false, async () => {
+    const rootCA = await createCA();
+    return { own: await createLeaf(rootCA, { issuer: "CN=nobody" }), sent: [], trusted: [rootCA] };
   }),
-  both("two authorities that have signed each other", true, async () => {
-    const first = await authority();
-    const second = await authority({ by: first });
-    const crossed = await authority({ by: second, subject: first.certificate.subject, keys: first.keys });
-    return { own: await member(second), sent: [], trusted: [second, crossed] };
+  caseForBothRoles("two authorities that have signed each other", true, async () => {
+    const first = await createCA();
+    const second = await createCA({ signer: first });
+    const crossSigned = await createCA({ signer: second, subject: first.certificate.subject, keys: first.keys });
+    return { own: await createLeaf(second), sent: [], trusted: [second, crossSigned] };
   }),
-  both("an authority between that is sent after its expired twin", true, async () => {
-    const top = await authority();
-    const link = await authority({ by: top });
-    const twin = await authority({ by: top, subject: link.certificate.subject, keys: link.keys, from: -3, to: -2 });
-    return { own: await member(link), sent: [twin, link], trusted: [top] };
+  caseForBothRoles("an authority between that is sent after its expired twin", true, async () => {
+    const rootCA = await createCA();
+    const intermediate = await createCA({ signer: rootCA });
+    const expiredCopy = await createCA({
+      signer: rootCA,
+      subject: intermediate.certificate.subject,
+      keys: intermediate.keys,
+      from: -3,
+      to: -2,
+    });
+    return { own: await createLeaf(intermediate), sent: [expiredCopy, intermediate], trusted: [rootCA] };
   }),
-  both("a signature with SHA-1", false, () => under({}, { hash: "SHA-1" })),
-  both("a demand that nobody knows", false, () => under({}, { more: [unknownExtension(true)] })),
-  both("a remark that nobody knows", true, () => under({}, { more: [unknownExtension(false)] })),
-  both("a demand of an authority that nobody knows", false, () => under({ more: [unknownExtension(true)] })),
-  both("an authority for these hosts", true, () =>
-    under({ more: [constraints("permitted", host("localhost"), loopback)] }),
+  caseForBothRoles("a signature with SHA-1", false, () => directChain({}, { hash: "SHA-1" })),
+  caseForBothRoles("a demand that nobody knows", false, () =>
+    directChain({}, { extraExtensions: [unknownExtension(true)] }),
   ),
-  both("an authority for other hosts", false, () => under({ more: [constraints("permitted", host("example.org"))] })),
-  both("an authority for other addresses", false, () =>
-    under({ more: [constraints("permitted", network(10, 0, 0, 0, 255, 0, 0, 0))] }),
+  caseForBothRoles("a remark that nobody knows", true, () =>
+    directChain({}, { extraExtensions: [unknownExtension(false)] }),
   ),
-  both("an authority for all but these hosts", false, () =>
-    under({ more: [constraints("excluded", host("localhost"))] }),
+  caseForBothRoles("a demand of an authority that nobody knows", false, () =>
+    directChain({ extraExtensions: [unknownExtension(true)] }),
   ),
-  both("an authority for all but others", true, () => under({ more: [constraints("excluded", host("example.org"))] })),
+  caseForBothRoles("an authority for these hosts", true, () =>
+    directChain({ extraExtensions: [constraints("permitted", host("localhost"), loopback)] }),
+  ),
+  caseForBothRoles("an authority for other hosts", false, () =>
+    directChain({ extraExtensions: [constraints("permitted", host("example.org"))] }),
+  ),
+  caseForBothRoles("an authority for other addresses", false, () =>
+    directChain({ extraExtensions: [constraints("permitted", network(10, 0, 0, 0, 255, 0, 0, 0))] }),
+  ),
+  caseForBothRoles("an authority for all but these hosts", false, () =>
+    directChain({ extraExtensions: [constraints("excluded", host("localhost"))] }),
+  ),
+  caseForBothRoles("an authority for all but others", true, () =>
+    directChain({ extraExtensions: [constraints("excluded", host("example.org"))] }),
+  ),
 ];

@@ -22,7 +22,7 @@ export interface CertificateFiles {
 }
 
 /** An authority made for one test, which signs certificates and writes them to a folder. */
-export class TestAuthority {
+export class TestCA {
   readonly caFile: string;
   readonly #folder: string;
   readonly #keys: webcrypto.CryptoKeyPair;
@@ -37,7 +37,7 @@ export class TestAuthority {
     writeFileSync(this.caFile, certificate.toString("pem"));
   }
 
-  static async make(folder: string, name: string): Promise<TestAuthority> {
+  static async make(folder: string, name: string): Promise<TestCA> {
     const keys = await crypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
       serialNumber: "01",
@@ -51,7 +51,7 @@ export class TestAuthority {
         new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
       ],
     });
-    return new TestAuthority(folder, name, keys, certificate);
+    return new TestCA(folder, name, keys, certificate);
   }
 
   /** Writes a list (DER) that revokes these certificates of the authority. */

@@ -18,9 +18,9 @@ import type { ServerBinary } from "./server-binary.ts";
 import { waitUntil } from "./wait-until.ts";
 
 /** What a member logs when an exception has ended a request, a stream or a connection. */
-const BUG = "internal error while serving a client";
+const BUG_LOG_MESSAGE = "internal error while serving a client";
 /** What a server logs when clients may come; etcd's words. */
-const READY = "ready to serve client requests";
+const READY_LOG_MESSAGE = "ready to serve client requests";
 const READY_TIMEOUT_MS = 120_000;
 
 /** Every server that was started and has not ended: none outlives the harness. */
@@ -60,9 +60,9 @@ export class ClusterMember {
   readonly client: EtcdClient;
   #command: readonly string[];
   #child: ChildProcess | undefined;
-  #ended: Promise<void> = Promise.resolve();
+  #exited: Promise<void> = Promise.resolve();
   #exit: number | NodeJS.Signals | undefined;
-  #readyFrom = 0;
+  #logStartOffset = 0;
 
   constructor(options: {
     readonly name: string;
@@ -111,42 +111,42 @@ export class ClusterMember {
   start(...flags: readonly string[]): void {
     if (this.#child) throw new Error(`${this.name} runs already`);
     const log = openSync(this.logPath, "a");
-    this.#readyFrom = statSync(this.logPath).size;
+    this.#logStartOffset = statSync(this.logPath).size;
     const [program = "", ...args] = this.#command;
     const child = spawn(program, [...args, ...flags], { stdio: ["ignore", log, log], env: serverEnvironment() });
     closeSync(log);
     this.#child = child;
     running.add(child);
-    this.#ended = new Promise((resolve) => {
-      const end = (): void => {
+    this.#exited = new Promise((resolve) => {
+      const onExit = (): void => {
         running.delete(child);
         if (this.#child === child) this.#child = undefined;
         resolve();
       };
       child.once("exit", (code, signal) => {
         this.#exit = code ?? signal ?? undefined;
-        end();
+        onExit();
       });
-      child.once("error", end);
+      child.once("error", onExit);
     });
   }
 
   /** Waits until clients may come. */
   async ready(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    await this.logged(READY, timeoutMs);
+    await this.logged(READY_LOG_MESSAGE, timeoutMs);
   }
 
   /** Waits until the process that runs now has logged a text; fails at once if it ends. */
   async logged(text: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     const needle = Buffer.from(text);
-    let position = this.#readyFrom;
+    let position = this.#logStartOffset;
     const found = await waitUntil(
       `${this.name} logs "${text}"`,
       () => {
         // Read before the check: an end that follows the text is no failure.
-        const fresh = readFrom(this.logPath, position);
-        if (fresh.includes(needle)) return "found";
-        position += Math.max(0, fresh.length - needle.length);
+        const newOutput = readFrom(this.logPath, position);
+        if (newOutput.includes(needle)) return "found";
+        position += Math.max(0, newOutput.length - needle.length);
         return this.#child ? undefined : "ended";
       },
       { timeoutMs, everyMs: 2 },
@@ -157,10 +157,10 @@ export class ClusterMember {
   /** The first line of its log that has a text. */
   lineWith(text: string): string | undefined {
     const log = existsSync(this.logPath) ? readFileSync(this.logPath) : Buffer.alloc(0);
-    const at = log.indexOf(text);
-    if (at < 0) return undefined;
-    const end = log.indexOf("\n", at);
-    return log.toString("utf8", log.lastIndexOf("\n", at) + 1, end < 0 ? log.length : end);
+    const index = log.indexOf(text);
+    if (index < 0) return undefined;
+    const end = log.indexOf("\n", index);
+    return log.toString("utf8", log.lastIndexOf("\n", index) + 1, end < 0 ? log.length : end);
   }
 
   /** The last lines of its log, for error messages. */
@@ -171,7 +171,7 @@ export class ClusterMember {
   /** The end of the world for this process: nothing of it runs any more when this resolves. */
   async kill(): Promise<void> {
     this.#child?.kill("SIGKILL");
-    await this.#ended;
+    await this.#exited;
   }
 
   /** Lets it shut down. */
@@ -179,13 +179,13 @@ export class ClusterMember {
     const child = this.#child;
     child?.kill("SIGTERM");
     const timer = setTimeout(() => child?.kill("SIGKILL"), timeoutMs);
-    await this.#ended;
+    await this.#exited;
     clearTimeout(timer);
   }
 
   /** Resolves when the process has ended by itself. */
   async ended(): Promise<void> {
-    await this.#ended;
+    await this.#exited;
   }
 
   signal(name: "SIGSTOP" | "SIGCONT"): void {
@@ -208,10 +208,11 @@ export class Cluster {
   /** Lays out a cluster; `start` runs it. */
   static async create(options: ClusterOptions): Promise<Cluster> {
     const cluster = new Cluster(options);
-    const places = [];
-    for (let i = 0; i < options.size; i++) places.push(await cluster.#place());
-    const initial = places.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-    for (const place of places) cluster.#members.push(cluster.#member(place, initial, "new"));
+    const allAddresses = [];
+    for (let i = 0; i < options.size; i++) allAddresses.push(await cluster.#allocateAddresses());
+    const initialCluster = allAddresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+    for (const addresses of allAddresses)
+      cluster.#members.push(cluster.#createMember(addresses, initialCluster, "new"));
     return cluster;
   }
 
@@ -249,11 +250,11 @@ export class Cluster {
     joinCluster: (peerUrl: string) => Promise<readonly { readonly name: string; readonly peerUrl: string }[]>,
     { dead, binary }: { readonly dead?: ClusterMember | undefined; readonly binary?: ServerBinary | undefined } = {},
   ): Promise<ClusterMember> {
-    const fresh = await this.#place();
-    const place = dead ? { ...fresh, listenPeerUrl: dead.listenPeerUrl, peerUrl: dead.peerUrl } : fresh;
-    const others = await joinCluster(place.peerUrl);
-    const initial = [...others, place].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-    const member = this.#member(place, initial, "existing", binary);
+    const allocated = await this.#allocateAddresses();
+    const addresses = dead ? { ...allocated, listenPeerUrl: dead.listenPeerUrl, peerUrl: dead.peerUrl } : allocated;
+    const others = await joinCluster(addresses.peerUrl);
+    const initialCluster = [...others, addresses].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+    const member = this.#createMember(addresses, initialCluster, "existing", binary);
     this.#members.push(member);
     return member;
   }
@@ -282,13 +283,13 @@ export class Cluster {
   async destroy(keepFiles = false): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
     for (const member of this.#members) member.client.close();
-    const bugs = this.#members.flatMap((member) => member.lineWith(BUG) ?? []);
+    const bugs = this.#members.flatMap((member) => member.lineWith(BUG_LOG_MESSAGE) ?? []);
     if (keepFiles) console.log(`files are kept in ${this.folder}`);
     else rmSync(this.folder, { recursive: true, force: true });
     if (bugs.length > 0) throw new Error(`members have met bugs:\n${bugs.join("\n")}`);
   }
 
-  async #place() {
+  async #allocateAddresses() {
     const scheme = this.#options.isTls === true || this.#options.tls ? "https" : "http";
     const [clientPort = 0, peerPort = 0] = await freePorts(2);
     const index = this.#count++;
@@ -301,16 +302,16 @@ export class Cluster {
     };
   }
 
-  #member(
-    place: { name: string; clientUrl: string; listenPeerUrl: string; peerUrl: string },
+  #createMember(
+    addresses: { name: string; clientUrl: string; listenPeerUrl: string; peerUrl: string },
     initialCluster: string,
     state: "new" | "existing",
     binary = this.#options.binary,
   ): ClusterMember {
-    const { name, clientUrl, listenPeerUrl, peerUrl } = place;
+    const { name, clientUrl, listenPeerUrl, peerUrl } = addresses;
     const { flags = [], isTls = false, tls, wrapper } = this.#options;
     const folder = join(this.folder, name);
-    const own = [
+    const memberFlags = [
       ["--name", name, "--data-dir", join(folder, "data")],
       ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
       ["--listen-peer-urls", listenPeerUrl, "--initial-advertise-peer-urls", peerUrl],
@@ -318,7 +319,7 @@ export class Cluster {
       isTls ? ["--auto-tls", "--peer-auto-tls"] : [],
       tls ? tlsFlags(tls) : [],
     ].flat();
-    const command = [...(wrapper?.({ name, folder }) ?? []), ...binary.command, ...own, ...flags];
+    const command = [...(wrapper?.({ name, folder }) ?? []), ...binary.command, ...memberFlags, ...flags];
     return new ClusterMember({ name, folder, clientUrl, peerUrl, listenPeerUrl, command, tls });
   }
 }
@@ -330,8 +331,8 @@ function tlsFlags({ caFile, certFile, keyFile }: ClientTls): readonly string[] {
 
 /** Without settings of the harness's own environment that servers would take for theirs. */
 function serverEnvironment(): NodeJS.ProcessEnv {
-  const own = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
-  return { UV_THREADPOOL_SIZE: "8", ...Object.fromEntries(own) };
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
+  return { UV_THREADPOOL_SIZE: "8", ...Object.fromEntries(inherited) };
 }
 
 function readFrom(path: string, position: number): Buffer {

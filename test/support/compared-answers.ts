@@ -3,19 +3,19 @@ import { RpcError } from "../../server/rpc/status.ts";
 import type { RecordedCall } from "./random-operations.ts";
 
 /** What a cluster answered, in a form that can be compared with another cluster's answer. */
-export interface Answer {
+export interface ComparableResponse {
   readonly revision: number | undefined;
   readonly text: string;
 }
 
 /** Makes a call. Of the header only the revision counts: ids and terms belong to each cluster. */
-export async function answerOf(call: RecordedCall, client: Client): Promise<Answer> {
+export async function comparableResponse(call: RecordedCall, client: Client): Promise<ComparableResponse> {
   try {
     const response = await call.make(client);
     const header = (response as { readonly header?: { readonly revision: bigint } }).header;
     return {
       revision: header && Number(header.revision),
-      text: JSON.stringify({ ...(response as object), header: header?.revision }, comparable),
+      text: JSON.stringify({ ...(response as object), header: header?.revision }, comparableReplacer),
     };
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
@@ -23,7 +23,7 @@ export async function answerOf(call: RecordedCall, client: Client): Promise<Answ
   }
 }
 
-function comparable(this: unknown, key: string, json: unknown): unknown {
+function comparableReplacer(this: unknown, key: string, json: unknown): unknown {
   // A Buffer has turned itself into a list by now.
   const value = (this as Readonly<Record<string, unknown>>)[key] ?? json;
   if (key === "$typeName" || (key === "header" && typeof value === "object")) return undefined;
@@ -35,7 +35,7 @@ function comparable(this: unknown, key: string, json: unknown): unknown {
 export async function contentsOf(client: Client): Promise<unknown> {
   const all = await client.kv.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
   const { leases } = await client.lease.leaseLeases({});
-  const described = await Promise.all(
+  const leaseDetails = await Promise.all(
     leases.map(async ({ ID }) => {
       const { grantedTTL, keys } = await client.lease.leaseTimeToLive({ ID, keys: true });
       return [ID, grantedTTL, keys.map((key) => Buffer.from(key).toString()).toSorted()];
@@ -44,8 +44,8 @@ export async function contentsOf(client: Client): Promise<unknown> {
   const { hash, compactRevision, hashRevision } = await client.maintenance.hashKV({});
   return {
     revision: all.header?.revision,
-    keys: all.kvs.map((kv) => JSON.stringify(kv, comparable)),
-    leases: described.toSorted((a, b) => Number((a[0] as bigint) - (b[0] as bigint))),
+    keys: all.kvs.map((kv) => JSON.stringify(kv, comparableReplacer)),
+    leases: leaseDetails.toSorted((a, b) => Number((a[0] as bigint) - (b[0] as bigint))),
     hash,
     compactRevision,
     hashRevision,

@@ -22,22 +22,22 @@ const SEPARATOR = "----";
 export function parseDataDriven(text: string): Directive[] {
   const lines = text.split("\n");
   const directives: Directive[] = [];
-  let at = 0;
-  while (at < lines.length) {
-    const line = at + 1;
-    const command = lines[at++]!.trim();
+  let index = 0;
+  while (index < lines.length) {
+    const line = index + 1;
+    const command = lines[index++]!.trim();
     if (command === "" || command.startsWith("#")) continue;
     const input: string[] = [];
-    while (at < lines.length && lines[at] !== SEPARATOR) input.push(lines[at++]!);
-    at++;
+    while (index < lines.length && lines[index] !== SEPARATOR) input.push(lines[index++]!);
+    index++;
     const expected: string[] = [];
-    if (lines[at] === SEPARATOR) {
-      at++;
-      while (at < lines.length && !(lines[at] === SEPARATOR && lines[at + 1] === SEPARATOR))
-        expected.push(lines[at++]!);
-      at += 2;
+    if (lines[index] === SEPARATOR) {
+      index++;
+      while (index < lines.length && !(lines[index] === SEPARATOR && lines[index + 1] === SEPARATOR))
+        expected.push(lines[index++]!);
+      index += 2;
     } else {
-      while (at < lines.length && lines[at]!.trim() !== "") expected.push(lines[at++]!);
+      while (index < lines.length && lines[index]!.trim() !== "") expected.push(lines[index++]!);
     }
     directives.push({ line, ...parseDirective(command), input: input.join("\n").trim(), expected });
   }
@@ -54,6 +54,6 @@ function parseDirective(line: string): Pick<Directive, "command" | "args"> {
 }
 
 /** The values of an argument, empty if it is not given. */
-export function valuesOf(directive: Directive, key: string): readonly string[] {
+export function argumentValues(directive: Directive, key: string): readonly string[] {
   return directive.args.find((arg) => arg.key === key)?.values ?? [];
 }

@@ -7,7 +7,7 @@ import { freePorts } from "./free-ports.ts";
 import { atEnd } from "./lifetime.ts";
 
 /** How much of a server's log is kept, so that a start that failed can be explained. */
-const LAST_WORDS_LENGTH = 4000;
+const LOG_TAIL_LENGTH = 4000;
 /** Ends the wait for a start that hangs: how long one takes is a matter of the machine. */
 const START_TIMEOUT_MS = 120_000;
 
@@ -77,33 +77,34 @@ export async function startServer(
   const etcd = spawn(program, [...args, "--data-dir", dataDir, ...urls, ...cluster, ...flags], {
     stdio: ["ignore", "ignore", "pipe"],
   });
-  let lastWords = "";
-  etcd.stderr.on("data", (chunk: Buffer) => (lastWords = (lastWords + chunk.toString()).slice(-LAST_WORDS_LENGTH)));
-  let isEnded = false;
-  const ended = new Promise<void>((resolve) =>
+  let logTail = "";
+  etcd.stderr.on("data", (chunk: Buffer) => (logTail = (logTail + chunk.toString()).slice(-LOG_TAIL_LENGTH)));
+  let hasExited = false;
+  const exited = new Promise<void>((resolve) =>
     etcd.once("close", () => {
-      isEnded = true;
+      hasExited = true;
       resolve();
     }),
   );
   const stop = async (signal: NodeJS.Signals = "SIGTERM"): Promise<void> => {
     etcd.kill(signal);
-    await ended;
+    await exited;
   };
   atEnd(() => stop());
-  const etcdctl = (...words: string[]): string => run(etcdBinary("etcdctl"), ["--endpoints", client, ...words]);
-  await untilHealthy(client, () => (isEnded ? lastWords : undefined));
+  const etcdctl = (...etcdctlArgs: string[]): string =>
+    run(etcdBinary("etcdctl"), ["--endpoints", client, ...etcdctlArgs]);
+  await waitUntilHealthy(client, () => (hasExited ? logTail : undefined));
   return { endpoint: client, peerUrl: peer, pid: must(etcd.pid), etcdctl, stop };
 }
 
-/** @param lastWords What the server said before it ended; undefined as long as it runs. */
-async function untilHealthy(endpoint: string, lastWords: () => string | undefined): Promise<void> {
+/** @param logTailIfExited What the server said before it ended; undefined as long as it runs. */
+async function waitUntilHealthy(endpoint: string, logTailIfExited: () => string | undefined): Promise<void> {
   const deadline = Date.now() + START_TIMEOUT_MS;
   while (Date.now() < deadline) {
-    const answer = await fetch(`${endpoint}/health`, { signal: AbortSignal.timeout(5000) }).catch(() => undefined);
-    if (answer?.ok) return;
-    const words = lastWords();
-    if (words !== undefined) throw new Error(`etcd at ${endpoint} has ended before it was healthy:\n${words}`);
+    const response = await fetch(`${endpoint}/health`, { signal: AbortSignal.timeout(5000) }).catch(() => undefined);
+    if (response?.ok) return;
+    const logTail = logTailIfExited();
+    if (logTail !== undefined) throw new Error(`etcd at ${endpoint} has ended before it was healthy:\n${logTail}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   throw new Error(`etcd at ${endpoint} did not become healthy`);

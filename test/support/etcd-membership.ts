@@ -20,19 +20,19 @@ export class MembershipDriver {
 
   /** The members after every change that has been answered. Needs a quorum. */
   async list(): Promise<readonly Member[]> {
-    const { members } = await this.#anywhere("the member list", (client) =>
+    const { members } = await this.#callAnyMember("the member list", (client) =>
       client.call(ClusterService.method.memberList, { linearizable: true }, CALL_TIMEOUT_MS),
     );
     return members;
   }
 
   /** The members as one of them knows them, which may be behind or removed. */
-  #known(): Promise<readonly Member[]> {
-    return this.#anywhere("the member list", async (client) => (await client.members(1000)).members);
+  #listSerializable(): Promise<readonly Member[]> {
+    return this.#callAnyMember("the member list", async (client) => (await client.members(1000)).members);
   }
 
   async idOf(member: ClusterMember): Promise<bigint> {
-    const found = (await this.#known()).find(({ peerURLs }) => peerURLs.includes(member.peerUrl));
+    const found = (await this.#listSerializable()).find(({ peerURLs }) => peerURLs.includes(member.peerUrl));
     if (!found) throw new Error(`${member.name} is not in the cluster`);
     return found.ID;
   }
@@ -52,13 +52,13 @@ export class MembershipDriver {
   }): Promise<ClusterMember> {
     const member = await this.#cluster.add(
       async (peerUrl) => {
-        await this.#anywhere(
+        await this.#callAnyMember(
           "a member is added",
           (client) => client.call(ClusterService.method.memberAdd, { peerURLs: [peerUrl], isLearner }, CALL_TIMEOUT_MS),
           "Peer URLs already exists",
         );
-        await this.#announced(peerUrl);
-        return this.#others(peerUrl);
+        await this.#waitUntilListed(peerUrl);
+        return this.#otherMembers(peerUrl);
       },
       { binary },
     );
@@ -70,7 +70,7 @@ export class MembershipDriver {
   /** Gives a learner its vote, as soon as it has caught up. Resolves when it knows so itself: until then it refuses most calls. */
   async promote(learner: ClusterMember): Promise<void> {
     const id = await this.idOf(learner);
-    await this.#anywhere(
+    await this.#callAnyMember(
       `${learner.name} is promoted`,
       (client) => client.call(ClusterService.method.memberPromote, { ID: id }, CALL_TIMEOUT_MS),
       "can only promote a learner member",
@@ -85,7 +85,7 @@ export class MembershipDriver {
   /** Removes a member, whose process ends by itself. */
   async remove(member: ClusterMember): Promise<void> {
     const id = await this.idOf(member);
-    await this.#anywhere(
+    await this.#callAnyMember(
       `${member.name} is removed`,
       (client) => client.call(ClusterService.method.memberRemove, { ID: id }, CALL_TIMEOUT_MS),
       "member not found",
@@ -97,13 +97,13 @@ export class MembershipDriver {
   async replace(member: ClusterMember, isSameUrl = false): Promise<ClusterMember> {
     const memberId = await this.idOf(member);
     const replace = (peerUrl: string) =>
-      this.#anywhere(`${member.name} is replaced`, (client) =>
+      this.#callAnyMember(`${member.name} is replaced`, (client) =>
         client.call(Membership.method.replace, { memberId, peerUrls: [peerUrl] }, CALL_TIMEOUT_MS),
       );
     const successor = await this.#cluster.add(
       async (peerUrl) => {
         await replace(peerUrl);
-        return this.#others(peerUrl);
+        return this.#otherMembers(peerUrl);
       },
       { dead: isSameUrl ? member : undefined },
     );
@@ -111,17 +111,17 @@ export class MembershipDriver {
     await waitUntil(
       `${successor.name} takes the place of ${member.name}`,
       async () => {
-        const members = await this.#known();
+        const members = await this.#listSerializable();
         const isDone = !members.some(({ ID }) => ID === memberId);
         if (isDone) return true;
         // The answer may be lost with the leader that is replaced: then the list tells, the next time round.
-        const answers = await Promise.allSettled(
+        const results = await Promise.allSettled(
           this.#cluster.members.map(({ client }) =>
             client.call(Membership.method.replace, { memberId, peerUrls: [successor.peerUrl] }, CALL_TIMEOUT_MS),
           ),
         );
-        const isReplaced = answers.some(
-          (answer) => answer.status === "fulfilled" && answer.value.phase === ReplaceResponse_Phase.REPLACED,
+        const isReplaced = results.some(
+          (result) => result.status === "fulfilled" && result.value.phase === ReplaceResponse_Phase.REPLACED,
         );
         return isReplaced ? true : undefined;
       },
@@ -133,7 +133,7 @@ export class MembershipDriver {
   }
 
   /** Waits until every voter that runs lists a new member: that one asks any of them once, and ends if it is not listed. */
-  async #announced(peerUrl: string): Promise<void> {
+  async #waitUntilListed(peerUrl: string): Promise<void> {
     for (const voter of this.#cluster.members) {
       await waitUntil(
         `${voter.name} knows of ${peerUrl}`,
@@ -148,26 +148,31 @@ export class MembershipDriver {
   }
 
   /** Names and URLs of all but one, as `--initial-cluster` takes them. */
-  async #others(peerUrl: string): Promise<readonly { readonly name: string; readonly peerUrl: string }[]> {
-    const members = await this.#known();
+  async #otherMembers(peerUrl: string): Promise<readonly { readonly name: string; readonly peerUrl: string }[]> {
+    const members = await this.#listSerializable();
     return members
       .flatMap((member) => member.peerURLs.map((url) => ({ name: member.name, peerUrl: url })))
       .filter((member) => member.peerUrl !== peerUrl);
   }
 
-  async #anywhere<T>(what: string, ask: (client: EtcdClient) => Promise<T>, done?: string): Promise<T> {
-    let turn = 0;
+  async #callAnyMember<T>(
+    description: string,
+    request: (client: EtcdClient) => Promise<T>,
+    alreadyDoneMessage?: string,
+  ): Promise<T> {
+    let attempt = 0;
     return waitUntil(
-      what,
+      description,
       async () => {
         const { members } = this.#cluster;
-        const member = members[turn++ % members.length];
+        const member = members[attempt++ % members.length];
         if (!member) throw new Error("the cluster has no members");
         try {
-          return await ask(member.client);
+          return await request(member.client);
         } catch (error) {
           // An attempt before this one was cut off from its answer.
-          if (done !== undefined && turn > 1 && details(error).includes(done)) return (await this.#known()) as T;
+          if (alreadyDoneMessage !== undefined && attempt > 1 && details(error).includes(alreadyDoneMessage))
+            return (await this.#listSerializable()) as T;
           throw error;
         }
       },

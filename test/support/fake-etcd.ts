@@ -20,7 +20,7 @@ import { Membership } from "../../server/proto/gen/kvorum_membership_pb.js";
 import { Auth, Cluster, KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { RpcError } from "../../server/rpc/status.ts";
 
-type Answer<M> = M extends {
+type MethodHandler<M> = M extends {
   methodKind: infer K;
   input: infer I extends DescMessage;
   output: infer O extends DescMessage;
@@ -31,15 +31,15 @@ type Answer<M> = M extends {
       ? (request: MessageShape<I>) => AsyncIterable<MessageInitShape<O>>
       : never
   : never;
-type Answers<S> = S extends GenService<infer M> ? { readonly [K in keyof M]?: Answer<M[K]> } : never;
+type ServiceHandlers<S> = S extends GenService<infer M> ? { readonly [K in keyof M]?: MethodHandler<M[K]> } : never;
 
 /** What a fake member says, by method; what is not given is unimplemented. A thrown RpcError is its answer, too. */
-export interface FakeAnswers {
-  readonly kv?: Answers<typeof KV>;
-  readonly cluster?: Answers<typeof Cluster>;
-  readonly auth?: Answers<typeof Auth>;
-  readonly maintenance?: Answers<typeof Maintenance>;
-  readonly membership?: Answers<typeof Membership>;
+export interface FakeHandlers {
+  readonly kv?: ServiceHandlers<typeof KV>;
+  readonly cluster?: ServiceHandlers<typeof Cluster>;
+  readonly auth?: ServiceHandlers<typeof Auth>;
+  readonly maintenance?: ServiceHandlers<typeof Maintenance>;
+  readonly membership?: ServiceHandlers<typeof Membership>;
 }
 
 /** A member that says what the test wants, over the real wire. */
@@ -53,32 +53,32 @@ export interface FakeEtcd {
 
 /** Starts one on a free port; it ends with the test. */
 export async function fakeEtcd(
-  answers: FakeAnswers,
+  handlers: FakeHandlers,
   options: { readonly tls?: { readonly cert: Buffer; readonly key: Buffer } } = {},
 ): Promise<FakeEtcd> {
   const server = new Server();
   const calls: string[] = [];
-  const add = <M extends GenServiceMethods>(service: GenService<M>, given: object = {}): void => {
-    const methods = given as Record<string, ((request: unknown) => unknown) | undefined>;
+  const add = <M extends GenServiceMethods>(service: GenService<M>, serviceHandlers: object = {}): void => {
+    const methods = serviceHandlers as Record<string, ((request: unknown) => unknown) | undefined>;
     const definition: Record<string, ServiceDefinition[string]> = {};
     const implementation: Record<
       string,
       handleUnaryCall<unknown, unknown> | handleServerStreamingCall<unknown, unknown>
     > = {};
     for (const method of service.methods) {
-      const answer = methods[method.localName];
-      if (!answer) continue;
+      const handler = methods[method.localName];
+      if (!handler) continue;
       definition[method.name] = definitionOf(method);
       implementation[method.name] =
-        method.methodKind === "unary" ? unary(method, answer, calls) : stream(method, answer, calls);
+        method.methodKind === "unary" ? unary(method, handler, calls) : stream(method, handler, calls);
     }
     if (Object.keys(definition).length > 0) server.addService(definition, implementation);
   };
-  add(KV, answers.kv);
-  add(Cluster, answers.cluster);
-  add(Auth, answers.auth);
-  add(Maintenance, answers.maintenance);
-  add(Membership, answers.membership);
+  add(KV, handlers.kv);
+  add(Cluster, handlers.cluster);
+  add(Auth, handlers.auth);
+  add(Maintenance, handlers.maintenance);
+  add(Membership, handlers.membership);
   const { tls } = options;
   const credentials = tls
     ? ServerCredentials.createSsl(null, [{ private_key: tls.key, cert_chain: tls.cert }])
@@ -105,13 +105,13 @@ function definitionOf(method: DescMethod): ServiceDefinition[string] {
 
 function unary(
   method: DescMethod,
-  answer: (request: unknown) => unknown,
+  handler: (request: unknown) => unknown,
   calls: string[],
 ): handleUnaryCall<unknown, unknown> {
   return (call, callback) => {
     calls.push(method.name);
     Promise.resolve()
-      .then(() => answer(call.request))
+      .then(() => handler(call.request))
       .then(
         (response) => callback(null, response),
         (error: unknown) => callback(statusOf(error)),
@@ -121,13 +121,13 @@ function unary(
 
 function stream(
   method: DescMethod,
-  answer: (request: unknown) => unknown,
+  handler: (request: unknown) => unknown,
   calls: string[],
 ): handleServerStreamingCall<unknown, unknown> {
   return (call) => {
     calls.push(method.name);
     const send = async (): Promise<void> => {
-      for await (const response of answer(call.request) as AsyncIterable<unknown>) {
+      for await (const response of handler(call.request) as AsyncIterable<unknown>) {
         if (call.cancelled) return;
         if (!call.write(response)) await new Promise((resolve) => call.once("drain", resolve));
       }

@@ -22,7 +22,7 @@ export interface S3Request {
  * What becomes of a request: `cut` ends its connection before it has an effect, `cutAfter` after it had it, a pair is the
  * status and the code of a refusal.
  */
-export type S3Verdict = "cut" | "cutAfter" | readonly [status: number, code: string] | undefined;
+export type S3Fault = "cut" | "cutAfter" | readonly [status: number, code: string] | undefined;
 
 /** As much of S3 as a test of a client needs, with failures where the test wants them. */
 export interface FakeS3 {
@@ -36,50 +36,52 @@ export interface FakeS3 {
 
 /** Starts one on a free port, with TLS if it has a certificate; it ends with the test. */
 export async function fakeS3(
-  judge: (request: S3Request) => S3Verdict = () => undefined,
+  chooseFault: (request: S3Request) => S3Fault = () => undefined,
   tls?: CertificateFiles,
 ): Promise<FakeS3> {
   const objects: FakeS3["objects"] = new Map();
   const uploads: FakeS3["uploads"] = new Map();
   const requests: S3Request[] = [];
   const state = { now: 0, max: 0, uploads: 0 };
-  const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
+  const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const url = new URL(request.url ?? "/", "http://fake");
     const key = decodeURIComponent(url.pathname.split("/").slice(2).join("/"));
     const operation = operationOf(request.method ?? "", url.searchParams, key);
     const part = Number(url.searchParams.get("partNumber") ?? 0);
-    const earlier = requests.filter((one) => one.operation === operation && one.key === key && one.part === part);
+    const earlier = requests.filter(
+      (previous) => previous.operation === operation && previous.key === key && previous.part === part,
+    );
     const ifNoneMatch = request.headers["if-none-match"];
     const accessKeyId = /Credential=([^/]+)/.exec(request.headers.authorization ?? "")?.[1];
-    const seen = { operation, key, part, ifNoneMatch, accessKeyId, attempt: earlier.length + 1 };
-    requests.push(seen);
+    const s3Request = { operation, key, part, ifNoneMatch, accessKeyId, attempt: earlier.length + 1 };
+    requests.push(s3Request);
     state.max = Math.max(state.max, operation === "UploadPart" ? ++state.now : 0);
-    const verdict = judge(seen);
+    const fault = chooseFault(s3Request);
     // As Google Cloud Storage does for some operations.
-    if (url.searchParams.has("x-id")) return refuse(response, 400, "InvalidArgument");
-    if (verdict === "cut") {
+    if (url.searchParams.has("x-id")) return sendError(response, 400, "InvalidArgument");
+    if (fault === "cut") {
       request.once("data", () => request.socket.destroy());
       if (request.method !== "PUT") request.socket.destroy();
       if (operation === "UploadPart") state.now--;
       return;
     }
-    void bodyOf(request).then((body) => {
+    void readBody(request).then((body) => {
       if (operation === "UploadPart") state.now--;
-      if (verdict !== undefined && verdict !== "cutAfter") return refuse(response, ...verdict);
+      if (fault !== undefined && fault !== "cutAfter") return sendError(response, ...fault);
       // As a bucket with Object Lock does.
       if (request.method === "PUT" && request.headers["content-md5"] !== hash("md5", body, "base64"))
-        return refuse(response, 400, "InvalidRequest");
-      const answer = perform(seen, url.searchParams, request, body);
-      if (verdict === "cutAfter") request.socket.destroy();
-      else if ("code" in answer) refuse(response, answer.status, answer.code);
-      else response.writeHead(answer.status, answer.headers).end(answer.body);
+        return sendError(response, 400, "InvalidRequest");
+      const result = perform(s3Request, url.searchParams, request, body);
+      if (fault === "cutAfter") request.socket.destroy();
+      else if ("code" in result) sendError(response, result.status, result.code);
+      else response.writeHead(result.status, result.headers).end(result.body);
     });
   };
   const server = tls
-    ? createTlsServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) }, answerTo)
-    : createServer(answerTo);
+    ? createTlsServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) }, handleRequest)
+    : createServer(handleRequest);
 
-  interface Answer {
+  interface S3Response {
     readonly status: number;
     readonly headers?: Readonly<Record<string, string>>;
     readonly body?: Buffer | string;
@@ -89,14 +91,14 @@ export async function fakeS3(
     { operation, key, part, ifNoneMatch }: S3Request,
     query: URLSearchParams,
     request: IncomingMessage,
-    sent: Buffer,
-  ): Answer | { readonly status: number; readonly code: string } {
+    requestBody: Buffer,
+  ): S3Response | { readonly status: number; readonly code: string } {
     const uploadId = query.get("uploadId") ?? "";
     const upload = uploads.get(uploadId);
     switch (operation) {
       case "PutObject":
         if (ifNoneMatch === "*" && objects.has(key)) return { status: 412, code: "PreconditionFailed" };
-        objects.set(key, sent);
+        objects.set(key, requestBody);
         return { status: 200, headers: { etag: '"e"' } };
       case "CreateMultipartUpload": {
         const id = `upload-${String(++state.uploads)}`;
@@ -105,15 +107,15 @@ export async function fakeS3(
       }
       case "UploadPart":
         if (!upload) return { status: 404, code: "NoSuchUpload" };
-        upload.parts.set(part, sent);
+        upload.parts.set(part, requestBody);
         return { status: 200, headers: { etag: `"part-${String(part)}"` } };
       case "CompleteMultipartUpload": {
         if (!upload) return { status: 404, code: "NoSuchUpload" };
         if (ifNoneMatch === "*" && objects.has(key)) return { status: 412, code: "PreconditionFailed" };
-        const wanted = [...sent.toString().matchAll(/<PartNumber>(\d+)<\/PartNumber>/g)].map(([, number]) =>
+        const partNumbers = [...requestBody.toString().matchAll(/<PartNumber>(\d+)<\/PartNumber>/g)].map(([, number]) =>
           Number(number),
         );
-        objects.set(key, Buffer.concat(wanted.map((number) => upload.parts.get(number) ?? Buffer.alloc(0))));
+        objects.set(key, Buffer.concat(partNumbers.map((number) => upload.parts.get(number) ?? Buffer.alloc(0))));
         uploads.delete(uploadId);
         return xml("<CompleteMultipartUploadResult></CompleteMultipartUploadResult>");
       }
@@ -121,7 +123,9 @@ export async function fakeS3(
         uploads.delete(uploadId);
         return { status: 204 };
       case "ListMultipartUploads": {
-        const all = [...uploads].map(([id, one]) => `<Upload><Key>${one.key}</Key><UploadId>${id}</UploadId></Upload>`);
+        const all = [...uploads].map(
+          ([id, pending]) => `<Upload><Key>${pending.key}</Key><UploadId>${id}</UploadId></Upload>`,
+        );
         return xml(`<ListMultipartUploadsResult>${all.join("")}</ListMultipartUploadsResult>`);
       }
       case "ListObjectsV2":
@@ -182,13 +186,13 @@ function operationOf(method: string, query: URLSearchParams, key: string): strin
   return key === "" ? "ListObjectsV2" : "GetObject";
 }
 
-async function bodyOf(request: IncomingMessage): Promise<Buffer> {
-  const pieces: Buffer[] = [];
-  for await (const piece of request) pieces.push(piece as Buffer);
-  return Buffer.concat(pieces);
+async function readBody(request: IncomingMessage): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of request) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks);
 }
 
-function refuse(response: ServerResponse, status: number, code: string): void {
+function sendError(response: ServerResponse, status: number, code: string): void {
   response.writeHead(status, { "content-type": "application/xml" });
   response.end(`<?xml version="1.0"?><Error><Code>${code}</Code><Message>no</Message></Error>`);
 }

@@ -17,7 +17,7 @@ export async function fakeSts(tls: CertificateFiles, accessKeyId: string): Promi
   const server = createServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) });
   server.on("request", (request, response) => {
     let body = "";
-    request.on("data", (piece: Buffer) => (body += piece.toString()));
+    request.on("data", (chunk: Buffer) => (body += chunk.toString()));
     request.once("end", () => {
       requests.push({ path: request.url ?? "", form: new URLSearchParams(body) });
       const expiration = new Date(Date.now() + 3_600_000).toISOString();

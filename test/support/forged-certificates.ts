@@ -10,8 +10,8 @@ export function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer
 
 const EC_KEY = der(6, "2a8648ce3d0201");
 const SIGNATURE = der(0x30, der(6, "2a8648ce3d040302"));
-export const IS_AUTHORITY = der(0x30, der(6, "551d13"), der(4, der(0x30, "0101ff")));
-export const NAMES_LOOPBACK = der(0x30, der(6, "551d11"), der(4, der(0x30, der(0x87, "7f000001"))));
+export const CA_EXTENSION = der(0x30, der(6, "551d13"), der(4, der(0x30, "0101ff")));
+export const LOOPBACK_SAN_EXTENSION = der(0x30, der(6, "551d11"), der(4, der(0x30, der(0x87, "7f000001"))));
 export const RELATIVE_CRL = der(0x30, der(6, "551d1f"), der(4, der(0x30, der(0x30, der(0xa0, der(0xa1))))));
 export const BROKEN_PURPOSES = der(0x30, der(6, "551d25"), der(4, der(0x30, "0500")));
 
@@ -30,26 +30,37 @@ export function party(name: string): Party {
 /** A certificate in PEM, put together by hand: no library makes what a hostile caller shows. */
 export function forge(subject: Party, issuer: Party, extensions: readonly Buffer[]): string {
   const dates = der(0x30, der(23, Buffer.from("200101000000Z")), der(23, Buffer.from("490101000000Z")));
-  const more = der(0xa3, der(0x30, Buffer.concat(extensions)));
-  const signed = der(0x30, "a003020102020105", SIGNATURE, nameOf(issuer), dates, nameOf(subject), subject.spki, more);
-  const whole = der(0x30, signed, SIGNATURE, der(3, "00", sign("sha256", signed, issuer.privateKey)));
-  return `-----BEGIN CERTIFICATE-----\n${whole.toString("base64").replaceAll(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`;
+  const extensionsField = der(0xa3, der(0x30, Buffer.concat(extensions)));
+  const signed = der(
+    0x30,
+    "a003020102020105",
+    SIGNATURE,
+    distinguishedName(issuer),
+    dates,
+    distinguishedName(subject),
+    subject.spki,
+    extensionsField,
+  );
+  const certificate = der(0x30, signed, SIGNATURE, der(3, "00", sign("sha256", signed, issuer.privateKey)));
+  return `-----BEGIN CERTIFICATE-----\n${certificate.toString("base64").replaceAll(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`;
 }
 
-function nameOf({ name }: Party): Buffer {
+function distinguishedName({ name }: Party): Buffer {
   return der(
     0x30,
-    Buffer.concat(name.split(",").map((one) => der(0x31, der(0x30, der(6, "550403"), der(12, Buffer.from(one)))))),
+    Buffer.concat(
+      name.split(",").map((commonName) => der(0x31, der(0x30, der(6, "550403"), der(12, Buffer.from(commonName))))),
+    ),
   );
 }
 
 /** An extension that nobody knows, with a text in it. */
-export function quote(text: string): Buffer {
+export function extensionWithText(text: string): Buffer {
   return der(0x30, der(6, "2a0304"), der(4, Buffer.from(`${"\n".repeat(300)}${text}`)));
 }
 
 /** Compressed points over a prime for which square roots are slow. */
-export function ownCurveKey(): Buffer {
+export function customCurveKey(): Buffer {
   let prime = (257n << 644n) + 1n;
   while (!checkPrimeSync(prime)) prime += 2n << 644n;
   const point = `02${"00".repeat(82)}`;

@@ -1,11 +1,11 @@
 import { createServer } from "node:net";
 
-const PORTS_A_WORKER = 5000;
+const PORTS_PER_WORKER = 5000;
 /** vitest's two workers each have ports of their own: one that is given out looks free while its server starts or is down. */
 const WORKER = Number(process.env["VITEST_POOL_ID"] ?? 0) % 2;
 /** Below the range that the kernel hands out by itself, above the ports that etcd's own suites use. */
-const FIRST_PORT = 21_000 + WORKER * PORTS_A_WORKER;
-const LAST_PORT = FIRST_PORT + PORTS_A_WORKER - 1;
+const FIRST_PORT = 21_000 + WORKER * PORTS_PER_WORKER;
+const LAST_PORT = FIRST_PORT + PORTS_PER_WORKER - 1;
 
 const claimed = new Set<number>();
 

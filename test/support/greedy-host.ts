@@ -57,8 +57,8 @@ export class GreedyHost {
     const frames: Uint8Array[] = [GREETING];
     for (let id = 1; id < 2 * streams; id += 2) {
       frames.push(frame(FRAME.headers, END_HEADERS, id, headers));
-      for (let at = 0; at < body.length; at += MAX_FRAME_BYTES)
-        frames.push(frame(FRAME.data, 0, id, body.subarray(at, at + MAX_FRAME_BYTES)));
+      for (let offset = 0; offset < body.length; offset += MAX_FRAME_BYTES)
+        frames.push(frame(FRAME.data, 0, id, body.subarray(offset, offset + MAX_FRAME_BYTES)));
     }
     this.send(connections, Buffer.concat(frames));
   }

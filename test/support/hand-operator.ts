@@ -10,7 +10,7 @@ const CHANGE_TIMEOUT_MS = 60_000;
 const CALL_TIMEOUT_MS = 5000;
 
 /** What the operator does with pods and permits, done by hand: each step by itself, so that a test can get between. */
-export class HandOperator {
+export class ManualOperator {
   readonly signer = new PermitSigner();
   readonly clusterUid: string;
   /** The pods whose members are asked. */
@@ -23,7 +23,7 @@ export class HandOperator {
   }
 
   /** The permit that founds the cluster; `change` makes it another one. */
-  newPermit(pod: Pod, change: PermitFields = {}): PermitFields {
+  newPermit(pod: Pod, overrides: PermitFields = {}): PermitFields {
     return {
       clusterUid: this.clusterUid,
       podName: pod.name,
@@ -32,12 +32,12 @@ export class HandOperator {
       initialCluster: [{ name: pod.name, peerUrls: [pod.server.peerUrl] }],
       token: this.clusterUid,
       issuedAt: new Date(Date.now() + this.#issued++).toISOString(),
-      ...change,
+      ...overrides,
     };
   }
 
   /** The permit for a learner that has been added. */
-  async joinPermit(pod: Pod, memberId: bigint, change: PermitFields = {}): Promise<PermitFields> {
+  async joinPermit(pod: Pod, memberId: bigint, overrides: PermitFields = {}): Promise<PermitFields> {
     const { header, members } = await this.#list();
     const others = members
       .filter(({ peerURLs }) => !peerURLs.includes(pod.server.peerUrl))
@@ -47,7 +47,7 @@ export class HandOperator {
       memberId: hexId(memberId),
       etcdClusterId: hexId(header?.clusterId ?? 0n),
       initialCluster: [...others, { name: pod.name, peerUrls: [pod.server.peerUrl] }],
-      ...change,
+      ...overrides,
     });
   }
 
@@ -62,7 +62,7 @@ export class HandOperator {
 
   async addLearner(pod: Pod): Promise<bigint> {
     const { peerUrl } = pod.server;
-    await this.anywhere(
+    await this.callAnyPod(
       `a learner is added for ${pod.name}`,
       (client) =>
         client.call(ClusterService.method.memberAdd, { peerURLs: [peerUrl], isLearner: true }, CALL_TIMEOUT_MS),
@@ -74,7 +74,7 @@ export class HandOperator {
   }
 
   async promote(memberId: bigint): Promise<void> {
-    await this.anywhere(
+    await this.callAnyPod(
       `${hexId(memberId)} is promoted`,
       (client) => client.call(ClusterService.method.memberPromote, { ID: memberId }, CALL_TIMEOUT_MS),
       "can only promote a learner member",
@@ -82,7 +82,7 @@ export class HandOperator {
   }
 
   async remove(memberId: bigint): Promise<void> {
-    await this.anywhere(
+    await this.callAnyPod(
       `${hexId(memberId)} is removed`,
       (client) => client.call(ClusterService.method.memberRemove, { ID: memberId }, CALL_TIMEOUT_MS),
       "member not found",
@@ -119,38 +119,43 @@ export class HandOperator {
   }
 
   /** Asks one running pod after the other until one has the answer. */
-  async anywhere<T>(what: string, ask: (client: EtcdClient) => Promise<T>, done?: string): Promise<T | undefined> {
-    let turn = 0;
+  async callAnyPod<T>(
+    description: string,
+    request: (client: EtcdClient) => Promise<T>,
+    alreadyDoneMessage?: string,
+  ): Promise<T | undefined> {
+    let attempt = 0;
     return waitUntil(
-      what,
+      description,
       async () => {
         const pods = this.pods();
-        const pod = pods[turn++ % pods.length];
+        const pod = pods[attempt++ % pods.length];
         if (!pod) throw new Error("no pod runs");
         try {
-          return { answer: await ask(pod.server.client) };
+          return { response: await request(pod.server.client) };
         } catch (error) {
-          if (done !== undefined && turn > 1 && details(error).includes(done)) return { answer: undefined };
+          if (alreadyDoneMessage !== undefined && attempt > 1 && details(error).includes(alreadyDoneMessage))
+            return { response: undefined };
           throw error;
         }
       },
       { timeoutMs: CHANGE_TIMEOUT_MS, everyMs: 100 },
-    ).then(({ answer }) => answer);
+    ).then(({ response }) => response);
   }
 
   async #list() {
-    const answer = await this.anywhere("the member list", (client) =>
+    const response = await this.callAnyPod("the member list", (client) =>
       client.call(ClusterService.method.memberList, { linearizable: true }, CALL_TIMEOUT_MS),
     );
-    if (!answer) throw new Error("nobody lists the members");
-    return answer;
+    if (!response) throw new Error("nobody lists the members");
+    return response;
   }
 
   async #replace(pod: Pod, replaced: bigint) {
-    const answer = await this.anywhere(`${hexId(replaced)} is replaced`, (client) =>
+    const response = await this.callAnyPod(`${hexId(replaced)} is replaced`, (client) =>
       client.call(Membership.method.replace, { memberId: replaced, peerUrls: [pod.server.peerUrl] }, CALL_TIMEOUT_MS),
     );
-    if (!answer) throw new Error("nobody answered");
-    return answer;
+    if (!response) throw new Error("nobody answered");
+    return response;
   }
 }

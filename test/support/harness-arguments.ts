@@ -11,12 +11,12 @@ const COMMON = {
 } as const satisfies ParseArgsOptionsConfig;
 
 /** The arguments of a harness and the server that they name. For --help it prints the text, and the process ends. */
-export function harnessArguments<const Options extends ParseArgsOptionsConfig>(help: string, own: Options) {
+export function harnessArguments<const Options extends ParseArgsOptionsConfig>(help: string, harnessOptions: Options) {
   const { values: common } = parseArgs({ options: COMMON, strict: false });
   if (common.help === true) {
     console.log(help);
     process.exit(0);
   }
-  const { values } = parseArgs<{ options: Options & typeof COMMON }>({ options: { ...own, ...COMMON } });
+  const { values } = parseArgs<{ options: Options & typeof COMMON }>({ options: { ...harnessOptions, ...COMMON } });
   return { values, binary: serverBinary(String(common.server)) };
 }

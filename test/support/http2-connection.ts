@@ -36,44 +36,47 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
   /** Hands over bytes in one chunk and handles all of them. */
   receive(...bytes: readonly Uint8Array[]): this {
     this.connection.receive(concatBytes(bytes));
-    while (this.connection.advance(this.nowMs, 10)) this.taken.push(...this.connection.takeOutput());
+    while (this.connection.advance(this.nowMs, 10)) this.outputChunks.push(...this.connection.takeOutput());
     return this;
   }
 
-  readonly taken: Uint8Array[] = [];
+  readonly outputChunks: Uint8Array[] = [];
 
   /** The frames that the server has sent since the last call, as `WINDOW_UPDATE 0 100`. */
   sent(): string[] {
     while (this.connection.hasOutput) {
       const parts = this.connection.takeOutput();
       if (parts.length === 0) break;
-      this.taken.push(...parts);
+      this.outputChunks.push(...parts);
     }
     const reader = new FrameReader(2 ** 24);
-    reader.push(concatBytes(this.taken.splice(0)));
+    reader.push(concatBytes(this.outputChunks.splice(0)));
     const lines: string[] = [];
-    while (reader.next()) lines.push(lineOf(reader));
+    while (reader.next()) lines.push(formatFrame(reader));
     return lines;
   }
 
   onRequest(stream: Stream<string>, headers: Parameters<RequestEvents<string>["onRequest"]>[1], isEnd: boolean): void {
     this.streams.set(stream.id, stream);
-    this.#tell(stream, `request ${String(stream.id)} ${headers.get(":path") ?? ""}${isEnd ? " end" : ""}`);
+    this.#recordEvent(stream, `request ${String(stream.id)} ${headers.get(":path") ?? ""}${isEnd ? " end" : ""}`);
   }
 
   onData(stream: Stream<string>, bytes: Uint8Array, isEnd: boolean): void {
-    this.#tell(stream, `data ${String(stream.id)} ${Buffer.from(bytes).toString("latin1")}${isEnd ? " end" : ""}`);
+    this.#recordEvent(
+      stream,
+      `data ${String(stream.id)} ${Buffer.from(bytes).toString("latin1")}${isEnd ? " end" : ""}`,
+    );
   }
 
   onReset(stream: Stream<string>): void {
-    this.#tell(stream, `reset ${String(stream.id)}`);
+    this.#recordEvent(stream, `reset ${String(stream.id)}`);
   }
 
   onSent(stream: Stream<string>): void {
-    this.#tell(stream, `sent ${String(stream.id)}`);
+    this.#recordEvent(stream, `sent ${String(stream.id)}`);
   }
 
-  #tell(stream: Stream<string>, line: string): void {
+  #recordEvent(stream: Stream<string>, line: string): void {
     this.events.push(line);
     this.onEvent(stream, line);
   }
@@ -82,18 +85,18 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
 const typeNames = new Map<number, string>(Object.entries(FrameType).map(([name, type]) => [type, name]));
 const codeNames = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
 
-function lineOf(reader: FrameReader): string {
+function formatFrame(reader: FrameReader): string {
   const { type, flags, streamId, bytes, from, to } = reader;
-  const words = [typeNames.get(type) ?? String(type), String(streamId)];
+  const fields = [typeNames.get(type) ?? String(type), String(streamId)];
   const payload = Buffer.from(reader.payload());
-  if (type === FrameType.DATA) words.push(String(to - from));
-  if (type === FrameType.WINDOW_UPDATE) words.push(String(readUint31(bytes, from)));
-  if (type === FrameType.RST_STREAM) words.push(codeNames.get(readUint31(bytes, from)) ?? "");
+  if (type === FrameType.DATA) fields.push(String(to - from));
+  if (type === FrameType.WINDOW_UPDATE) fields.push(String(readUint31(bytes, from)));
+  if (type === FrameType.RST_STREAM) fields.push(codeNames.get(readUint31(bytes, from)) ?? "");
   if (type === FrameType.GOAWAY) {
-    words.push(String(readUint31(bytes, from)), codeNames.get(readUint31(bytes, from + 4)) ?? "");
-    if (payload.length > 8) words.push(payload.subarray(8).toString("latin1"));
+    fields.push(String(readUint31(bytes, from)), codeNames.get(readUint31(bytes, from + 4)) ?? "");
+    if (payload.length > 8) fields.push(payload.subarray(8).toString("latin1"));
   }
-  if ((type === FrameType.SETTINGS || type === FrameType.PING) && flags & Flag.ACK) words.push("ack");
-  if ((type === FrameType.DATA || type === FrameType.HEADERS) && flags & Flag.END_STREAM) words.push("end");
-  return words.join(" ");
+  if ((type === FrameType.SETTINGS || type === FrameType.PING) && flags & Flag.ACK) fields.push("ack");
+  if ((type === FrameType.DATA || type === FrameType.HEADERS) && flags & Flag.END_STREAM) fields.push("end");
+  return fields.join(" ");
 }

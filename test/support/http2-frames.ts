@@ -19,12 +19,12 @@ export const END_HEADERS = 4;
 
 /** One frame. */
 export function frame(type: number, flags: number, stream: number, payload: Uint8Array): Uint8Array {
-  const head = Buffer.alloc(9);
-  head.writeUIntBE(payload.length, 0, 3);
-  head[3] = type;
-  head[4] = flags;
-  head.writeUInt32BE(stream, 5);
-  return concatBytes([head, payload]);
+  const header = Buffer.alloc(9);
+  header.writeUIntBE(payload.length, 0, 3);
+  header[3] = type;
+  header[4] = flags;
+  header.writeUInt32BE(stream, 5);
+  return concatBytes([header, payload]);
 }
 
 /** The headers of a gRPC call, each as a literal that is not remembered: nothing needs a table or Huffman's code. */
@@ -37,9 +37,11 @@ export function callHeaders(path: string): Uint8Array {
     ["content-type", "application/grpc"],
     ["te", "trailers"],
   ];
-  return concatBytes(headers.flatMap(([name = "", value = ""]) => [Uint8Array.of(0), text(name), text(value)]));
+  return concatBytes(
+    headers.flatMap(([name = "", value = ""]) => [Uint8Array.of(0), stringLiteral(name), stringLiteral(value)]),
+  );
 }
 
-function text(value: string): Uint8Array {
+function stringLiteral(value: string): Uint8Array {
   return concatBytes([Uint8Array.of(value.length), Buffer.from(value)]);
 }

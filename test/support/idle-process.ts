@@ -10,10 +10,10 @@ const NANOSECONDS_PER_MS = 1e6;
 const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
 delay.enable();
 process.on("message", () => {
-  process.send?.({ p999Ms: latenessOf(delay.percentile(99.9)), maxMs: latenessOf(delay.max) });
+  process.send?.({ p999Ms: toDelayMs(delay.percentile(99.9)), maxMs: toDelayMs(delay.max) });
   delay.reset();
 });
 
-function latenessOf(nanoseconds: number): number {
+function toDelayMs(nanoseconds: number): number {
   return Math.max(0, nanoseconds / NANOSECONDS_PER_MS - RESOLUTION_MS);
 }

@@ -10,30 +10,30 @@ import { tempFolder } from "./temp-folder.ts";
 
 /** The environment of a user's shell: without npm's variables, and without the pinned Node on the PATH. */
 export function userEnvironment(...folders: readonly string[]): NodeJS.ProcessEnv {
-  const own = Object.entries(process.env).filter(
+  const inherited = Object.entries(process.env).filter(
     ([name]) => !/^(npm_(?!config_(registry|cafile)$)|INIT_CWD$|NODE$)/.test(name),
   );
   const path = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.endsWith("node_modules/.bin"));
-  return { ...Object.fromEntries(own), PATH: [...folders, ...path].join(delimiter) };
+  return { ...Object.fromEntries(inherited), PATH: [...folders, ...path].join(delimiter) };
 }
 
 /** Runs a line in a user's shell. It rejects, with the output, if the line fails. */
-export function typed(line: string, cwd: string, env = userEnvironment()) {
+export function runInShell(line: string, cwd: string, env = userEnvironment()) {
   return promisify(execFile)("sh", ["-ec", line], { cwd, env, maxBuffer: 1 << 26 });
 }
 
 /** The tarball of this checkout's build. */
-export async function packedKvorum(): Promise<string> {
+export async function packKvorum(): Promise<string> {
   const folder = tempFolder();
-  const { stdout } = await typed(`npm pack --ignore-scripts --pack-destination '${folder}'`, repositoryRoot);
+  const { stdout } = await runInShell(`npm pack --ignore-scripts --pack-destination '${folder}'`, repositoryRoot);
   return join(folder, stdout.trim().split("\n").at(-1)!);
 }
 
 /** A new project outside the checkout, with Kvorum as its dependency. Also returns npm's warnings. */
-export async function projectWith(source: string, flags = "") {
+export async function installInNewProject(source: string, flags = "") {
   const folder = tempFolder();
   writeFileSync(join(folder, "package.json"), JSON.stringify({ scripts: { which: "command -v node" } }));
-  const { stderr } = await typed(`npm install --no-audit --no-fund ${flags} '${source}'`, folder);
+  const { stderr } = await runInShell(`npm install --no-audit --no-fund ${flags} '${source}'`, folder);
   return { folder, warnings: stderr };
 }
 
@@ -62,7 +62,7 @@ export async function startDev(command: readonly string[], env = userEnvironment
 /** Runs the lines that `kvorum dev` suggests, from another folder, and checks their output. */
 export async function expectDevToWork(command: readonly string[], env = userEnvironment()) {
   const dev = await startDev(command, env);
-  const { stdout } = await typed(dev.lines, "/", env);
+  const { stdout } = await runInShell(dev.lines, "/", env);
   expect(stdout).toMatch(/^OK\ngreeting\nhello\nENDPOINT /);
   expect(stdout.match(/ (leader|follower) /g)).toHaveLength(3);
   return dev;

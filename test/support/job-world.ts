@@ -3,7 +3,7 @@ import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 
 /** A world for the work of a Job: the real disk with endless room, a clock that goes a second a look, no waiting. */
-export function testWorld(
+export function testJobDependencies(
   overrides: Partial<JobDependencies> = {},
 ): JobDependencies & { readonly lines: readonly string[] } {
   const lines: string[] = [];

@@ -38,13 +38,13 @@ export class KeyValueModel {
         alive.delete(key);
         continue;
       }
-      const known = alive.get(key);
+      const previous = alive.get(key);
       alive.set(key, {
         key,
         value,
-        createRevision: known?.createRevision ?? change.revision,
+        createRevision: previous?.createRevision ?? change.revision,
         modRevision: change.revision,
-        version: (known?.version ?? 0) + 1,
+        version: (previous?.version ?? 0) + 1,
       });
     }
     return [...alive.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1));

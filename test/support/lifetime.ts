@@ -1,16 +1,16 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { afterAll, beforeAll, onTestFinished } from "vitest";
 
-type Undo = () => unknown;
+type Cleanup = () => unknown;
 
 /** What is undone at the end of whatever is under way here; none: at the end of the test. */
-const current = new AsyncLocalStorage<Undo[]>();
+const currentCleanups = new AsyncLocalStorage<Cleanup[]>();
 
 /** Undoes something at the end of the test, or of the file or group of tests that it was started for (`forAll`). */
-export function atEnd(undo: Undo): void {
-  const undos = current.getStore();
-  if (undos) undos.push(undo);
-  else onTestFinished(async () => void (await undo()));
+export function atEnd(cleanup: Cleanup): void {
+  const cleanups = currentCleanups.getStore();
+  if (cleanups) cleanups.push(cleanup);
+  else onTestFinished(async () => void (await cleanup()));
 }
 
 /**
@@ -18,13 +18,13 @@ export function atEnd(undo: Undo): void {
  * by `atEnd`, and is ended in the opposite order after the last of them. Returns how a test gets it.
  */
 export function forAll<T>(start: () => Promise<T>): () => T {
-  const undos: Undo[] = [];
+  const cleanups: Cleanup[] = [];
   let started: { readonly value: T } | undefined;
   beforeAll(async () => {
-    started = { value: await current.run(undos, start) };
+    started = { value: await currentCleanups.run(cleanups, start) };
   });
   afterAll(async () => {
-    for (const undo of undos.splice(0).toReversed()) await undo();
+    for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
   });
   return () => {
     if (!started) throw new Error("what is started for all tests is there only within one of them");

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../../server/ports/clock.ts";
 
-interface Pending {
+interface PendingTimer {
   dueMs: number;
   readonly periodMs: number | undefined;
   readonly run: () => void;
@@ -9,7 +9,7 @@ interface Pending {
 /** A clock that stands until the test moves it; turns of the event loop are real. */
 export class ManualClock implements Clock {
   nowMs = 1_000_000;
-  readonly #pending = new Set<Pending>();
+  readonly #pending = new Set<PendingTimer>();
 
   monotonicMs(): number {
     return this.nowMs;
@@ -49,7 +49,7 @@ export class ManualClock implements Clock {
     this.nowMs = endMs;
   }
 
-  #add(pending: Pending): Timer {
+  #add(pending: PendingTimer): Timer {
     this.#pending.add(pending);
     return { cancel: () => this.#pending.delete(pending) };
   }

@@ -44,5 +44,5 @@ export class ManualTiming implements Timing {
 
 /** All that is ready to run has run. */
 export async function settled(): Promise<void> {
-  for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+  for (let iteration = 0; iteration < 5; iteration++) await new Promise((resolve) => setImmediate(resolve));
 }

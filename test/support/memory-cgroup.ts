@@ -55,8 +55,8 @@ export class MemoryCgroup implements Disposable {
 
 /** The folder of this process's memory cgroup. A container may have only a subtree of the hierarchy mounted. */
 function ownCgroup(): string {
-  const [, path] = /^\d+:memory:(.*)$/m.exec(aboutSelf("cgroup")) ?? [];
-  const mounts = aboutSelf("mountinfo").split("\n");
+  const [, path] = /^\d+:memory:(.*)$/m.exec(readProcSelf("cgroup")) ?? [];
+  const mounts = readProcSelf("mountinfo").split("\n");
   const [root, mountPoint] =
     mounts
       .find((line) => / - cgroup .*\bmemory\b/.test(line))
@@ -68,7 +68,7 @@ function ownCgroup(): string {
   return join(mountPoint, relative(root, path));
 }
 
-function aboutSelf(file: string): string {
+function readProcSelf(file: string): string {
   const path = join("/proc/self", file);
   return existsSync(path) ? readFileSync(path, "utf8") : "";
 }

@@ -22,15 +22,15 @@ export class MemoryStore implements Store {
     const rows: StoreRow[] = [];
     const to = range.to && byteString(range.to);
     this.#rows.scan(byteString(range.from), to, Infinity, (key, value) => rows.push([bytesOf(key), value]));
-    let at = 0;
+    let position = 0;
     return {
       next: (byteLimit) => {
-        const from = at;
-        for (let bytes = 0; at < rows.length && bytes < byteLimit; at++) bytes += rowBytes(rows[at]);
-        return Promise.resolve(rows.slice(from, at));
+        const from = position;
+        for (let bytes = 0; position < rows.length && bytes < byteLimit; position++) bytes += rowBytes(rows[position]);
+        return Promise.resolve(rows.slice(from, position));
       },
       rewind: (from) => {
-        at = from ? rows.filter(([key]) => Buffer.compare(key, from) < 0).length : 0;
+        position = from ? rows.filter(([key]) => Buffer.compare(key, from) < 0).length : 0;
       },
       close: () => Promise.resolve(),
     };

@@ -15,34 +15,36 @@ export interface MetricFamily {
   readonly samples: readonly MetricSample[];
 }
 
-const PARTS = ["_bucket", "_sum", "_count"];
+const SERIES_SUFFIXES = ["_bucket", "_sum", "_count"];
 
 /** Reads Prometheus' text. Families without a sample are left out, as every reader of it does. */
 export function metricFamilies(text: string): ReadonlyMap<string, MetricFamily> {
   const families = new Map<string, { name: string; type: string; help: string; samples: MetricSample[] }>();
   const family = (name: string) => {
-    const known = families.get(name) ?? { name, type: "untyped", help: "", samples: [] };
-    families.set(name, known);
-    return known;
+    const entry = families.get(name) ?? { name, type: "untyped", help: "", samples: [] };
+    families.set(name, entry);
+    return entry;
   };
   for (const line of text.split("\n")) {
     const [, keyword, name = "", rest = ""] = /^# (HELP|TYPE) (\S+) ?(.*)$/.exec(line) ?? [];
     if (keyword === "HELP") family(name).help = rest;
     else if (keyword === "TYPE") family(name).type = rest;
     else if (line !== "" && !line.startsWith("#")) {
-      const sample = sampleOf(line);
-      const part = PARTS.find((suffix) => sample.name.endsWith(suffix) && families.has(cut(sample.name, suffix)));
-      family(part === undefined ? sample.name : cut(sample.name, part)).samples.push(sample);
+      const sample = parseSample(line);
+      const matchedSuffix = SERIES_SUFFIXES.find(
+        (suffix) => sample.name.endsWith(suffix) && families.has(removeSuffix(sample.name, suffix)),
+      );
+      family(matchedSuffix === undefined ? sample.name : removeSuffix(sample.name, matchedSuffix)).samples.push(sample);
     }
   }
   return new Map([...families].filter(([, { samples }]) => samples.length > 0));
 }
 
-function cut(name: string, suffix: string): string {
+function removeSuffix(name: string, suffix: string): string {
   return name.slice(0, -suffix.length);
 }
 
-function sampleOf(line: string): MetricSample {
+function parseSample(line: string): MetricSample {
   const sample = parseSampleLine(line);
   // Unlike the product's readers, this one accepts only a timestamp after the value.
   if (!sample || !/^ \S+(?: -?\d+)?$/.test(line.slice(sample.series.length)))

@@ -12,9 +12,9 @@ export interface NameRecords {
 
 /** Types of records (RFC 1035, RFC 2782), and the class of all that is asked here. */
 const TYPE = { a: 1, srv: 33 } as const;
-const INTERNET = 1;
+const CLASS_INTERNET = 1;
 /** An answer of the server that knows best; with the code for a name that there is not. */
-const RESPONSE = 0x8400;
+const AUTHORITATIVE_RESPONSE = 0x8400;
 const NO_SUCH_NAME = 3;
 const HEADER_LENGTH = 12;
 const TTL_SECONDS = 1;
@@ -42,10 +42,10 @@ export class NameServer {
     const socket = createSocket("udp4");
     const server = new NameServer(records);
     socket.on("message", (question, { port, address }) => {
-      const answer = server.#answer(question);
-      if (answer !== undefined) socket.send(answer, port, address);
+      const response = server.#buildResponse(question);
+      if (response !== undefined) socket.send(response, port, address);
     });
-    const address = `127.53.${String(byte())}.${String(byte())}`;
+    const address = `127.53.${String(randomOctet())}.${String(randomOctet())}`;
     await new Promise<void>((resolve, reject) => {
       socket.once("error", reject);
       socket.bind(53, address, resolve);
@@ -54,23 +54,23 @@ export class NameServer {
     return { server, wrapper: withNameServer(address) };
   }
 
-  #answer(question: Buffer): Buffer | undefined {
+  #buildResponse(question: Buffer): Buffer | undefined {
     const { name, end } = readName(question);
     const type = question.readUInt16BE(end);
     this.questions.push(`${String(type)} ${name}`);
     const { srv, a } = this.#records;
-    const places = Object.hasOwn(srv, name) ? (srv[name] ?? []) : [];
+    const targets = Object.hasOwn(srv, name) ? (srv[name] ?? []) : [];
     const address = Object.hasOwn(a, name) ? a[name] : undefined;
     const answers = [];
-    if (type === TYPE.srv) answers.push(...places.map((place) => record(question, end, srvData(place))));
+    if (type === TYPE.srv) answers.push(...targets.map((target) => encodeRecord(question, end, srvData(target))));
     if (type === TYPE.a && address !== undefined) {
-      answers.push(record(question, end, Buffer.from(address.split(".").map(Number))));
+      answers.push(encodeRecord(question, end, Buffer.from(address.split(".").map(Number))));
     }
-    const isKnown = places.length > 0 || address !== undefined;
+    const isKnown = targets.length > 0 || address !== undefined;
     const header = Buffer.alloc(HEADER_LENGTH);
     question.copy(header, 0, 0, 2);
     const recursionDesired = question.readUInt16BE(2) & 0x0100;
-    header.writeUInt16BE(RESPONSE | recursionDesired | (isKnown ? 0 : NO_SUCH_NAME), 2);
+    header.writeUInt16BE(AUTHORITATIVE_RESPONSE | recursionDesired | (isKnown ? 0 : NO_SUCH_NAME), 2);
     header.writeUInt16BE(1, 4);
     header.writeUInt16BE(answers.length, 6);
     return Buffer.concat([header, question.subarray(HEADER_LENGTH, end + 4), ...answers]);
@@ -80,37 +80,37 @@ export class NameServer {
 /** What stands before a command for which this is the machine's only name server. */
 function withNameServer(address: string): readonly string[] {
   const folder = tempFolder();
-  const [resolver, order] = [join(folder, "resolv.conf"), join(folder, "nsswitch.conf")];
+  const [resolver, nsswitch] = [join(folder, "resolv.conf"), join(folder, "nsswitch.conf")];
   writeFileSync(resolver, `nameserver ${address}\n`);
-  writeFileSync(order, "hosts: files dns\n");
+  writeFileSync(nsswitch, "hosts: files dns\n");
   const script = [
     'mount --bind "$0" /etc/resolv.conf',
     'if [ -e /etc/nsswitch.conf ]; then mount --bind "$1" /etc/nsswitch.conf; fi',
     'shift; exec "$@"',
   ];
-  return ["unshare", "--mount", "sh", "-ec", script.join("\n"), resolver, order];
+  return ["unshare", "--mount", "sh", "-ec", script.join("\n"), resolver, nsswitch];
 }
 
-function byte(): number {
+function randomOctet(): number {
   return 1 + Math.floor(Math.random() * 253);
 }
 
 /** The name of the first question, and where its type stands. */
 function readName(question: Buffer): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
-  let at = HEADER_LENGTH;
-  for (let length = question.readUInt8(at); length > 0; length = question.readUInt8(at)) {
-    labels.push(question.toString("latin1", at + 1, at + 1 + length));
-    at += 1 + length;
+  let offset = HEADER_LENGTH;
+  for (let length = question.readUInt8(offset); length > 0; length = question.readUInt8(offset)) {
+    labels.push(question.toString("latin1", offset + 1, offset + 1 + length));
+    offset += 1 + length;
   }
-  return { name: labels.join(".").toLowerCase(), end: at + 1 };
+  return { name: labels.join(".").toLowerCase(), end: offset + 1 };
 }
 
 /** A record of the name and type of the question. */
-function record(question: Buffer, end: number, data: Buffer): Buffer {
+function encodeRecord(question: Buffer, end: number, data: Buffer): Buffer {
   const rest = Buffer.alloc(10);
   question.copy(rest, 0, end, end + 2);
-  rest.writeUInt16BE(INTERNET, 2);
+  rest.writeUInt16BE(CLASS_INTERNET, 2);
   rest.writeUInt32BE(TTL_SECONDS, 4);
   rest.writeUInt16BE(data.length, 8);
   return Buffer.concat([question.subarray(HEADER_LENGTH, end), rest, data]);

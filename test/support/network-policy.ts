@@ -13,22 +13,26 @@ type Selector = NonNullable<AccessPeer["podSelector"]>;
  * Whether a policy lets a caller through to a port, as the API's reference says it: what a network plugin does. Namespaces have their
  * name as a label.
  */
-export function isLetIn({ metadata, spec }: NetworkPolicy, caller: Caller, port: number): boolean {
+export function allowsIngress({ metadata, spec }: NetworkPolicy, caller: Caller, port: number): boolean {
   return spec.ingress.some(
     ({ from, ports }) =>
-      ports.some((each) => each.port === port) &&
+      ports.some((allowed) => allowed.port === port) &&
       // Nobody in the list is everybody.
-      (from === undefined || from.length === 0 || from.some((peer) => isPeer(peer, caller, metadata.namespace))),
+      (from === undefined || from.length === 0 || from.some((peer) => matchesPeer(peer, caller, metadata.namespace))),
   );
 }
 
-function isPeer({ ipBlock, namespaceSelector, podSelector }: AccessPeer, caller: Caller, home: string): boolean {
+function matchesPeer(
+  { ipBlock, namespaceSelector, podSelector }: AccessPeer,
+  caller: Caller,
+  policyNamespace: string,
+): boolean {
   if ("address" in caller) return ipBlock !== undefined && isWithin(ipBlock, caller.address);
   if (ipBlock) return false;
-  const isThere = namespaceSelector
+  const matchesNamespace = namespaceSelector
     ? selects(namespaceSelector, { ...caller.namespaceLabels, "kubernetes.io/metadata.name": caller.namespace })
-    : caller.namespace === home;
-  return isThere && selects(podSelector ?? {}, caller.labels);
+    : caller.namespace === policyNamespace;
+  return matchesNamespace && selects(podSelector ?? {}, caller.labels);
 }
 
 function selects({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels): boolean {

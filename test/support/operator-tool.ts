@@ -10,7 +10,7 @@ process.on("exit", () => {
 });
 
 /** How one command of the operator's program ended. */
-export interface OperatorToolEnd {
+export interface OperatorToolResult {
   readonly exitCode: number | null;
   readonly result: JobResult | undefined;
   readonly lines: readonly string[];
@@ -25,11 +25,11 @@ export interface OperatorToolOptions {
 }
 
 /** Runs a command of `kvorum-operator` from its source, as a Job's pod does. */
-export function operatorTool(args: readonly string[], options: OperatorToolOptions = {}): Promise<OperatorToolEnd> {
+export function operatorTool(args: readonly string[], options: OperatorToolOptions = {}): Promise<OperatorToolResult> {
   const main = join(import.meta.dirname, "../../operator/cli/main.ts");
   const child = spawn(process.execPath, ["--no-warnings", main, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
-    env: withoutKeys(process.env),
+    env: withoutAwsVariables(process.env),
   });
   running.add(child);
   let [rssMax, anonymousMax] = [0, 0];
@@ -40,8 +40,8 @@ export function operatorTool(args: readonly string[], options: OperatorToolOptio
   }, SAMPLE_MS);
   const lines: string[] = [];
   let rest = "";
-  child.stdout.on("data", (piece: Buffer) => {
-    const parts = (rest + piece.toString()).split("\n");
+  child.stdout.on("data", (chunk: Buffer) => {
+    const parts = (rest + chunk.toString()).split("\n");
     rest = parts.pop() ?? "";
     for (const line of parts) {
       lines.push(line);
@@ -58,7 +58,7 @@ export function operatorTool(args: readonly string[], options: OperatorToolOptio
 }
 
 /** Keys of this machine's own must not get into a test. */
-function withoutKeys(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+function withoutAwsVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith("AWS_")));
 }
 

@@ -60,7 +60,7 @@ export class RecordingHandlers implements PeerHandlers {
   readonly unknownIds = new Set<NodeId>();
   readonly comparison = emptyLog;
   wasRemoved = false;
-  hasHeardOfOtherData = false;
+  hasDataMismatch = false;
   onSnapshot: PeerHandlers["onSnapshot"] = async (_message, body) => {
     for await (const _ of body);
   };
@@ -83,7 +83,7 @@ export class RecordingHandlers implements PeerHandlers {
     this.snapshotsSent.push({ id, isDelivered });
   }
   onDataMismatch(): void {
-    this.hasHeardOfOtherData = true;
+    this.hasDataMismatch = true;
   }
   onRemoved(): void {
     this.wasRemoved = true;
@@ -112,7 +112,7 @@ export class RecordingHandlers implements PeerHandlers {
   entryOutcome: PeerHandlers["entryOutcome"] = () => Promise.resolve("pending");
 }
 
-type Early = [request: IncomingMessage, response: ServerResponse];
+type EarlyRequest = [request: IncomingMessage, response: ServerResponse];
 
 export interface TestMemberOptions {
   readonly peers?: readonly PeerAddress[];
@@ -133,7 +133,7 @@ export class TestMember {
   network: PeerNetwork;
   readonly bugs: unknown[] = [];
 
-  private constructor(id: NodeId, server: Server, options: TestMemberOptions, early: readonly Early[]) {
+  private constructor(id: NodeId, server: Server, options: TestMemberOptions, earlyRequests: readonly EarlyRequest[]) {
     this.id = id;
     this.server = server;
     this.handlers = options.makeHandlers?.(id) ?? new RecordingHandlers(id);
@@ -155,16 +155,16 @@ export class TestMember {
       this.sockets.add(socket);
       socket.on("close", () => this.sockets.delete(socket));
     });
-    const answer = peerHttpHandler({
+    const peerHandler = peerHttpHandler({
       clock,
       handlers: this.handlers,
       network: this.network,
       logger: silentLogger,
       onMemberConnection: (connection) => this.members.add(connection),
     });
-    const handler = guardRequests(recordingGuard(this.bugs), answer);
+    const handler = guardRequests(recordingGuard(this.bugs), peerHandler);
     server.removeAllListeners("request").on("request", handler);
-    for (const [request, response] of early) handler(request, response);
+    for (const [request, response] of earlyRequests) handler(request, response);
     onTestFinished(() => this.stop());
   }
 
@@ -178,11 +178,11 @@ export class TestMember {
       ? createTlsServer({ ...PEER_SERVER_OPTIONS, ...options.tls.server })
       : createServer(PEER_SERVER_OPTIONS);
     // What comes before the id is known waits: etcd would never ask again.
-    const early: Early[] = [];
-    server.on("request", (...exchange: Early) => early.push(exchange));
+    const earlyRequests: EarlyRequest[] = [];
+    server.on("request", (...exchange: EarlyRequest) => earlyRequests.push(exchange));
     await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
-    const known = typeof id === "bigint" ? id : await id(urlOf(server, options));
-    return new TestMember(known, server, options, early);
+    const resolvedId = typeof id === "bigint" ? id : await id(urlOf(server, options));
+    return new TestMember(resolvedId, server, options, earlyRequests);
   }
 
   get port(): number {
@@ -213,20 +213,20 @@ function urlOf(server: Server, { tls }: TestMemberOptions): string {
 
 /** Two members that know and hear each other. */
 export async function connectedPair(options: TestMemberOptions = {}): Promise<readonly [TestMember, TestMember]> {
-  const one = await TestMember.start(N1, options);
-  const two = await TestMember.start(N2, { ...options, peers: [one.address] });
-  one.network.addPeer(two.address);
-  await untilConnected(one, two);
-  return [one, two];
+  const first = await TestMember.start(N1, options);
+  const second = await TestMember.start(N2, { ...options, peers: [first.address] });
+  first.network.addPeer(second.address);
+  await waitUntilConnected(first, second);
+  return [first, second];
 }
 
 /** Waits until messages of both kinds go both ways over streams. */
-export async function untilConnected(one: TestMember, two: TestMember): Promise<void> {
+export async function waitUntilConnected(first: TestMember, second: TestMember): Promise<void> {
   await vi.waitFor(
     () => {
       for (const [from, to] of [
-        [one, two],
-        [two, one],
+        [first, second],
+        [second, first],
       ] as const) {
         if (from.network.activeSinceMs(to.id) === undefined) throw new Error("not connected");
         if (from.network.streamsTo(to.id).length !== 2) throw new Error("no streams");

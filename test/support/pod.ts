@@ -80,15 +80,15 @@ export class Pod {
 
   /** What takes this pod's place, with the same volume and the same addresses unless it is told otherwise. */
   recreated(
-    change: {
+    overrides: {
       readonly uid?: string;
       readonly name?: string;
       readonly cluster?: PodCluster;
       readonly killAt?: MemberStep;
     } = {},
   ): Pod {
-    const { uid = this.uid, name = this.name, cluster = this.#cluster } = change;
-    return new Pod(cluster, name, uid, this.#ports, this.server.folder, change.killAt);
+    const { uid = this.uid, name = this.name, cluster = this.#cluster } = overrides;
+    return new Pod(cluster, name, uid, this.#ports, this.server.folder, overrides.killAt);
   }
 
   /** Starts the process; resolves when it answers. */

@@ -62,14 +62,14 @@ export class Prometheus {
 
   /** How many series an expression gives now. */
   async count(expression: string): Promise<number> {
-    const { result } = (await this.#ask(`query?query=${encodeURIComponent(expression)}`)) as {
+    const { result } = (await this.#callApi(`query?query=${encodeURIComponent(expression)}`)) as {
       readonly result: readonly unknown[];
     };
     return result.length;
   }
 
   async rules(): Promise<readonly EvaluatedRule[]> {
-    const { groups } = (await this.#ask("rules")) as {
+    const { groups } = (await this.#callApi("rules")) as {
       readonly groups: readonly { readonly rules: readonly EvaluatedRule[] }[];
     };
     return groups.flatMap(({ rules }) => rules);
@@ -79,19 +79,19 @@ export class Prometheus {
     this.#child.kill("SIGKILL");
   }
 
-  async #ask(path: string): Promise<unknown> {
-    const answer = (await (await fetch(`${this.#url}/api/v1/${path}`)).json()) as {
+  async #callApi(path: string): Promise<unknown> {
+    const response = (await (await fetch(`${this.#url}/api/v1/${path}`)).json()) as {
       readonly status: string;
       readonly data: unknown;
       readonly error?: string;
     };
-    if (answer.status !== "success") throw new Error(`${path}: ${answer.error ?? "no success"}`);
-    return answer.data;
+    if (response.status !== "success") throw new Error(`${path}: ${response.error ?? "no success"}`);
+    return response.data;
   }
 }
 
 /** Runs promtool; undefined if it is content, else what it says. */
-export function promtoolComplaint(binaries: string, args: readonly string[], cwd?: string): string | undefined {
+export function promtoolError(binaries: string, args: readonly string[], cwd?: string): string | undefined {
   const { status, stdout, stderr } = spawnSync(join(binaries, "promtool"), args, { encoding: "utf8", cwd });
   return status === 0 ? undefined : `${stdout}${stderr}`;
 }
@@ -107,7 +107,7 @@ export function expressionsIn(value: unknown, variables: Readonly<Record<string,
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) =>
     key === "expr" && typeof inner === "string"
-      ? Object.entries(variables).reduce((text, [name, filling]) => text.replaceAll(name, filling), inner)
+      ? Object.entries(variables).reduce((text, [name, replacement]) => text.replaceAll(name, replacement), inner)
       : expressionsIn(inner, variables),
   );
 }

@@ -48,14 +48,14 @@ export class RandomOperations {
   }
 
   next(): RecordedCall {
-    const dice = this.#random.below(1000);
-    if (dice < 400) return this.#put();
-    if (dice < 500) return this.#delete();
-    if (dice < 700) return this.#range();
-    if (dice < 940) return this.#txn();
-    if (dice < 970) return this.#grant();
-    if (dice < 980) return this.#revoke();
-    if (dice < 997) return this.#leaseKeys();
+    const roll = this.#random.below(1000);
+    if (roll < 400) return this.#put();
+    if (roll < 500) return this.#delete();
+    if (roll < 700) return this.#range();
+    if (roll < 940) return this.#txn();
+    if (roll < 970) return this.#grant();
+    if (roll < 980) return this.#revoke();
+    if (roll < 997) return this.#leaseKeys();
     return this.#compact();
   }
 
@@ -81,9 +81,9 @@ export class RandomOperations {
 
   #grant(): RecordedCall {
     // Now and then one that is there already.
-    const taken = this.#chance(10) ? this.#leases[0] : undefined;
-    const ID = taken ?? this.#nextLease++;
-    if (taken === undefined) this.#leases.push(ID);
+    const existingId = this.#chance(10) ? this.#leases[0] : undefined;
+    const ID = existingId ?? this.#nextLease++;
+    if (existingId === undefined) this.#leases.push(ID);
     if (this.#leases.length > MAX_LEASES) return this.#revoke();
     return { name: "grant", make: (client) => client.lease.leaseGrant({ ID, TTL: LEASE_TTL_SECONDS }) };
   }
@@ -142,42 +142,42 @@ export class RandomOperations {
 
   #txnRequest(depth: number) {
     return {
-      compare: this.#several(3, () => this.#compare()),
-      success: this.#several(4, () => this.#operation(depth)),
-      failure: this.#several(3, () => this.#operation(depth)),
+      compare: this.#randomList(3, () => this.#compare()),
+      success: this.#randomList(4, () => this.#operation(depth)),
+      failure: this.#randomList(3, () => this.#operation(depth)),
     };
   }
 
   #operation(depth: number): Operation {
-    const dice = this.#random.below(depth < MAX_TXN_DEPTH ? 10 : 8);
-    if (dice < 4) return { request: { case: "requestPut", value: this.#putRequest() } };
-    if (dice < 6) return { request: { case: "requestRange", value: { ...this.#rangeRequest(), revision: 0n } } };
-    if (dice < 8) return { request: { case: "requestDeleteRange", value: { ...this.#interval(), prevKv: true } } };
+    const roll = this.#random.below(depth < MAX_TXN_DEPTH ? 10 : 8);
+    if (roll < 4) return { request: { case: "requestPut", value: this.#putRequest() } };
+    if (roll < 6) return { request: { case: "requestRange", value: { ...this.#rangeRequest(), revision: 0n } } };
+    if (roll < 8) return { request: { case: "requestDeleteRange", value: { ...this.#interval(), prevKv: true } } };
     return { request: { case: "requestTxn", value: this.#txnRequest(depth + 1) } };
   }
 
   #compare(): Compare {
-    const about = { result: this.#random.below(4), ...(this.#chance(4) ? this.#interval() : { key: this.#key() }) };
+    const common = { result: this.#random.below(4), ...(this.#chance(4) ? this.#interval() : { key: this.#key() }) };
     const counter = BigInt(this.#random.below(this.#revision + 1));
     switch (this.#random.below(5)) {
       case 0:
-        return { ...about, target: 0, targetUnion: { case: "version", value: BigInt(this.#random.below(4)) } };
+        return { ...common, target: 0, targetUnion: { case: "version", value: BigInt(this.#random.below(4)) } };
       case 1:
-        return { ...about, target: 1, targetUnion: { case: "createRevision", value: counter } };
+        return { ...common, target: 1, targetUnion: { case: "createRevision", value: counter } };
       case 2:
-        return { ...about, target: 2, targetUnion: { case: "modRevision", value: counter } };
+        return { ...common, target: 2, targetUnion: { case: "modRevision", value: counter } };
       case 3:
-        return { ...about, target: 3, targetUnion: { case: "value", value: this.#value() } };
+        return { ...common, target: 3, targetUnion: { case: "value", value: this.#value() } };
       default:
-        return { ...about, target: 4, targetUnion: { case: "lease", value: this.#lease() } };
+        return { ...common, target: 4, targetUnion: { case: "lease", value: this.#lease() } };
     }
   }
 
   #interval(): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
     const none = new Uint8Array();
-    const dice = this.#random.below(20);
-    if (dice < 10) return { key: this.#key(), rangeEnd: none };
-    if (dice === 19) return { key: this.#key(), rangeEnd: Uint8Array.of(0) };
+    const roll = this.#random.below(20);
+    if (roll < 10) return { key: this.#key(), rangeEnd: none };
+    if (roll === 19) return { key: this.#key(), rangeEnd: Uint8Array.of(0) };
     const from = this.#random.below(KEYS);
     return { key: keyOf(from), rangeEnd: keyOf(from + this.#random.below(6)) };
   }
@@ -195,7 +195,7 @@ export class RandomOperations {
     return this.#leases[this.#random.below(this.#leases.length + (this.#chance(10) ? 1 : 0))] ?? 0n;
   }
 
-  #several<T>(limit: number, make: () => T): T[] {
+  #randomList<T>(limit: number, make: () => T): T[] {
     return Array.from({ length: this.#random.below(limit) }, make);
   }
 

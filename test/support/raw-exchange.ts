@@ -2,7 +2,7 @@ import { Metadata, type Client } from "@grpc/grpc-js";
 
 const TIMEOUT_MS = 60_000;
 /** A stream that was read as far as wanted is left: whatever it would have said at its end is not compared. */
-const LEFT = { code: -1, details: "left" };
+const ABANDONED_STATUS = { code: -1, details: "left" };
 
 /** A call whose messages are bytes: they need not be valid. */
 export interface RawCall {
@@ -16,7 +16,7 @@ export interface RawCall {
 }
 
 /** The status that a call has ended with, -1 if it was left, and what was answered before. */
-export interface RawAnswer {
+export interface RawResult {
   readonly code: number;
   readonly details: string;
   readonly messages: readonly Uint8Array[];
@@ -27,14 +27,16 @@ export function rawExchange(
   client: Client,
   { path, requests, responses, isEnded = responses === undefined }: RawCall,
   metadata = new Metadata(),
-): Promise<RawAnswer> {
+): Promise<RawResult> {
   return new Promise((resolve) => {
     const messages: Uint8Array[] = [];
-    const stream = client.makeBidiStreamRequest(path, same, same, metadata, { deadline: Date.now() + TIMEOUT_MS });
+    const stream = client.makeBidiStreamRequest(path, identity, identity, metadata, {
+      deadline: Date.now() + TIMEOUT_MS,
+    });
     stream.on("data", (bytes: Buffer) => {
       messages.push(bytes);
       if (messages.length !== responses) return;
-      resolve({ ...LEFT, messages });
+      resolve({ ...ABANDONED_STATUS, messages });
       stream.cancel();
     });
     // The status tells it, too.
@@ -48,6 +50,6 @@ export function rawExchange(
 }
 
 /** Bytes are what is sent and what comes. */
-function same(bytes: Buffer): Buffer {
+function identity(bytes: Buffer): Buffer {
   return bytes;
 }

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 /** How a start ended. */
-export interface EndedStart {
+export interface ServerExit {
   readonly status: number | null;
   readonly stderr: string;
   /** The last line of its log. */
@@ -11,7 +11,7 @@ export interface EndedStart {
 }
 
 /** Runs the server until it ends, which it has to by itself. */
-export function startToEnd(dataDir: string, ...flags: readonly string[]): EndedStart {
+export function runUntilExit(dataDir: string, ...flags: readonly string[]): ServerExit {
   const args = ["--no-warnings", "server/cli/etcd-main.ts", "--compatibility=3.6", "--data-dir", dataDir, ...flags];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
   return { status, stderr, last: stderr.trim().split("\n").at(-1) ?? "" };

@@ -5,9 +5,9 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import { atEnd } from "./lifetime.ts";
 
 /** A body, a status, or a way to fail: the connection ends or stands still within the body, or nothing comes at all. */
-export type Answer = Uint8Array | number | "cut" | "stall" | "silence";
+export type ScriptedResponse = Uint8Array | number | "cut" | "stall" | "silence";
 /** By `HOST/PATH`, the answers to one request after the other; the last one stays. */
-export type Site = Readonly<Record<string, readonly Answer[]>>;
+export type Site = Readonly<Record<string, readonly ScriptedResponse[]>>;
 
 /** A mirror of releases that redirects each request once, as the real hosts do. It has its own thread, since downloads block theirs. */
 export async function releaseServer(
@@ -27,14 +27,15 @@ function serve(site: Site): void {
     if (url === "/requests") return void response.end(JSON.stringify(requests));
     if (!url.startsWith("/cdn/")) return void response.writeHead(302, { location: `/cdn${url}` }).end();
     const path = url.slice("/cdn/".length);
-    const answer = site[path]?.[requests.filter((each) => each === path).length] ?? site[path]?.at(-1) ?? 404;
+    const scripted =
+      site[path]?.[requests.filter((requested) => requested === path).length] ?? site[path]?.at(-1) ?? 404;
     requests.push(path);
-    if (typeof answer === "number") response.writeHead(answer).end();
-    else if (typeof answer === "object") response.end(answer);
-    else if (answer !== "silence")
+    if (typeof scripted === "number") response.writeHead(scripted).end();
+    else if (typeof scripted === "object") response.end(scripted);
+    else if (scripted !== "silence")
       response
         .writeHead(200, { "content-length": 1000 })
-        .write("the beginning", () => answer === "cut" && response.destroy());
+        .write("the beginning", () => scripted === "cut" && response.destroy());
   });
   server.listen(0, "127.0.0.1", () =>
     parentPort?.postMessage(`http://127.0.0.1:${String((server.address() as AddressInfo).port)}`, []),

@@ -7,7 +7,7 @@ import { constants, setPriority } from "node:os";
  * clients of the test, which in earnest have machines of their own. Among its own threads nothing is preferred, as there.
  * Needs root; without it that is said and nothing done.
  */
-export function runFirst(pid: number): void {
+export function raisePriority(pid: number): void {
   try {
     const threads = readdirSync(`/proc/${String(pid)}/task`);
     for (const thread of threads) setPriority(Number(thread), constants.priority.PRIORITY_HIGHEST);

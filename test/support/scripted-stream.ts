@@ -4,12 +4,12 @@ import type { DuplexStream } from "../../server/client/calls.ts";
 export class ScriptedStream<Request, Response> implements DuplexStream<Request, Response> {
   readonly sent: Request[] = [];
   isCancelled = false;
-  readonly #answers: Response[] = [];
+  readonly #responses: Response[] = [];
   #ended: { readonly error: Error | undefined } | undefined;
   #wake: () => void = () => {};
 
   answer(response: Response): void {
-    this.#answers.push(response);
+    this.#responses.push(response);
     this.#wake();
   }
 
@@ -34,7 +34,7 @@ export class ScriptedStream<Request, Response> implements DuplexStream<Request, 
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Response> {
     for (;;) {
-      const next = this.#answers.shift();
+      const next = this.#responses.shift();
       if (next !== undefined) {
         yield next;
       } else if (this.#ended !== undefined) {

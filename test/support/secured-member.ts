@@ -17,17 +17,17 @@ export interface SecuredMember {
 }
 
 /** Data of the Secrets that the operator makes for EtcdCluster x, with that authority or a new one. */
-export async function clusterSecrets(authority?: SecretData): Promise<SecuredMember["secrets"]> {
+export async function clusterSecrets(existingCA?: SecretData): Promise<SecuredMember["secrets"]> {
   const nowMs = Date.now();
-  const secrets: Partial<Record<CertificatePurpose, SecretData>> = authority ? { Authority: authority } : {};
-  for (const wanted of clusterCertificates(etcdCluster()))
-    secrets[wanted.purpose] ??= await issueSecret(wanted, { caSecret: secrets.Authority, former: undefined, nowMs });
+  const secrets: Partial<Record<CertificatePurpose, SecretData>> = existingCA ? { Authority: existingCA } : {};
+  for (const desired of clusterCertificates(etcdCluster()))
+    secrets[desired.purpose] ??= await issueSecret(desired, { caSecret: secrets.Authority, former: undefined, nowMs });
   return secrets as SecuredMember["secrets"];
 }
 
 /** Starts one with the operator's certificates; it ends with the test. */
-export async function securedMember(authority?: SecretData): Promise<SecuredMember> {
-  const secrets = await clusterSecrets(authority);
+export async function securedMember(existingCA?: SecretData): Promise<SecuredMember> {
+  const secrets = await clusterSecrets(existingCA);
   const folder = mountedSecret(secrets.Members);
   const fileOf = (key: string): string => join(folder, key);
   const tls = { caFile: fileOf("ca.crt"), certFile: fileOf("tls.crt"), keyFile: fileOf("tls.key") };

@@ -2,7 +2,7 @@ import { onTestFinished } from "vitest";
 import { Cluster, type ClusterMember } from "./cluster.ts";
 import { serverBinary } from "./server-binary.ts";
 
-export interface SeekingMember {
+export interface DiscoveryMemberOptions {
   /** As `serverBinary` knows it. */
   readonly server: string;
   readonly name: string;
@@ -12,7 +12,12 @@ export interface SeekingMember {
 }
 
 /** A member of ours or of etcd's whose flags alone say who founds the cluster with it, or whom to ask. Not started yet. */
-export async function seekingMember({ server, name, flags, wrapper = [] }: SeekingMember): Promise<ClusterMember> {
+export async function createDiscoveryMember({
+  server,
+  name,
+  flags,
+  wrapper = [],
+}: DiscoveryMemberOptions): Promise<ClusterMember> {
   const cluster = await Cluster.create({
     binary: serverBinary(server),
     size: 1,

@@ -12,12 +12,12 @@ print("listens", flush=True)
 while True: print(listener.recv(4096).decode(), flush=True)
 `;
 
-const isThere = (program: string): boolean => spawnSync(program, ["--version"]).error === undefined;
+const isInstalled = (program: string): boolean => spawnSync(program, ["--version"]).error === undefined;
 
 /** Plays systemd for one test, on a socket as NOTIFY_SOCKET names it; gives the next message. */
 export async function serviceManager(address: string): Promise<() => Promise<string | undefined>> {
   // Node has no datagram sockets in the file system.
-  const missing = ["systemd-notify", "python3"].filter((program) => !isThere(program));
+  const missing = ["systemd-notify", "python3"].filter((program) => !isInstalled(program));
   if (missing.length > 0)
     throw new Error(`this test needs ${missing.join(" and ")}: install Debian's systemd and python3`);
   const manager = spawn("python3", ["-c", PROGRAM, address], { stdio: ["ignore", "pipe", "inherit"] });

@@ -55,7 +55,7 @@ export class SimulatedDisk implements Disk {
   }
 
   async open(path: string, mode: "create" | "write" | "existing" | "read"): Promise<DiskFile> {
-    await this.#before("open", path);
+    await this.#beforeOperation("open", path);
     const { folder, name } = this.#parent("open", path);
     let node = folder.current.get(name);
     if (node && mode === "create") throw failure("open", path, "EEXIST");
@@ -69,7 +69,7 @@ export class SimulatedDisk implements Disk {
   }
 
   #file(path: string, node: FileNode): DiskFile {
-    const guard = (operation: string): Promise<void> => this.#before(operation, path);
+    const guard = (operation: string): Promise<void> => this.#beforeOperation(operation, path);
     return {
       path,
       async write(buffers, position) {
@@ -82,7 +82,7 @@ export class SimulatedDisk implements Disk {
         apply(node, change);
         await guard("datasync");
         // What was written elsewhere stays as uncertain as it was.
-        node.synced = changed(node.synced, change);
+        node.synced = contentAfter(node.synced, change);
         node.unsynced = node.unsynced.filter((other) => !isWithin(other, position, bytes.length));
       },
       fillHole: () => guard("fillHole"),
@@ -96,7 +96,7 @@ export class SimulatedDisk implements Disk {
       async datasync() {
         const changes = node.unsynced.length;
         await guard("datasync");
-        for (const change of node.unsynced.splice(0, changes)) node.synced = changed(node.synced, change);
+        for (const change of node.unsynced.splice(0, changes)) node.synced = contentAfter(node.synced, change);
       },
       async size() {
         await guard("size");
@@ -115,21 +115,21 @@ export class SimulatedDisk implements Disk {
   }
 
   async list(path: string): Promise<readonly string[]> {
-    await this.#before("list", path);
+    await this.#beforeOperation("list", path);
     return [...this.#folder("list", path).current.keys()].toSorted();
   }
 
   async exists(path: string): Promise<boolean> {
-    await this.#before("exists", path);
+    await this.#beforeOperation("exists", path);
     let node: Node | undefined = this.#root;
-    for (const name of namesOf(path)) node = node?.kind === "folder" ? node.current.get(name) : undefined;
+    for (const name of pathSegments(path)) node = node?.kind === "folder" ? node.current.get(name) : undefined;
     return node !== undefined;
   }
 
   async makeFolder(path: string): Promise<void> {
-    await this.#before("makeFolder", path);
+    await this.#beforeOperation("makeFolder", path);
     let folder = this.#root;
-    for (const name of namesOf(path)) {
+    for (const name of pathSegments(path)) {
       const next: Node = folder.current.get(name) ?? newFolder();
       if (next.kind === "file") throw failure("makeFolder", path, "ENOTDIR");
       folder.current.set(name, next);
@@ -138,7 +138,7 @@ export class SimulatedDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await this.#before("rename", from);
+    await this.#beforeOperation("rename", from);
     const source = this.#parent("rename", from);
     const node = source.folder.current.get(source.name);
     if (!node) throw failure("rename", from, "ENOENT");
@@ -150,7 +150,7 @@ export class SimulatedDisk implements Disk {
   }
 
   async remove(path: string): Promise<void> {
-    await this.#before("remove", path);
+    await this.#beforeOperation("remove", path);
     if (await this.exists(path)) {
       const { folder, name } = this.#parent("remove", path);
       folder.current.delete(name);
@@ -158,32 +158,32 @@ export class SimulatedDisk implements Disk {
   }
 
   async syncFolder(path: string): Promise<void> {
-    await this.#before("syncFolder", path);
+    await this.#beforeOperation("syncFolder", path);
     const folder = this.#folder("syncFolder", path);
     folder.synced = new Map(folder.current);
   }
 
   async lock(path: string): Promise<DiskLock> {
-    await this.#before("lock", path);
+    await this.#beforeOperation("lock", path);
     if (this.#locks.has(path)) throw new DiskError("lock", path, "held by another process");
     this.#locks.add(path);
     return { release: async () => void this.#locks.delete(path) };
   }
 
-  async #before(operation: string, path: string): Promise<void> {
+  async #beforeOperation(operation: string, path: string): Promise<void> {
     await this.hook?.(operation, path);
     if (this.#isDead) throw failure(operation, path, "EIO");
   }
 
   #folder(operation: string, path: string): FolderNode {
     let node: Node | undefined = this.#root;
-    for (const name of namesOf(path)) node = node?.kind === "folder" ? node.current.get(name) : undefined;
+    for (const name of pathSegments(path)) node = node?.kind === "folder" ? node.current.get(name) : undefined;
     if (node?.kind !== "folder") throw failure(operation, path, node ? "ENOTDIR" : "ENOENT");
     return node;
   }
 
   #parent(operation: string, path: string): { folder: FolderNode; name: string } {
-    const names = namesOf(path);
+    const names = pathSegments(path);
     const name = names.pop();
     if (name === undefined) throw failure(operation, path, "EISDIR");
     return { folder: this.#folder(operation, names.join("/")), name };
@@ -203,9 +203,9 @@ function restartFile(node: FileNode, random: Random | undefined): void {
   const unsynced = node.unsynced;
   node.unsynced = [];
   if (random) {
-    const kept = random.below(unsynced.length + 1);
-    for (const change of unsynced.slice(0, kept)) node.synced = changed(node.synced, change);
-    const torn = unsynced[kept];
+    const survivingCount = random.below(unsynced.length + 1);
+    for (const change of unsynced.slice(0, survivingCount)) node.synced = contentAfter(node.synced, change);
+    const torn = unsynced[survivingCount];
     if (torn?.kind === "write") node.synced = tornWrite(node.synced, torn.position, torn.bytes, random);
   }
   node.current = node.synced.slice();
@@ -214,14 +214,18 @@ function restartFile(node: FileNode, random: Random | undefined): void {
 /** Either the first sectors of a write, or any of them: disks may reorder within one write. */
 function tornWrite(content: Uint8Array, position: number, bytes: Uint8Array, random: Random): Uint8Array {
   const firstBoundary = SECTOR_BYTES - (position % SECTOR_BYTES);
-  const cuts = [0];
-  for (let cut = firstBoundary; cut < bytes.length; cut += SECTOR_BYTES) cuts.push(cut);
+  const boundaries = [0];
+  for (let boundary = firstBoundary; boundary < bytes.length; boundary += SECTOR_BYTES) boundaries.push(boundary);
   const inOrder = random.below(2) === 0;
-  const count = random.below(cuts.length + 1);
+  const count = random.below(boundaries.length + 1);
   let torn = content;
-  for (const [i, cut] of cuts.entries()) {
+  for (const [i, boundary] of boundaries.entries()) {
     if (inOrder ? i >= count : random.below(2) === 0) continue;
-    torn = changed(torn, { kind: "write", position: position + cut, bytes: bytes.subarray(cut, cuts[i + 1]) });
+    torn = contentAfter(torn, {
+      kind: "write",
+      position: position + boundary,
+      bytes: bytes.subarray(boundary, boundaries[i + 1]),
+    });
   }
   return torn;
 }
@@ -234,11 +238,11 @@ function isWithin(change: Change, position: number, length: number): boolean {
 
 function apply(node: FileNode, change: Change): void {
   node.unsynced.push(change);
-  node.current = changed(node.current, change);
+  node.current = contentAfter(node.current, change);
 }
 
 /** The content after a change; in place where it fits. */
-function changed(content: Uint8Array, change: Change): Uint8Array {
+function contentAfter(content: Uint8Array, change: Change): Uint8Array {
   const size = change.kind === "size" ? change.size : Math.max(content.length, change.position + change.bytes.length);
   let next = content;
   if (size !== content.length) {
@@ -253,7 +257,7 @@ function newFolder(): FolderNode {
   return { kind: "folder", synced: new Map(), current: new Map() };
 }
 
-function namesOf(path: string): string[] {
+function pathSegments(path: string): string[] {
   return path.split("/").filter((name) => name !== "");
 }
 

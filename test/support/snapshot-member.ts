@@ -5,7 +5,7 @@ import { goldenFile } from "./golden.ts";
 /** A follower that gives a snapshot: this one, or as much of it as it likes. */
 export async function snapshotMember(
   bytes = Buffer.from(goldenFile("snapshots/keys100.db")),
-  breaksOff = false,
+  failsAtEnd = false,
   id = 2n,
 ) {
   const fake = await fakeEtcd({
@@ -18,8 +18,9 @@ export async function snapshotMember(
         dbSize: 4096n,
       }),
       async *snapshot() {
-        for (let at = 0; at < bytes.length; at += 5000) yield { blob: bytes.subarray(at, at + 5000) };
-        if (breaksOff) throw new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
+        for (let offset = 0; offset < bytes.length; offset += 5000)
+          yield { blob: bytes.subarray(offset, offset + 5000) };
+        if (failsAtEnd) throw new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
       },
     },
     kv: { range: () => ({}) },

@@ -8,8 +8,8 @@ export interface SystemCall {
   /** Name, arguments and result. */
   readonly text: string;
   /** The lines on which it began and returned. */
-  readonly begun: number;
-  readonly done: number;
+  readonly startLine: number;
+  readonly endLine: number;
   /** It has brought something to the disk: fsync, fdatasync, or a write to a descriptor with O_DSYNC. */
   readonly isSync: boolean;
 }
@@ -19,21 +19,21 @@ const UNFINISHED = " <unfinished ...>";
 /** The calls in strace's output, in the order in which they returned. One that another thread has interrupted stands on two lines. */
 export function systemCalls(trace: string): readonly SystemCall[] {
   const calls: SystemCall[] = [];
-  const underWay = new Map<string, { readonly text: string; readonly begun: number }>();
-  const syncing = new Set<string>();
-  for (const [done, line] of readFileSync(trace, "latin1").split("\n").entries()) {
+  const unfinished = new Map<string, { readonly text: string; readonly startLine: number }>();
+  const dsyncDescriptors = new Set<string>();
+  for (const [endLine, line] of readFileSync(trace, "latin1").split("\n").entries()) {
     const [, thread = "", isResumed, rest = ""] = /^(\d+) +(<\.\.\. \w+ resumed>)?(.*)$/s.exec(line) ?? [];
     if (rest.endsWith(UNFINISHED)) {
-      underWay.set(thread, { text: rest.slice(0, -UNFINISHED.length), begun: done });
+      unfinished.set(thread, { text: rest.slice(0, -UNFINISHED.length), startLine: endLine });
       continue;
     }
-    const first = isResumed ? underWay.get(thread) : undefined;
+    const first = isResumed ? unfinished.get(thread) : undefined;
     const text = (first?.text ?? "") + rest;
     const opened = /^openat\(.* = (\d+)/.exec(text)?.[1];
-    if (opened !== undefined) syncing[text.includes("O_DSYNC") ? "add" : "delete"](opened);
+    if (opened !== undefined) dsyncDescriptors[text.includes("O_DSYNC") ? "add" : "delete"](opened);
     const written = /^pwrite64\((\d+).* = \d+$/s.exec(text)?.[1];
-    const isSync = written === undefined ? /^f(data)?sync\(.* = 0$/.test(text) : syncing.has(written);
-    calls.push({ text, begun: first?.begun ?? done, done, isSync });
+    const isSync = written === undefined ? /^f(data)?sync\(.* = 0$/.test(text) : dsyncDescriptors.has(written);
+    calls.push({ text, startLine: first?.startLine ?? endLine, endLine, isSync });
   }
   return calls;
 }

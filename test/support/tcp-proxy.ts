@@ -38,11 +38,11 @@ export class TcpProxy {
 
   #forward(client: Socket, targetPort: number, onSent: (connection: ProxiedConnection) => void): void {
     const server = connect(targetPort, "127.0.0.1");
-    const both = [client, server];
+    const socketPair = [client, server];
     const cut = (): void => {
-      for (const socket of both) socket.destroy();
+      for (const socket of socketPair) socket.destroy();
     };
-    for (const socket of both) {
+    for (const socket of socketPair) {
       this.#sockets.add(socket);
       socket.setNoDelay(true);
       socket.on("error", cut);
@@ -56,10 +56,10 @@ export class TcpProxy {
       sentBytes: 0,
       cut,
     };
-    client.on("data", (piece: Buffer) => {
-      if (connection.sentBytes === 0) connection.opening = piece;
-      connection.sentBytes += piece.length;
-      if (!server.write(piece)) {
+    client.on("data", (chunk: Buffer) => {
+      if (connection.sentBytes === 0) connection.opening = chunk;
+      connection.sentBytes += chunk.length;
+      if (!server.write(chunk)) {
         client.pause();
         server.once("drain", () => client.resume());
       }

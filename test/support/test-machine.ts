@@ -111,9 +111,9 @@ export class TestMachine {
 
   range(init: MessageInitShape<typeof RangeRequestSchema>): RangeResponse {
     const { mvcc } = this.machine;
-    const answer = this.run(readRange(mvcc, mvcc, create(RangeRequestSchema, init)));
+    const response = this.run(readRange(mvcc, mvcc, create(RangeRequestSchema, init)));
     // As a plain message, which can be compared with others.
-    const { $typeName, header, kvs, more, count } = answer;
+    const { $typeName, header, kvs, more, count } = response;
     return { $typeName, header, kvs, more, count };
   }
 
@@ -125,9 +125,9 @@ export class TestMachine {
   run<T>(work: Fetching<T>, onPause?: () => void): T {
     let step = work.next();
     while (!step.done) {
-      const needs = typeof step.value === "object" ? step.value : undefined;
-      if (!needs) onPause?.();
-      step = work.next(needs?.map((revision) => this.fetch(revision)));
+      const neededRevisions = typeof step.value === "object" ? step.value : undefined;
+      if (!neededRevisions) onPause?.();
+      step = work.next(neededRevisions?.map((revision) => this.fetch(revision)));
     }
     return step.value;
   }

@@ -1,5 +1,5 @@
-const given = process.env["KVORUM_SEED"] ?? "1";
-if (!/^-?\d+$/.test(given)) throw new Error(`KVORUM_SEED must be an integer, not "${given}"`);
+const seedText = process.env["KVORUM_SEED"] ?? "1";
+if (!/^-?\d+$/.test(seedText)) throw new Error(`KVORUM_SEED must be an integer, not "${seedText}"`);
 
 /** The seed of the randomized tests. It is fixed unless `KVORUM_SEED` is set, as `npm run verify` does with a random value. */
-export const TEST_SEED = Number(given);
+export const TEST_SEED = Number(seedText);

@@ -7,7 +7,7 @@ import type { CertificateFiles } from "./certificates.ts";
 import { silentLogger } from "./peer-member.ts";
 import { strictGuard } from "./strict-guard.ts";
 
-const ANSWER = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello";
+const HELLO_RESPONSE = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello";
 
 /** A port of a member that answers every request with "hello"; `rejections` says whom it sent away and why. */
 export async function listenTls(
@@ -17,7 +17,7 @@ export async function listenTls(
   const listener = new SharedListener(
     {
       guard: strictGuard,
-      http1: (socket) => socket.end(ANSWER),
+      http1: (socket) => socket.end(HELLO_RESPONSE),
       http2: (socket) => socket.destroy(),
       onRejected: (error) => rejections.push(error.message),
     },
@@ -32,19 +32,19 @@ export async function listenTls(
 }
 
 /** The common name that was shown by whoever said "hello"; rejects if nobody did. */
-export function askTls(port: number, connect: TlsConnect, servername?: string): Promise<string> {
+export function requestOverTls(port: number, connect: TlsConnect, servername?: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket: TLSSocket = connect({ port, host: "127.0.0.1", ...(servername !== undefined && { servername }) });
-    let [text, shown] = ["", ""];
+    let [text, commonName] = ["", ""];
     socket.on("secureConnect", () => {
       if (socket.destroyed) return;
-      shown = String(socket.getPeerCertificate().subject?.CN);
+      commonName = String(socket.getPeerCertificate().subject?.CN);
       socket.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     });
     socket.on("data", (chunk: Buffer) => (text += chunk.toString()));
     socket.on("error", reject);
     // With TLS 1.3 a client learns after its handshake that the server did not take its certificate.
-    socket.on("close", () => (text.endsWith("hello") ? resolve(shown) : reject(new Error("hung up"))));
+    socket.on("close", () => (text.endsWith("hello") ? resolve(commonName) : reject(new Error("hung up"))));
   });
 }
 

@@ -1,7 +1,7 @@
 import type { StoredBackup } from "../../operator/plan/backup/backup-status.ts";
 
 /** What differs from one upload to the other. */
-type Told = Pick<
+type UploadFields = Pick<
   StoredBackup,
   | "key"
   | "clusterName"
@@ -17,11 +17,11 @@ type Told = Pick<
 >;
 
 /** What a Job says of an upload that went well. */
-export function uploadResult(told: Told): StoredBackup {
+export function uploadResult(fields: UploadFields): StoredBackup {
   return {
     ok: true,
     command: "backup-upload",
-    uri: `s3://backups/team/${told.key}`,
+    uri: `s3://backups/team/${fields.key}`,
     formatVersion: 1,
     namespace: "ns",
     revision: 900,
@@ -35,6 +35,6 @@ export function uploadResult(told: Told): StoredBackup {
     sizeBytes: 24_576,
     sha256: "ab".repeat(32),
     parts: 1,
-    ...told,
+    ...fields,
   };
 }

@@ -35,8 +35,10 @@ export class V2Registry {
 
   /** The members under a token as they wrote themselves down, the first to come first. */
   async members(url: string): Promise<readonly { readonly key: string; readonly value: string }[]> {
-    const answer = (await (await fetch(url)).json()) as { readonly node: { readonly nodes?: readonly Written[] } };
-    const nodes = (answer.node.nodes ?? []).toSorted((a, b) => a.createdIndex - b.createdIndex);
+    const response = (await (await fetch(url)).json()) as {
+      readonly node: { readonly nodes?: readonly RegistryNode[] };
+    };
+    const nodes = (response.node.nodes ?? []).toSorted((a, b) => a.createdIndex - b.createdIndex);
     return nodes.map(({ key, value }) => ({ key: key.slice(key.lastIndexOf("/") + 1), value }));
   }
 
@@ -46,12 +48,12 @@ export class V2Registry {
   }
 
   async #put(url: string, value: string): Promise<void> {
-    const answer = await fetch(url, { method: "PUT", body: new URLSearchParams({ value }) });
-    if (!answer.ok) throw new Error(`PUT ${url}: ${String(answer.status)} ${await answer.text()}`);
+    const response = await fetch(url, { method: "PUT", body: new URLSearchParams({ value }) });
+    if (!response.ok) throw new Error(`PUT ${url}: ${String(response.status)} ${await response.text()}`);
   }
 }
 
-interface Written {
+interface RegistryNode {
   readonly key: string;
   readonly value: string;
   readonly createdIndex: number;

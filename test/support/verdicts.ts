@@ -8,10 +8,10 @@ export class Verdicts {
     return this.#failed > 0;
   }
 
-  check(isPassed: boolean, sentence: string): boolean {
+  check(isPassed: boolean, description: string): boolean {
     if (isPassed) this.#passed++;
     else this.#failed++;
-    console.log(`${isPassed ? "ok  " : "FAIL"} ${sentence}`);
+    console.log(`${isPassed ? "ok  " : "FAIL"} ${description}`);
     return isPassed;
   }
 

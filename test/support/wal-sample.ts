@@ -9,8 +9,8 @@ export async function writeSampleLog(disk: Disk, folder: string, segmentBytes: n
   let [term, isOverwritten] = [1, false];
   for (let index = 1; index <= count; index++) {
     const size = (index * 37) % 2000;
-    const at = index;
-    const data = index % 7 === 0 ? undefined : Uint8Array.from({ length: size }, (_, i) => i * at);
+    const entryIndex = index;
+    const data = index % 7 === 0 ? undefined : Uint8Array.from({ length: size }, (_, i) => i * entryIndex);
     const type = [EntryType.Normal, EntryType.ConfChange, EntryType.ConfChangeV2][index % 3] ?? EntryType.Normal;
     const hardState = { term, vote: 0x9ee4bcfe6709567fn, commit: index - 1 };
     await wal.append({ entries: [{ type, term, index, data }], hardState, sync: true });

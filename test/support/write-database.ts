@@ -16,9 +16,9 @@ export async function writeDatabase(
   const file = await disk.open(path, "create");
   try {
     let position = 0;
-    for await (const piece of databaseChunks(layout, buckets, slices())) {
-      await file.write([piece.slice()], position);
-      position += piece.length;
+    for await (const chunk of databaseChunks(layout, buckets, slices())) {
+      await file.write([chunk.slice()], position);
+      position += chunk.length;
     }
     return { databaseBytes: position };
   } finally {

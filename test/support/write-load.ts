@@ -50,7 +50,7 @@ export class WriteLoad {
   #acknowledged = 0;
   #newestWrite = -1;
   readonly #inFlight = new Set<Promise<void>>();
-  #begun = 0;
+  #startedWrites = 0;
   #failedAttempts = 0;
   #isStopped = false;
   /** Gaps are the cluster's, not the machine's. */
@@ -103,7 +103,7 @@ export class WriteLoad {
 
   /** Resolves once a write that was begun after this call has been acknowledged. */
   async progress(timeoutMs: number): Promise<void> {
-    const from = this.#begun;
+    const from = this.#startedWrites;
     const deadlineMs = performance.now() + timeoutMs;
     while (performance.now() < deadlineMs) {
       if (this.#newestWrite >= from) return;
@@ -114,7 +114,7 @@ export class WriteLoad {
 
   /** Reads every key, linearizably, and compares it with the log of acknowledged writes. */
   async verify(client: EtcdClient): Promise<Verification> {
-    const left = new Map(this.#newest);
+    const unverified = new Map(this.#newest);
     const wrong: string[] = [];
     const end = bytes(`${this.#options.prefix}:`);
     let from = bytes(`${this.#options.prefix}/`);
@@ -124,11 +124,11 @@ export class WriteLoad {
       const { kvs, more } = await waitUntil("a page of keys is read", () => client.range(request, 20_000));
       for (const kv of kvs) {
         const key = Buffer.from(kv.key).toString();
-        const place = Number(key.slice(this.#options.prefix.length + 1));
-        const newest = left.get(place);
+        const keyIndex = Number(key.slice(this.#options.prefix.length + 1));
+        const newest = unverified.get(keyIndex);
         if (!newest) continue;
-        left.delete(place);
-        if (!this.#fits(newest, kv.modRevision, Buffer.from(kv.value).toString())) {
+        unverified.delete(keyIndex);
+        if (!this.#isConsistent(newest, kv.modRevision, Buffer.from(kv.value).toString())) {
           wrong.push(`${key}: acknowledged at ${String(newest.revision)}, found at ${String(kv.modRevision)}`);
         }
       }
@@ -136,37 +136,43 @@ export class WriteLoad {
       if (!more || !last) break;
       from = Buffer.concat([last.key, Buffer.of(0)]);
     }
-    return { acknowledged: this.acknowledged, lost: [...left.keys()].map((place) => this.#key(place)), wrong };
+    return {
+      acknowledged: this.acknowledged,
+      lost: [...unverified.keys()].map((keyIndex) => this.#key(keyIndex)),
+      wrong,
+    };
   }
 
   /** A later revision is right only if a write that was not acknowledged, or not at its first attempt, may have made it. */
-  #fits({ write, revision, attempts }: Acknowledged, found: bigint, value: string): boolean {
-    if (found === revision) return value === this.#value(write);
+  #isConsistent({ write, revision, attempts }: Acknowledged, foundRevision: bigint, value: string): boolean {
+    if (foundRevision === revision) return value === this.#value(write);
     const mayBeLater = attempts > 1 || this.#options.keySpace !== undefined;
-    return mayBeLater && found > revision && (this.#options.keySpace !== undefined || value === this.#value(write));
+    return (
+      mayBeLater && foundRevision > revision && (this.#options.keySpace !== undefined || value === this.#value(write))
+    );
   }
 
   async #pace(): Promise<void> {
-    const most = this.#options.maxInFlight ?? MAX_IN_FLIGHT;
+    const inFlightLimit = this.#options.maxInFlight ?? MAX_IN_FLIGHT;
     let due = 0;
     let lastMs = performance.now();
     while (!this.#isStopped) {
       const nowMs = performance.now();
       due = Math.min(due + ((nowMs - lastMs) * this.#options.perSecond) / 1000, this.#options.perSecond);
       lastMs = nowMs;
-      for (; due >= 1 && this.#inFlight.size < most; due--) this.#begin(this.#begun++);
+      for (; due >= 1 && this.#inFlight.size < inFlightLimit; due--) this.#startWrite(this.#startedWrites++);
       await sleep(TICK_MS);
     }
   }
 
-  #begin(n: number): void {
+  #startWrite(n: number): void {
     const write = this.#write(n).finally(() => this.#inFlight.delete(write));
     this.#inFlight.add(write);
   }
 
   async #write(n: number): Promise<void> {
-    const place = n % (this.#options.keySpace ?? Number.MAX_SAFE_INTEGER);
-    const key = this.#key(place);
+    const keyIndex = n % (this.#options.keySpace ?? Number.MAX_SAFE_INTEGER);
+    const key = this.#key(keyIndex);
     const value = this.#value(n);
     // Never given up while the load runs; afterwards, one attempt more.
     for (let attempts = 1; ; attempts++) {
@@ -176,7 +182,7 @@ export class WriteLoad {
       try {
         if (!endpoint) throw new Error("there is no endpoint to write to");
         const { header } = await endpoint.put(key, value, this.#options.attemptTimeoutMs ?? 1000);
-        this.#onAcknowledged(place, { write: n, revision: header?.revision ?? 0n, attempts });
+        this.#onAcknowledged(keyIndex, { write: n, revision: header?.revision ?? 0n, attempts });
         return;
       } catch {
         this.#failedAttempts++;
@@ -186,18 +192,18 @@ export class WriteLoad {
     }
   }
 
-  #onAcknowledged(place: number, acknowledged: Acknowledged): void {
+  #onAcknowledged(keyIndex: number, acknowledged: Acknowledged): void {
     this.#acknowledged++;
     this.#newestWrite = Math.max(this.#newestWrite, acknowledged.write);
-    const newest = this.#newest.get(place);
-    if (newest === undefined || newest.revision < acknowledged.revision) this.#newest.set(place, acknowledged);
+    const newest = this.#newest.get(keyIndex);
+    if (newest === undefined || newest.revision < acknowledged.revision) this.#newest.set(keyIndex, acknowledged);
     const nowMs = this.#clock.nowMs();
     this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#lastAckMs);
     this.#lastAckMs = nowMs;
   }
 
-  #key(place: number): string {
-    return `${this.#options.prefix}/${String(place).padStart(9, "0")}`;
+  #key(keyIndex: number): string {
+    return `${this.#options.prefix}/${String(keyIndex).padStart(9, "0")}`;
   }
 
   #value(n: number): string {

@@ -14,7 +14,7 @@ const links = pages.flatMap((page) =>
     }),
 );
 
-const index = (path) => (/^docs\/runbooks\/(?!README)/.test(path) ? "docs/runbooks/README.md" : "README.md");
+const indexPageFor = (path) => (/^docs\/runbooks\/(?!README)/.test(path) ? "docs/runbooks/README.md" : "README.md");
 const isBroken = ({ path, anchor }) =>
   !existsSync(path) || (anchor !== undefined && anchors.get(path)?.includes(anchor) !== true);
 
@@ -27,7 +27,7 @@ test("the README links to every page, and the runbooks' index to every runbook",
   const unlisted = pages
     .map((page) => page.path)
     .filter((path) => path.startsWith("docs/"))
-    .filter((path) => !links.some((link) => link.from === index(path) && link.path === path));
+    .filter((path) => !links.some((link) => link.from === indexPageFor(path) && link.path === path));
   expect(unlisted).toEqual([]);
 });
 
@@ -35,20 +35,20 @@ test("every source path that the docs name exists", () => {
   const missing = pages.flatMap((page) =>
     page.spans
       .filter((span) => /^(?:server|operator|tools|test|charts|crds)\/[a-z0-9._/-]+$/.test(span))
-      .filter((span) => ["", ".ts", ".test.ts"].every((ending) => !existsSync(span + ending)))
+      .filter((span) => ["", ".ts", ".test.ts"].every((extension) => !existsSync(span + extension)))
       .map((span) => `${page.path}: ${span}`),
   );
   expect(missing).toEqual([]);
 });
 
 test("every page that a message, a comment or the chart names exists", () => {
-  const named = repositoryFiles("server", "operator", "charts", "crds", "tools", ".github").flatMap((from) =>
+  const references = repositoryFiles("server", "operator", "charts", "crds", "tools", ".github").flatMap((from) =>
     [...readFileSync(from, "utf8").matchAll(/\b(docs\/[a-z0-9/-]+\.md)(?:#([\w-]+))?/g)].map(([, path, anchor]) => ({
       from,
       path,
       anchor,
     })),
   );
-  expect(named.length).toBeGreaterThan(5);
-  expect(named.filter(isBroken)).toEqual([]);
+  expect(references.length).toBeGreaterThan(5);
+  expect(references.filter(isBroken)).toEqual([]);
 });

@@ -5,10 +5,10 @@ import { expect, test } from "vitest";
 const files = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "*.ts"], { encoding: "utf8" })
   .split("\n")
   .filter((path) => path !== "" && !path.includes("/gen/"));
-const product = files.filter((path) => path.startsWith("server/") || path.startsWith("operator/"));
+const sourceFiles = files.filter((path) => path.startsWith("server/") || path.startsWith("operator/"));
 
 test("the tidy test sees the modules", () => {
-  expect(product.length).toBeGreaterThan(150);
+  expect(sourceFiles.length).toBeGreaterThan(150);
 });
 
 test("dependency-cruiser sees the modules too: with a compiler it cannot load it would pass over none", () => {
@@ -18,33 +18,35 @@ test("dependency-cruiser sees the modules too: with a compiler it cannot load it
     { encoding: "utf8", maxBuffer: 256 * 1024 * 1024 },
   );
   const { summary } = JSON.parse(report) as { summary: { totalCruised: number } };
-  expect(summary.totalCruised).toBeGreaterThanOrEqual(product.length);
+  expect(summary.totalCruised).toBeGreaterThanOrEqual(sourceFiles.length);
 });
 
 test("every file is named in kebab-case and after what it holds", () => {
-  const odd = product.filter((path) => !/^[a-z0-9-]+\.ts$/.test(path.split("/").at(-1) ?? ""));
-  const vague = product.filter((path) => /\/(utils?|helpers?|common|misc|types|index)\.ts$/.test(path));
-  expect([...odd, ...vague]).toEqual([]);
+  const misnamed = sourceFiles.filter((path) => !/^[a-z0-9-]+\.ts$/.test(path.split("/").at(-1) ?? ""));
+  const vague = sourceFiles.filter((path) => /\/(utils?|helpers?|common|misc|types|index)\.ts$/.test(path));
+  expect([...misnamed, ...vague]).toEqual([]);
 });
 
 test("nothing is left to do without saying where, and no test is skipped", () => {
-  const marks = /\b(TODO|FIXME|XXX)\b/;
+  const todoMarkers = /\b(TODO|FIXME|XXX)\b/;
   const skips = /\b(it|test|describe)\.(skip|todo|only|runIf|skipIf)\(/;
   const found = files.filter((path) => {
     if (path === "test/tidy/tidy.test.ts") return false;
     const text = readFileSync(path, "utf8");
-    return marks.test(text) || (path.startsWith("test/") && skips.test(text));
+    return todoMarkers.test(text) || (path.startsWith("test/") && skips.test(text));
   });
   expect(found).toEqual([]);
 });
 
 test("every file documents what it is for: its first function, class or constant that others use", () => {
-  const bare = product.filter((path) => {
+  const undocumented = sourceFiles.filter((path) => {
     const lines = readFileSync(path, "utf8").split("\n");
-    const documented = lines.some((line, at) => line.startsWith("export ") && lines[at - 1]?.trim().endsWith("*/"));
+    const documented = lines.some(
+      (line, index) => line.startsWith("export ") && lines[index - 1]?.trim().endsWith("*/"),
+    );
     return lines.some((line) => line.startsWith("export ")) && !documented;
   });
-  expect(bare).toEqual([]);
+  expect(undocumented).toEqual([]);
 });
 
 test("each file that SECURITY.md names as proof is there", () => {
@@ -56,7 +58,7 @@ test("each file that SECURITY.md names as proof is there", () => {
 test("keys and ids that clients choose are in no plain Map or Set of a member: they could be made to collide", () => {
   // One request holds too few long keys to matter, and a proxy is no member.
   const exempt = /^server\/(?:proxy\/|client\/|api\/kv\/txn-overlaps)/;
-  const found = product.filter(
+  const found = sourceFiles.filter(
     (path) => !exempt.test(path) && /new (?:Map|Set)<(?:ByteString|LeaseId)\b/.test(readFileSync(path, "utf8")),
   );
   expect(found).toEqual([]);

@@ -4,31 +4,33 @@ import { IdMap } from "../../server/base/id-map.ts";
 import { LargeMap } from "../../server/base/large-map.ts";
 import { cpuMsOf } from "../support/cpu-time.ts";
 
-const LONG = "a".repeat(16_384);
+const LONG_PREFIX = "a".repeat(16_384);
 
 test("a long Fifo is emptied in linear time", () => {
   const queue = new Fifo<object>();
-  for (let at = 0; at < 200_000; at++) queue.push({});
-  const tookMs = cpuMsOf(() => {
+  for (let index = 0; index < 200_000; index++) queue.push({});
+  const elapsedMs = cpuMsOf(() => {
     while (queue.length > 0) queue.take();
   });
   // An array's `shift` needs a minute.
-  expect(tookMs).toBeLessThan(500);
+  expect(elapsedMs).toBeLessThan(500);
 });
 
 /** CPU time to fill a map, in ms. */
-function costOf<K>(map: { set(key: K, value: true): unknown }, keys: readonly K[]): number {
+function cpuMsToFill<K>(map: { set(key: K, value: true): unknown }, keys: readonly K[]): number {
   return cpuMsOf(() => {
     for (const key of keys) map.set(key, true);
   });
 }
 
 test("long keys of one length do not collide, as they do in a plain map", () => {
-  const keys = Array.from({ length: 1000 }, (_, at) => Buffer.from(LONG + String(1000 + at)).toString("latin1"));
-  expect(costOf(new LargeMap(), keys)).toBeLessThan(costOf(new Map(), keys) / 2);
+  const keys = Array.from({ length: 1000 }, (_, index) =>
+    Buffer.from(LONG_PREFIX + String(1000 + index)).toString("latin1"),
+  );
+  expect(cpuMsToFill(new LargeMap(), keys)).toBeLessThan(cpuMsToFill(new Map(), keys) / 2);
 });
 
 test("nor do ids that V8 takes for alike: it hashes the low 64 bits, and in a way that can be reversed", () => {
-  const ids = Array.from({ length: 20_000 }, (_, at) => BigInt(at) << 64n);
-  expect(costOf(new IdMap(), ids)).toBeLessThan(costOf(new Map(), ids) / 2);
+  const ids = Array.from({ length: 20_000 }, (_, index) => BigInt(index) << 64n);
+  expect(cpuMsToFill(new IdMap(), ids)).toBeLessThan(cpuMsToFill(new Map(), ids) / 2);
 });

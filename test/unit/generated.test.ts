@@ -12,9 +12,9 @@ test("what `npm run generate` makes is what is committed", () => {
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(folder.length + 1));
   const drifted = generated.filter((path) => readFileSync(join(folder, path), "utf8") !== readFileSync(path, "utf8"));
-  const kept = readdirSync("server/proto/gen").map((name) => join("server/proto/gen", name));
+  const committed = readdirSync("server/proto/gen").map((name) => join("server/proto/gen", name));
   rmSync(folder, { recursive: true });
   expect(drifted).toEqual([]);
-  expect(kept.filter((path) => !generated.includes(path))).toEqual([]);
+  expect(committed.filter((path) => !generated.includes(path))).toEqual([]);
   expect(generated.length).toBeGreaterThan(10);
 });

@@ -29,7 +29,7 @@ export interface SnapshotInstallerOptions {
   readonly folder: DataFolder;
   readonly openStore: (folder: string) => Promise<Store>;
   /** Identifies the log that the new store will belong to. */
-  readonly mark: LogIdentity;
+  readonly logIdentity: LogIdentity;
   readonly machine: StateMachineOptions;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
@@ -163,7 +163,7 @@ export class SnapshotInstaller {
     metadata: SnapshotMetadata,
     onProgress?: () => void,
   ): Promise<void> {
-    const { disk, folder, openStore, mark } = this.#options;
+    const { disk, folder, openStore, logIdentity } = this.#options;
     const onImported = this.#trackProgress("importing database snapshot");
     const store = meteredStore(await openStore(newFolder), (_, bytes) => {
       onImported(bytes);
@@ -186,7 +186,7 @@ export class SnapshotInstaller {
       await database.close();
       await store.close();
     }
-    await writeStoreIdentity(disk, newFolder, { ...mark, bornAt: index, walFolder: folder.wal });
+    await writeStoreIdentity(disk, newFolder, { ...logIdentity, bornAt: index, walFolder: folder.wal });
   }
 }
 

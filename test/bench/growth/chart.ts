@@ -92,6 +92,6 @@ function lines(curve: Curve, results: Results, panel: number): LineSeriesOption[
     clip: false,
     symbol: index === 0 ? "circle" : "rect",
     lineStyle: { type: index === 0 ? "solid" : "dashed" },
-    data: curveValues(results, curve, server).map((value, at) => [results.points[at], value]),
+    data: curveValues(results, curve, server).map((value, pointIndex) => [results.points[pointIndex], value]),
   }));
 }

@@ -21,21 +21,21 @@ export async function growth(args: readonly string[]): Promise<void> {
 async function measure(args: readonly string[], options: Options): Promise<void> {
   const { axes, seconds } = options;
   const kvorum = contender("Kvorum", options.server, options.memoryLimitMib);
-  const serversOf = ({ isKvorumOnly }: Axis): readonly Contender[] =>
+  const serversForAxis = ({ isKvorumOnly }: Axis): readonly Contender[] =>
     options.hasEtcd && isKvorumOnly !== true ? [kvorum, contender("etcd", "etcd-3.7")] : [kvorum];
   for (const { axis, points } of axes) {
     const shortage = diskShortage(axis.diskBytes(Math.max(...points), kvorum));
     if (shortage !== undefined)
       throw new Error(`the axis "${axis.name}" ${shortage}. Lower --${axis.name}, or use another TMPDIR`);
-    for (const server of serversOf(axis)) axis.prepare?.(server);
+    for (const server of serversForAxis(axis)) axis.prepare?.(server);
   }
   const driverProgram = buildDriver();
   const method = `${String(seconds)} s per timed step, ${String(CLIENTS)} clients unless stated. Memory is anonymous memory. CPU time is per operation`;
 
   const failed: string[] = [];
-  for (const [at, { axis, points }] of axes.entries()) {
-    console.log(`[${String(at + 1)}/${String(axes.length)}] ${axis.name}`);
-    const servers = serversOf(axis);
+  for (const [index, { axis, points }] of axes.entries()) {
+    console.log(`[${String(index + 1)}/${String(axes.length)}] ${axis.name}`);
+    const servers = serversForAxis(axis);
     const setup = Object.fromEntries(describeSetup(["growth", ...args], servers, [["Method", method]]));
     const results: Results = {
       axis: axis.name,

@@ -1,24 +1,24 @@
-import { formatted } from "../production/table.ts";
+import { formatNumber } from "../production/table.ts";
 import { markdownTable } from "../report.ts";
 import type { Axis } from "./axis.ts";
 import { curveValues, type Results } from "./results.ts";
 
 /** The report of one axis: its setup, one row for each curve and server, and the failures. */
 export function markdown({ name, unit, method, curves }: Axis, results: Results): string {
-  const pointName = (point: number): string => `${formatted(point)} ${unit}`;
+  const pointName = (point: number): string => `${formatNumber(point)} ${unit}`;
   const rows = curves.flatMap((curve) =>
-    results.servers.map((server, at) => [
-      at === 0 ? `${curve.step}: ${curve.title}` : "",
+    results.servers.map((server, index) => [
+      index === 0 ? `${curve.step}: ${curve.title}` : "",
       server,
-      ...curveValues(results, curve, server).map((value) => (value === undefined ? "" : formatted(value))),
+      ...curveValues(results, curve, server).map((value) => (value === undefined ? "" : formatNumber(value))),
     ]),
   );
-  const parts = [
+  const sections = [
     `# Growth: ${name}`,
     method,
     markdownTable(["", ""], Object.entries(results.setup)),
     markdownTable(["Figure", "Server", ...results.points.map(pointName)], rows),
     ...results.failures.map(({ server, point, reason }) => `${server} at ${pointName(point)}: ${reason}`),
   ];
-  return `${parts.join("\n\n")}\n`;
+  return `${sections.join("\n\n")}\n`;
 }

@@ -75,9 +75,9 @@ export function parseOptions(args: readonly string[]): Options {
   const byName: Readonly<Record<string, unknown>> = values;
   const limit = values["memory-limit"];
   return {
-    axes: (values.only?.split(",").map(axisNamed) ?? AXES).map((axis) => ({
+    axes: (values.only?.split(",").map(findAxis) ?? AXES).map((axis) => ({
       axis,
-      points: pointsOf(axis, byName[axis.name]),
+      points: parsePoints(axis, byName[axis.name]),
     })),
     seconds: positiveInteger("seconds", values.seconds),
     hasEtcd: !values["without-etcd"],
@@ -89,18 +89,19 @@ export function parseOptions(args: readonly string[]): Options {
   };
 }
 
-function axisNamed(name: string): Axis {
-  const axis = AXES.find((each) => each.name === name);
+function findAxis(name: string): Axis {
+  const axis = AXES.find((candidate) => candidate.name === name);
   if (!axis) throw new Error(`there is no axis "${name}". --help lists the axes`);
   return axis;
 }
 
-function pointsOf({ name, minPoint, defaultPoints }: Axis, text: unknown): readonly number[] {
+function parsePoints({ name, minPoint, defaultPoints }: Axis, text: unknown): readonly number[] {
   if (typeof text !== "string") return defaultPoints();
   const points = text.split(",").map(Number);
-  const [kind, isOfKind] = Number.isInteger(minPoint)
+  const [kind, isValidNumber] = Number.isInteger(minPoint)
     ? ["integers", Number.isSafeInteger]
     : ["numbers", Number.isFinite];
-  if (points.every((point, at) => isOfKind(point) && point >= minPoint && point > (points[at - 1] ?? 0))) return points;
+  if (points.every((point, index) => isValidNumber(point) && point >= minPoint && point > (points[index - 1] ?? 0)))
+    return points;
   throw new Error(`--${name} must be ascending ${kind} of at least ${String(minPoint)}, separated by commas`);
 }

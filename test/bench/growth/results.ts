@@ -7,11 +7,11 @@ export interface Results {
   readonly setup: Readonly<Record<string, string>>;
   readonly servers: readonly string[];
   readonly points: readonly number[];
-  readonly samples: (Place & { readonly step: string; readonly figures: Figures })[];
-  readonly failures: (Place & { readonly reason: string })[];
+  readonly samples: (SampleKey & { readonly step: string; readonly figures: Figures })[];
+  readonly failures: (SampleKey & { readonly reason: string })[];
 }
 
-interface Place {
+interface SampleKey {
   readonly server: string;
   readonly point: number;
 }
@@ -22,6 +22,6 @@ export function curveValues(
   curve: Curve,
   server: string,
 ): readonly (number | undefined)[] {
-  const own = samples.filter((sample) => sample.server === server && sample.step === curve.step);
-  return points.map((point) => own.find((sample) => sample.point === point)?.figures[curve.figure] ?? undefined);
+  const matching = samples.filter((sample) => sample.server === server && sample.step === curve.step);
+  return points.map((point) => matching.find((sample) => sample.point === point)?.figures[curve.figure] ?? undefined);
 }

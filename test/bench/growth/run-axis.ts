@@ -2,7 +2,7 @@ import { errorMessages } from "../production/command.ts";
 import type { Contender } from "../production/contender.ts";
 import { diskShortage } from "../production/disk.ts";
 import type { Figures } from "../production/driver.ts";
-import { formatted } from "../production/table.ts";
+import { formatNumber } from "../production/table.ts";
 import type { Axis } from "./axis.ts";
 import type { Results } from "./results.ts";
 import { Trial } from "./trial.ts";
@@ -22,7 +22,7 @@ export interface AxisRun {
 export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
   const { axis, results, save } = run;
   const fail = (point: number, reason: string): void => {
-    console.error(`${placeOf(axis, server, point)}: ${reason}`);
+    console.error(`${describePoint(axis, server, point)}: ${reason}`);
     results.failures.push({ server: server.label, point, reason });
     save();
   };
@@ -51,10 +51,10 @@ async function runTrial(
   const record = (step: string, figures: Figures): void => {
     results.samples.push({ server: server.label, point, step, figures });
     save();
-    const shown = axis.curves
+    const values = axis.curves
       .filter((curve) => curve.step === step)
-      .map(({ title, figure }) => `${title}: ${formatted(figures[figure] ?? Number.NaN)}`);
-    console.log(`${placeOf(axis, server, point)}, ${step} (${shown.join("; ")})`);
+      .map(({ title, figure }) => `${title}: ${formatNumber(figures[figure] ?? Number.NaN)}`);
+    console.log(`${describePoint(axis, server, point)}, ${step} (${values.join("; ")})`);
   };
   const quotaBytes = Math.ceil(MIN_QUOTA_BYTES + 2 * axis.diskBytes(Math.max(...points), server));
   try {
@@ -71,8 +71,8 @@ async function runTrial(
   return undefined;
 }
 
-function placeOf({ unit }: Axis, { label }: Contender, point: number): string {
-  return `${label}, ${formatted(point)} ${unit}`;
+function describePoint({ unit }: Axis, { label }: Contender, point: number): string {
+  return `${label}, ${formatNumber(point)} ${unit}`;
 }
 
 /** One line of an error, without a member's log or a program's command line. */

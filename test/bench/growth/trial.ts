@@ -18,7 +18,7 @@ export interface TrialOptions {
 /** One server's run along one axis. It owns the cluster and the programs that the axis starts. */
 export class Trial implements AsyncDisposable {
   readonly options: TrialOptions;
-  readonly #ended = new AbortController();
+  readonly #abortController = new AbortController();
   #cleanUp = new AsyncDisposableStack();
   #members: readonly ClusterMember[] = [];
 
@@ -28,7 +28,7 @@ export class Trial implements AsyncDisposable {
 
   /** Aborted when the trial ends. */
   get signal(): AbortSignal {
-    return this.#ended.signal;
+    return this.#abortController.signal;
   }
 
   /** Removes the previous cluster, and starts an empty one. */
@@ -68,7 +68,7 @@ export class Trial implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#ended.abort();
+    this.#abortController.abort();
     await this.#cleanUp.disposeAsync();
   }
 }

@@ -78,7 +78,7 @@ export function parseOptions(args: readonly string[]): Options {
     contenders: [
       contender("etcd", "etcd-3.7"),
       contender("Kvorum", `${values.server} ${values.flags}`, memoryLimitMib),
-      ...(values.also ?? []).map((text, at) => contender(`Kvorum ${String(at + 2)}`, text, memoryLimitMib)),
+      ...(values.also ?? []).map((text, index) => contender(`Kvorum ${String(index + 2)}`, text, memoryLimitMib)),
     ],
     memoryLimitMib,
     isApart: values.apart,

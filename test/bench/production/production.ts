@@ -7,7 +7,7 @@ import { buildDriver, driverFor } from "./driver.ts";
 import { parseOptions, type Options } from "./options.ts";
 import { runRound } from "./round.ts";
 import { describeSetup, type Setup } from "./setup.ts";
-import { slowSyncObstacle } from "./slow-syncs.ts";
+import { slowSyncProblem } from "./slow-syncs.ts";
 import type { Sample } from "./summary.ts";
 import { mainFigure, resultTable } from "./table.ts";
 
@@ -19,10 +19,10 @@ export async function production(args: readonly string[]): Promise<void> {
   if (out !== undefined) mkdirSync(out, { recursive: true });
   const setup = describeSetup(["production", ...args], contenders, describeWorkload(options));
   const driver = driverFor(buildDriver(), options);
-  const slow = options.steps.find(({ hasSlowSyncs }) => hasSlowSyncs === true);
-  const obstacle = slow && slowSyncObstacle();
-  const notRun = slow && obstacle !== undefined ? [`"${slow.name}" was not run: ${obstacle}.`] : [];
-  const steps = options.steps.filter((step) => step !== slow || obstacle === undefined);
+  const slowSyncStep = options.steps.find(({ hasSlowSyncs }) => hasSlowSyncs === true);
+  const problem = slowSyncStep && slowSyncProblem();
+  const notRun = slowSyncStep && problem !== undefined ? [`"${slowSyncStep.name}" was not run: ${problem}.`] : [];
+  const steps = options.steps.filter((step) => step !== slowSyncStep || problem === undefined);
 
   const samples: Sample[] = [];
   const total = rounds * steps.length * contenders.length;

@@ -11,22 +11,22 @@ import { supervise } from "./supervise.ts";
 /** Runs the steps on fresh members, and yields each result. The order of the servers is reversed in every second round. */
 export async function* runRound(options: Options, driver: Driver, round: number): AsyncGenerator<Sample> {
   const ordered = round % 2 === 1 ? options.contenders : options.contenders.toReversed();
-  const alone = ordered.map((contender) => [contender]);
-  const onStore = options.steps.filter(({ hasSlowSyncs }) => hasSlowSyncs !== true);
-  const slow = options.steps.filter(({ hasSlowSyncs }) => hasSlowSyncs === true);
+  const singleServerGroups = ordered.map((contender) => [contender]);
+  const regularSteps = options.steps.filter(({ hasSlowSyncs }) => hasSlowSyncs !== true);
+  const slowSyncSteps = options.steps.filter(({ hasSlowSyncs }) => hasSlowSyncs === true);
   const groups = [
-    ...(options.isApart ? alone : [ordered]).map((contenders) => ({ contenders, steps: onStore })),
-    ...alone.map((contenders) => ({ contenders, steps: slow })),
+    ...(options.isApart ? singleServerGroups : [ordered]).map((contenders) => ({ contenders, steps: regularSteps })),
+    ...singleServerGroups.map((contenders) => ({ contenders, steps: slowSyncSteps })),
   ];
   for (const { contenders, steps } of groups.filter((group) => group.steps.length > 0)) {
     await using cleanUp = new AsyncDisposableStack();
     const members = new Map<string, ClusterMember>();
     for (const contender of contenders) {
-      members.set(contender.label, await startPaused(contender, options, steps === slow, cleanUp));
+      members.set(contender.label, await startPaused(contender, options, steps === slowSyncSteps, cleanUp));
     }
     for (const step of steps) {
       for (const [server, member] of members) {
-        yield { round, server, step: step.name, figures: await takeTurn(server, member, step, driver) };
+        yield { round, server, step: step.name, figures: await resumeAndRunStep(server, member, step, driver) };
       }
     }
   }
@@ -45,7 +45,7 @@ async function startPaused(
 }
 
 /** A member runs only during its own turns, so that its background work slows no other server. */
-async function takeTurn(server: string, member: ClusterMember, step: Step, driver: Driver): Promise<Figures> {
+async function resumeAndRunStep(server: string, member: ClusterMember, step: Step, driver: Driver): Promise<Figures> {
   member.signal("SIGCONT");
   try {
     return await supervise(`${step.name}, ${server}`, [member], () => step.run(member, driver));

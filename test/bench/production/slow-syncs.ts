@@ -11,7 +11,7 @@ export function slowSyncWrapper(isKvorum: boolean): readonly [string, ...string[
 }
 
 /** Why syncs cannot be delayed on this machine, or undefined if they can. */
-export function slowSyncObstacle(): string | undefined {
+export function slowSyncProblem(): string | undefined {
   const [program, ...args] = slowSyncWrapper(true);
   // With -D, a failure of strace would not show in the exit status.
   const probe = [...args.filter((arg) => arg !== "-D"), "true"];

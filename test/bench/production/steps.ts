@@ -22,21 +22,21 @@ const RESTART = "restart after kill -9";
 /** All steps in the order in which they run. */
 export const STEPS: readonly Step[] = [
   { name: FILL, needs: [], run: sequence(load("fill", 8), memory, disk, countKeys) },
-  onStore(RANDOM_GET, load("get", 100)),
-  onStore("random get, one client", load("get", 1), memory),
-  onStore(UPDATE, load("update", 100)),
-  onStore(WATCHED_PUT, load("watched-put", 100)),
-  onStore("page of 500 keys", load("page", 1)),
-  onStore(LIST, load("list", 1), memory),
-  onStore("compaction", maintenance("compact")),
-  onStore(SNAPSHOT, maintenance("snapshot")),
-  onStore("HashKV", maintenance("hash")),
-  onStore("defragmentation", maintenance("defragment"), memory, disk),
-  onStore(RESTART, restart, memory),
+  stepAfterFill(RANDOM_GET, load("get", 100)),
+  stepAfterFill("random get, one client", load("get", 1), memory),
+  stepAfterFill(UPDATE, load("update", 100)),
+  stepAfterFill(WATCHED_PUT, load("watched-put", 100)),
+  stepAfterFill("page of 500 keys", load("page", 1)),
+  stepAfterFill(LIST, load("list", 1), memory),
+  stepAfterFill("compaction", maintenance("compact")),
+  stepAfterFill(SNAPSHOT, maintenance("snapshot")),
+  stepAfterFill("HashKV", maintenance("hash")),
+  stepAfterFill("defragmentation", maintenance("defragment"), memory, disk),
+  stepAfterFill(RESTART, restart, memory),
   { name: "random get after the restart", needs: [FILL, RESTART], run: sequence(load("get", 100), countKeys) },
   { name: SLOW_PUT, needs: [], hasSlowSyncs: true, run: load("put", 100) },
 ];
 
-function onStore(name: string, ...runs: readonly Run[]): Step {
+function stepAfterFill(name: string, ...runs: readonly Run[]): Step {
   return { name, needs: [FILL], run: sequence(...runs) };
 }

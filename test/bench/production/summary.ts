@@ -18,10 +18,12 @@ export interface Summary {
 
 /** Summarizes one figure from the samples of one step. */
 export function summarizeFigure(samples: readonly Sample[], figure: string, server: string, baseline: string): Summary {
-  const own = samples.filter((sample) => sample.server === server);
-  const valueOf = (sample: Sample | undefined): number => sample?.figures[figure] ?? Number.NaN;
-  const baselineOf = (round: number): number =>
-    valueOf(samples.find((sample) => sample.server === baseline && sample.round === round));
-  const ratios = own.map((sample) => valueOf(sample) / baselineOf(sample.round)).filter(Number.isFinite);
-  return { value: median(own.map(valueOf)), ratio: ratios.length > 0 ? median(ratios) : undefined };
+  const serverSamples = samples.filter((sample) => sample.server === server);
+  const figureValue = (sample: Sample | undefined): number => sample?.figures[figure] ?? Number.NaN;
+  const baselineValue = (round: number): number =>
+    figureValue(samples.find((sample) => sample.server === baseline && sample.round === round));
+  const ratios = serverSamples
+    .map((sample) => figureValue(sample) / baselineValue(sample.round))
+    .filter(Number.isFinite);
+  return { value: median(serverSamples.map(figureValue)), ratio: ratios.length > 0 ? median(ratios) : undefined };
 }

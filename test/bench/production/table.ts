@@ -1,7 +1,7 @@
 import { markdownTable } from "../report.ts";
 import type { Figures, Workload } from "./driver.ts";
 import { summarizeFigure, type Sample } from "./summary.ts";
-import { isMet, targetOf, type Target } from "./targets.ts";
+import { isMet, findTarget, type Target } from "./targets.ts";
 
 /** The figures that a step can have, in the order of their rows. */
 const FIGURES = Object.entries({
@@ -19,14 +19,14 @@ const FIGURES = Object.entries({
 /** One row for each figure of each step. The first server is the baseline of the ratios. */
 export function resultTable(samples: readonly Sample[], servers: readonly string[], workload: Workload): string {
   const [baseline = "", ...others] = servers;
-  const rows = [...Map.groupBy(samples, ({ step }) => step)].flatMap(([step, ofStep]) =>
-    FIGURES.filter(([figure]) => ofStep[0]?.figures[figure] !== undefined).map(([figure, label], at) => {
-      const target = targetOf(step, figure, workload);
-      const summaries = servers.map((server) => summarizeFigure(ofStep, figure, server, baseline));
+  const rows = [...Map.groupBy(samples, ({ step }) => step)].flatMap(([step, stepSamples]) =>
+    FIGURES.filter(([figure]) => stepSamples[0]?.figures[figure] !== undefined).map(([figure, label], index) => {
+      const target = findTarget(step, figure, workload);
+      const summaries = servers.map((server) => summarizeFigure(stepSamples, figure, server, baseline));
       return [
-        at === 0 ? step : "",
+        index === 0 ? step : "",
         label,
-        ...summaries.map(({ value }) => formatted(value)),
+        ...summaries.map(({ value }) => formatNumber(value)),
         ...summaries.slice(1).map(({ ratio }) => ratioCell(ratio, target)),
         target ? `${target.bound} ${target.ratio.toFixed(1)}` : "",
       ];
@@ -38,7 +38,7 @@ export function resultTable(samples: readonly Sample[], servers: readonly string
 
 /** The main figure of a step, for a line of progress. */
 export function mainFigure({ warmPerSecond, seconds = Number.NaN }: Figures): string {
-  return warmPerSecond === undefined ? `${formatted(seconds)} s` : `${formatted(warmPerSecond)} per second`;
+  return warmPerSecond === undefined ? `${formatNumber(seconds)} s` : `${formatNumber(warmPerSecond)} per second`;
 }
 
 function ratioCell(ratio: number | undefined, target: Target | undefined): string {
@@ -47,6 +47,6 @@ function ratioCell(ratio: number | undefined, target: Target | undefined): strin
 }
 
 /** Three significant digits, or a whole number from 100 on. */
-export function formatted(value: number): string {
+export function formatNumber(value: number): string {
   return value.toLocaleString("en-US", value < 100 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 });
 }

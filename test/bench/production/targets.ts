@@ -8,9 +8,9 @@ export interface Target {
 }
 
 /** For 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
-type BySize = readonly [small: number, medium?: number, large?: number];
+type RatiosBySize = readonly [small: number, medium?: number, large?: number];
 
-const WARM_RATES: Readonly<Record<string, BySize>> = {
+const WARM_RATES: Readonly<Record<string, RatiosBySize>> = {
   [FILL]: [1, 1.2, 1],
   [RANDOM_GET]: [1.5, 1.5, 1],
   [UPDATE]: [1.2, 1.3, 1],
@@ -18,13 +18,13 @@ const WARM_RATES: Readonly<Record<string, BySize>> = {
   [LIST]: [1.3, 2, 1],
   [SLOW_PUT]: [1.2],
 };
-const SNAPSHOT_TIME: BySize = [1.2, 1];
-const NO_WORSE: BySize = [1, 1, 1];
+const SNAPSHOT_TIME: RatiosBySize = [1.2, 1];
+const NO_WORSE: RatiosBySize = [1, 1, 1];
 
 /** The target of one figure, if it has one at this size. */
-export function targetOf(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
+export function findTarget(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
   const column = sizeColumn(size);
-  const ratio = column === undefined ? undefined : ratiosOf(step, figure)?.[column];
+  const ratio = column === undefined ? undefined : targetRatios(step, figure)?.[column];
   return ratio === undefined ? undefined : { bound: figure === "warmPerSecond" ? "at least" : "at most", ratio };
 }
 
@@ -32,7 +32,7 @@ export function isMet({ bound, ratio }: Target, measured: number): boolean {
   return bound === "at least" ? measured >= ratio : measured <= ratio;
 }
 
-function ratiosOf(step: string, figure: string): BySize | undefined {
+function targetRatios(step: string, figure: string): RatiosBySize | undefined {
   if (figure === "warmPerSecond") return WARM_RATES[step];
   if (figure === "seconds" && step === SNAPSHOT) return SNAPSHOT_TIME;
   return figure === "longestWaitMs" || figure === "diskMib" ? NO_WORSE : undefined;

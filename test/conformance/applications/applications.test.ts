@@ -9,15 +9,15 @@ import { freePorts } from "../../support/free-ports.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { configFolder, runExample } from "./example-pod.ts";
+import { writeConfigFolder, runExample } from "./example-pod.ts";
 
 /** The answer's text; undefined while nobody listens. */
-function textOf(url: string): Promise<string | undefined> {
+function fetchText(url: string): Promise<string | undefined> {
   return new Promise((resolve) => {
-    get(url, { rejectUnauthorized: false }, (answer) => {
+    get(url, { rejectUnauthorized: false }, (response) => {
       let text = "";
-      answer.on("data", (piece: Buffer) => (text += piece.toString()));
-      answer.on("end", () => resolve(text));
+      response.on("data", (chunk: Buffer) => (text += chunk.toString()));
+      response.on("end", () => resolve(text));
     }).on("error", () => resolve(undefined));
   });
 }
@@ -37,7 +37,7 @@ test("the example of a Kubernetes API server keeps its objects in a member that 
     folders: { "/etc/etcd": mountedSecret(secrets.Connection), "/etc/control-plane": folder, "/tmp": folder },
     flags: [`--secure-port=${String(port)}`, "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1"],
   });
-  await expect.poll(() => textOf(`https://127.0.0.1:${String(port)}/readyz`), { timeout: 240_000 }).toBe("ok");
+  await expect.poll(() => fetchText(`https://127.0.0.1:${String(port)}/readyz`), { timeout: 240_000 }).toBe("ok");
   const objects = await new KeySpace(clientWith(endpoint, secrets.Connection), "/registry/").list();
   expect(objects.entries.map(({ key }) => key)).toContain("namespaces/kube-system");
 });
@@ -52,7 +52,7 @@ test("the example of a name server answers with what is in a member that wants c
   const folders = { "/etc/etcd": mountedSecret(secrets.Connection) };
   runExample("client-coredns", {
     endpoints: endpoint,
-    folders: { "/etc/coredns": configFolder("client-coredns", folders) },
+    folders: { "/etc/coredns": writeConfigFolder("client-coredns", folders) },
     flags: [`-dns.port=${String(port)}`],
   });
   const resolver = new Resolver({ timeout: 1000, tries: 1 });

@@ -14,7 +14,7 @@ interface ExampleObject {
 }
 
 /** What is another one here than in a pod. */
-export interface Surroundings {
+export interface LocalOverrides {
   readonly endpoints: string;
   /** The folder that stands for each that the pod mounts. */
   readonly folders: Readonly<Record<string, string>>;
@@ -29,29 +29,32 @@ export function exampleObjects(name: string): readonly ExampleObject[] {
 }
 
 /** Writes the files of the example's ConfigMap with the folders of here; returns where. */
-export function configFolder(name: string, folders: Surroundings["folders"]): string {
+export function writeConfigFolder(name: string, folders: LocalOverrides["folders"]): string {
   const folder = tempFolder();
   for (const { data = {} } of exampleObjects(name))
-    for (const [key, text] of Object.entries(data)) writeFileSync(join(folder, key), moved(text, folders));
+    for (const [key, text] of Object.entries(data)) writeFileSync(join(folder, key), replaceMountPaths(text, folders));
   return folder;
 }
 
 /** Runs what the example's pod runs, from the real program; it ends with the test. */
-export function runExample(name: string, { endpoints, folders, flags }: Surroundings): void {
+export function runExample(name: string, { endpoints, folders, flags }: LocalOverrides): void {
   const [program = "", ...args] = exampleObjects(name).flatMap(({ spec }) => spec?.containers[0].command ?? []);
-  const given = args.map((arg) => moved(arg.replace("$(ETCD_ENDPOINTS)", endpoints), folders));
-  const child = spawn(kubernetesBinary(program.replace("/", "")), [...given, ...flags], {
+  const localArgs = args.map((arg) => replaceMountPaths(arg.replace("$(ETCD_ENDPOINTS)", endpoints), folders));
+  const child = spawn(kubernetesBinary(program.replace("/", "")), [...localArgs, ...flags], {
     env: { ...process.env, ETCD_ENDPOINTS: endpoints },
     stdio: "ignore",
   });
-  const ended = new Promise((resolve) => child.once("exit", resolve));
+  const exited = new Promise((resolve) => child.once("exit", resolve));
   atEnd(async () => {
     child.kill("SIGKILL");
-    await ended;
+    await exited;
   });
 }
 
 /** All at once: where a folder stands here may begin as another one does there. */
-function moved(text: string, folders: Surroundings["folders"]): string {
-  return text.replaceAll(new RegExp(Object.keys(folders).join("|"), "g"), (there) => folders[there] ?? there);
+function replaceMountPaths(text: string, folders: LocalOverrides["folders"]): string {
+  return text.replaceAll(
+    new RegExp(Object.keys(folders).join("|"), "g"),
+    (mountPath) => folders[mountPath] ?? mountPath,
+  );
 }

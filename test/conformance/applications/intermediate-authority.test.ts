@@ -8,22 +8,22 @@ import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
 
-function signed(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
+function issue(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
   const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + CA_LIFETIME_MS) };
   return issueCertificate({ subject: `CN=${name}`, hosts: [], isCA, issuer, ...dates });
 }
 
-function withChain(own: IssuedCertificate, above: IssuedCertificate): SecretData {
-  return secretData({ "tls.crt": own.certificate + above.certificate, "tls.key": own.key });
+function withChain(leaf: IssuedCertificate, issuer: IssuedCertificate): SecretData {
+  return secretData({ "tls.crt": leaf.certificate + issuer.certificate, "tls.key": leaf.key });
 }
 
 test("under an intermediate authority Go and OpenSSL trust a member, which trusts nobody else of the same root", async () => {
-  const root = await signed("company");
-  const department = await signed("department", root);
-  const given = withChain(await signed("cluster", department), department);
-  const authority = await copyProvidedCA(given, Date.now());
-  expect(isCopyOfProvidedCA(authority, given)).toBe(true);
-  const { endpoint, secrets } = await securedMember(authority);
+  const root = await issue("company");
+  const department = await issue("department", root);
+  const providedCA = withChain(await issue("cluster", department), department);
+  const ca = await copyProvidedCA(providedCA, Date.now());
+  expect(isCopyOfProvidedCA(ca, providedCA)).toBe(true);
+  const { endpoint, secrets } = await securedMember(ca);
   const read = (secret: SecretData) =>
     clientWith(endpoint, secret).kv.range({ key: Buffer.from("a") }, { timeoutMs: 3000 });
 
@@ -35,7 +35,7 @@ test("under an intermediate authority Go and OpenSSL trust a member, which trust
   }
 
   for (const issuer of [root, department]) {
-    const stranger = withChain(await signed("root", issuer, false), issuer);
-    await expect(read({ ...secrets.Connection, ...stranger })).rejects.toBeInstanceOf(Error);
+    const foreignClient = withChain(await issue("root", issuer, false), issuer);
+    await expect(read({ ...secrets.Connection, ...foreignClient })).rejects.toBeInstanceOf(Error);
   }
 });

@@ -8,14 +8,14 @@ import { run, startEtcd } from "../../support/etcd-binaries.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
 
-const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, index) => index + 1);
 const STEPS = SEEDS.length > 1 ? 200 : 100;
 const FAULTS = SEEDS.length > 1 ? 16 : 6;
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const name = fc.integer({ min: 10, max: 49 });
 const put = fc.record({ name, value: fc.string({ maxLength: 20 }), lease: fc.option(fc.nat(3), { freq: 2 }) });
-const puts = fc.uniqueArray(put, { selector: (each) => each.name, minLength: 1, maxLength: 6 });
+const puts = fc.uniqueArray(put, { selector: (entry) => entry.name, minLength: 1, maxLength: 6 });
 const period = fc.constantFrom(20, 50, 200);
 const step = fc.oneof(
   { weight: 20, arbitrary: fc.record({ kind: fc.constant("Txn"), puts, deleted: fc.option(name) }) },
@@ -40,17 +40,17 @@ class History {
   leases = new Map();
   grantedSeconds = new Map();
 
-  constructor(own, archiver, revision) {
-    Object.assign(this, { own, client: own.client, archiver, compacted: revision - 1 });
+  constructor(cluster, archiver, revision) {
+    Object.assign(this, { cluster, client: cluster.client, archiver, compacted: revision - 1 });
   }
 
-  async Txn({ puts: all, deleted }) {
+  async Txn({ puts: entries, deleted }) {
     const success = [];
-    for (const each of all) {
-      const value = { key: keyOf(each.name), value: Buffer.from(each.value), lease: await this.#lease(each.lease) };
+    for (const entry of entries) {
+      const value = { key: keyOf(entry.name), value: Buffer.from(entry.value), lease: await this.#lease(entry.lease) };
       success.push({ request: { case: "requestPut", value } });
     }
-    if (deleted !== null && all.every((each) => each.name !== deleted))
+    if (deleted !== null && entries.every((entry) => entry.name !== deleted))
       success.push({ request: { case: "requestDeleteRange", value: { key: keyOf(deleted) } } });
     await this.client.kv.txn({ success });
   }
@@ -61,20 +61,25 @@ class History {
 
   /** The archiver cannot learn the time of a lease that is revoked before it asks. */
   async Revoke({ lease }) {
-    await this.own.archived();
+    await this.cluster.archived();
     if (this.leases.has(lease)) await this.client.lease.leaseRevoke({ ID: this.leases.get(lease) });
     this.leases.delete(lease);
   }
 
   async Compact({ share }) {
-    const newest = await this.own.archived();
+    const newest = await this.cluster.archived();
     if (newest === this.compacted) return;
     const revision = BigInt((this.compacted += 1 + Math.floor(((newest - this.compacted - 1) * share) / 100)));
     const { kvs } = await this.client.kv.range({ ...ALL, revision });
     await this.client.kv.compact({ revision, physical: true });
     // For the revision of a compaction, the HashKV call returns a hash of the history that was removed.
-    const path = join(this.own.folder, "original.db");
-    run(join(etcdBinaries(), "etcdctl"), [`--endpoints=${this.own.cluster.endpoints[0]}`, "snapshot", "save", path]);
+    const path = join(this.cluster.folder, "original.db");
+    run(join(etcdBinaries(), "etcdctl"), [
+      `--endpoints=${this.cluster.cluster.endpoints[0]}`,
+      "snapshot",
+      "save",
+      path,
+    ]);
     const { hash } = await hashKvOfFile(path, this.compacted, 0);
     const ids = [...new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n))].toSorted((a, b) =>
       a < b ? -1 : 1,
@@ -84,16 +89,16 @@ class History {
   }
 
   BackUp() {
-    return this.own.backUp();
+    return this.cluster.backUp();
   }
 
   /** The two overlap, as in a rolling update. */
   async RestartArchiver({ periodMs }) {
-    const former = this.archiver;
-    this.archiver = await this.own.startArchiver({ periodMs });
+    const previous = this.archiver;
+    this.archiver = await this.cluster.startArchiver({ periodMs });
     await this.Txn({ puts: [{ name: 10, value: "overlap", lease: null }], deleted: null });
-    await this.own.archived();
-    await former.stop();
+    await this.cluster.archived();
+    await previous.stop();
   }
 
   async #lease(slot) {
@@ -110,23 +115,23 @@ class History {
 
 describe.each(["source", "etcd"])("an archive of %s", (server) => {
   test.each(SEEDS)("rebuilds what the cluster had when it was compacted at that revision (seed %i)", async (seed) => {
-    const own = await ArchivedCluster.start(serverBinary(server));
-    const archiver = await own.startArchiver();
-    await own.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
-    const history = new History(own, archiver, (await own.backUp()).revision);
+    const cluster = await ArchivedCluster.start(serverBinary(server));
+    const archiver = await cluster.startArchiver();
+    await cluster.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
+    const history = new History(cluster, archiver, (await cluster.backUp()).revision);
     await history.Compact({ share: 0 });
-    for (const each of fc.sample(step, { seed, numRuns: STEPS })) await history[each.kind](each);
+    for (const nextStep of fc.sample(step, { seed, numRuns: STEPS })) await history[nextStep.kind](nextStep);
     await history.Compact({ share: 100 });
     expect(history.expected.length).toBeGreaterThan(3);
-    const path = join(own.folder, "rebuilt.db");
+    const path = join(cluster.folder, "rebuilt.db");
     for (const expected of history.expected) {
-      const manifest = await own.backUp({ revision: expected.revision });
+      const manifest = await cluster.backUp({ revision: expected.revision });
       const { revision, hashKV } = manifest;
-      expect({ revision, hashKV, ...(await own.contentOf(manifest, path)) }).toEqual(expected);
+      expect({ revision, hashKV, ...(await cluster.contentOf(manifest, path)) }).toEqual(expected);
     }
     // Real etcd opens the last one, and hashes it itself.
     const { hashKV, revision } = history.expected.at(-1);
-    const dataDir = join(own.folder, "restored");
+    const dataDir = join(cluster.folder, "restored");
     run(join(etcdBinaries(), "etcdutl"), ["snapshot", "restore", path, `--data-dir=${dataDir}`]);
     const restored = await startEtcd(dataDir);
     const [{ HashKV }] = JSON.parse(restored.etcdctl("endpoint", "hashkv", "-w", "json"));
@@ -135,7 +140,7 @@ describe.each(["source", "etcd"])("an archive of %s", (server) => {
 });
 
 /** Applies a fault to one file of the archive or of a backup. Only a rebuild notices a changed byte in a snapshot. */
-async function spoil({ store, root }, { kind, file, at }) {
+async function injectFault({ store, root }, { kind, file, at }) {
   const listed = [
     ...(await Array.fromAsync(store.list("_archive"))),
     ...(await Array.fromAsync(store.list("ns/x/uid/"))),
@@ -151,55 +156,55 @@ async function spoil({ store, root }, { kind, file, at }) {
 }
 
 /** Waits until the archiver has listed and read every segment after a fault, and offers the newest revision or needs a backup. */
-async function settled(own, archiver) {
-  const listings = own.store.listings + 4 + 2 * Math.ceil((await own.segments()).length / 60);
-  await expect.poll(() => own.store.listings, { timeout: 30_000 }).toBeGreaterThan(listings);
+async function waitForRescan(cluster, archiver) {
+  const listings = cluster.store.listings + 4 + 2 * Math.ceil((await cluster.segments()).length / 60);
+  await expect.poll(() => cluster.store.listings, { timeout: 30_000 }).toBeGreaterThan(listings);
   return archiver.state();
 }
 
-const refusal = (error) => {
+const toRefusedOutcome = (error) => {
   if (!["TargetNotCovered", "Damaged", "ObjectArchived"].includes(error.code)) throw error;
   return "Refused";
 };
 
 test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or refused (seed %i)", async (seed) => {
-  const own = await ArchivedCluster.start(serverBinary("source"));
-  const history = new History(own, await own.startArchiver({ scanIntervalMs: 50 }), 1);
+  const cluster = await ArchivedCluster.start(serverBinary("source"));
+  const history = new History(cluster, await cluster.startArchiver({ scanIntervalMs: 50 }), 1);
   const writes = fc.sample(step, { seed, numRuns: 200 }).filter(({ kind }) => kind === "Txn" || kind === "DeleteRange");
   const writtenMs = new Map([[1, 0]]);
   const outcomes = new Set();
-  const rebuilt = async (target) => {
-    const manifest = await own.backUp(target);
-    const { kvs } = await own.client.kv.range({ ...ALL, revision: BigInt(manifest.revision) });
-    expect((await own.contentOf(manifest)).keys).toEqual(keyLines(kvs));
+  const rebuildAndVerify = async (target) => {
+    const manifest = await cluster.backUp(target);
+    const { kvs } = await cluster.client.kv.range({ ...ALL, revision: BigInt(manifest.revision) });
+    expect((await cluster.contentOf(manifest)).keys).toEqual(keyLines(kvs));
     expect(manifest.revision).toBe(target.revision ?? manifest.revision);
     if (target.time) expect(writtenMs.get(manifest.revision)).toBeLessThanOrEqual(Date.parse(target.time));
     return "Exact";
   };
-  await own.backUp();
-  for (const each of fc.sample(fault, { seed, numRuns: FAULTS })) {
+  await cluster.backUp();
+  for (const nextFault of fc.sample(fault, { seed, numRuns: FAULTS })) {
     for (const write of writes.splice(0, 4)) {
       const sentMs = Date.now();
       await history[write.kind](write);
-      const revision = await own.archived();
+      const revision = await cluster.archived();
       writtenMs.set(revision, writtenMs.get(revision) ?? sentMs);
     }
-    await spoil(own, each);
-    if (each.restart !== null) {
+    await injectFault(cluster, nextFault);
+    if (nextFault.restart !== null) {
       await history.archiver.stop();
-      history.archiver = await own.startArchiver({ periodMs: each.restart, scanIntervalMs: 50 });
+      history.archiver = await cluster.startArchiver({ periodMs: nextFault.restart, scanIntervalMs: 50 });
     }
-    const { archive, backupCause } = await settled(own, history.archiver.archiver);
+    const { archive, backupCause } = await waitForRescan(cluster, history.archiver.archiver);
     const offered = [{ revision: archive.revision }, { time: archive.recoverableFrom }, { time: archive.time }];
-    for (const target of offered) if (Object.values(target)[0] !== undefined) await rebuilt(target);
-    const newest = await own.revision();
+    for (const target of offered) if (Object.values(target)[0] !== undefined) await rebuildAndVerify(target);
+    const newest = await cluster.revision();
     for (const revision of fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
-      seed: each.at,
+      seed: nextFault.at,
       numRuns: 3,
       unbiased: true,
     }))
-      outcomes.add(await rebuilt({ revision }).catch(refusal));
-    if (backupCause !== undefined) await own.backUp();
+      outcomes.add(await rebuildAndVerify({ revision }).catch(toRefusedOutcome));
+    if (backupCause !== undefined) await cluster.backUp();
     await expect.poll(() => history.archiver.archiver.state().archive.revision, { timeout: 30_000 }).toBe(newest);
   }
   expect(outcomes).toEqual(new Set(["Exact", "Refused"]));

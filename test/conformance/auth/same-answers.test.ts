@@ -3,28 +3,28 @@ import type { CallOptions } from "../../../server/client/calls.ts";
 import { Client } from "../../../server/client/client.ts";
 import { Permission_Type as Type } from "../../../server/proto/gen/auth_pb.js";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
-import { answerOf } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/compared-answers.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-type Make = (client: Client, options: CallOptions) => Promise<unknown>;
+type Call = (client: Client, options: CallOptions) => Promise<unknown>;
 
 const range = (key: string, rangeEnd = "") => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
 const put =
-  (key: string, more: object = {}): Make =>
+  (key: string, extraFields: object = {}): Call =>
   (client, options) =>
-    client.kv.put({ key: bytes(key), value: bytes("v"), ...more }, options);
+    client.kv.put({ key: bytes(key), value: bytes("v"), ...extraFields }, options);
 const get =
-  (key: string, rangeEnd = "", serializable = false): Make =>
+  (key: string, rangeEnd = "", serializable = false): Call =>
   (client, options) =>
     client.kv.range({ ...range(key, rangeEnd), serializable }, options);
 const del =
-  (key: string, rangeEnd = "", prevKv = false): Make =>
+  (key: string, rangeEnd = "", prevKv = false): Call =>
   (client, options) =>
     client.kv.deleteRange({ ...range(key, rangeEnd), prevKv }, options);
 const txn =
-  (request: Parameters<Client["kv"]["txn"]>[0]): Make =>
+  (request: Parameters<Client["kv"]["txn"]>[0]): Call =>
   (client, options) =>
     client.kv.txn(request, options);
 const rangeOp = (key: string) => ({ request: { case: "requestRange" as const, value: range(key) } });
@@ -32,58 +32,59 @@ const putOp = (key: string, lease = 0n) => ({
   request: { case: "requestPut" as const, value: { key: bytes(key), lease } },
 });
 const user =
-  (name: string, password = ""): Make =>
+  (name: string, password = ""): Call =>
   (client, options) =>
     client.auth.userAdd({ name, password, options: { noPassword: password === "" } }, options);
 const grant =
-  (name: string, permType: Type, key: string, rangeEnd = ""): Make =>
+  (name: string, permType: Type, key: string, rangeEnd = ""): Call =>
   (client, options) =>
     client.auth.roleGrantPermission({ name, perm: { permType, ...range(key, rangeEnd) } }, options);
 /** What is told differs between any two clusters; whether it is told must not. */
-const only =
-  (make: Make): Make =>
+const ignoreResponse =
+  (call: Call): Call =>
   async (client, options) => {
-    await make(client, options);
+    await call(client, options);
     return {};
   };
 
 /** alice may read and write `a…`, read `r`, write `w`; bob may do nothing; carol logs in by a certificate only. */
-const SETUP: Readonly<Record<string, Make>> = {
-  "auth on without root": (c, o) => c.auth.authEnable({}, o),
+const SETUP: Readonly<Record<string, Call>> = {
+  "auth on without root": (client, options) => client.auth.authEnable({}, options),
   root: user("root", "rootpw"),
   "root again": user("root", "x"),
-  "auth on without root's role": (c, o) => c.auth.authEnable({}, o),
-  "root's role": (c, o) => c.auth.userGrantRole({ user: "root", role: "root" }, o),
+  "auth on without root's role": (client, options) => client.auth.authEnable({}, options),
+  "root's role": (client, options) => client.auth.userGrantRole({ user: "root", role: "root" }, options),
   alice: user("alice", "alicepw"),
   bob: user("bob", "bobpw"),
   carol: user("carol"),
   "no name": user("", "x"),
   "a long password": user("dave", "x".repeat(73)),
-  "a role": (c, o) => c.auth.roleAdd({ name: "some" }, o),
-  "no role": (c, o) => c.auth.roleAdd({ name: "" }, o),
-  "a role for alice": (c, o) => c.auth.userGrantRole({ user: "alice", role: "some" }, o),
-  "a role for alice again": (c, o) => c.auth.userGrantRole({ user: "alice", role: "some" }, o),
-  "an unknown role": (c, o) => c.auth.userGrantRole({ user: "alice", role: "x" }, o),
-  "a role for nobody": (c, o) => c.auth.userGrantRole({ user: "x", role: "some" }, o),
+  "a role": (client, options) => client.auth.roleAdd({ name: "some" }, options),
+  "no role": (client, options) => client.auth.roleAdd({ name: "" }, options),
+  "a role for alice": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
+  "a role for alice again": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
+  "an unknown role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "x" }, options),
+  "a role for nobody": (client, options) => client.auth.userGrantRole({ user: "x", role: "some" }, options),
   "a range": grant("some", Type.READWRITE, "a", "b"),
   "a key to read": grant("some", Type.READ, "r"),
   "a key to write": grant("some", Type.WRITE, "w"),
-  "no permission": (c, o) => c.auth.roleGrantPermission({ name: "some" }, o),
+  "no permission": (client, options) => client.auth.roleGrantPermission({ name: "some" }, options),
   "no key": grant("some", Type.READ, ""),
   "an empty range": grant("some", Type.READ, "b", "a"),
-  "a login while auth is off": (c, o) => c.auth.authenticate({ name: "alice", password: "alicepw" }, o),
-  state: (c, o) => c.auth.authStatus({}, o),
+  "a login while auth is off": (client, options) =>
+    client.auth.authenticate({ name: "alice", password: "alicepw" }, options),
+  state: (client, options) => client.auth.authStatus({}, options),
   keys: put("a1"),
   "more keys": put("z"),
-  "alice's lease": (c, o) => c.lease.leaseGrant({ ID: 1n, TTL: 1000n }, o),
-  "another lease": (c, o) => c.lease.leaseGrant({ ID: 2n, TTL: 1000n }, o),
+  "alice's lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 1000n }, options),
+  "another lease": (client, options) => client.lease.leaseGrant({ ID: 2n, TTL: 1000n }, options),
   "a key under alice's": put("a2", { lease: 1n }),
   "a key under the other": put("z2", { lease: 2n }),
-  "auth on": (c, o) => c.auth.authEnable({}, o),
+  "auth on": (client, options) => client.auth.authEnable({}, options),
 };
 
 /** Asked by each caller in turn, in this order. */
-const CALLS: Readonly<Record<string, Make>> = {
+const CALLS: Readonly<Record<string, Call>> = {
   "get what is granted": get("a1"),
   "get a range that is granted": get("a", "b", true),
   "get more than is granted": get("a", "c"),
@@ -106,49 +107,56 @@ const CALLS: Readonly<Record<string, Make>> = {
   "an empty txn": txn({}),
   "a txn within": txn({ failure: [{ request: { case: "requestTxn", value: { success: [putOp("z")] } } }] }),
   "a txn with a lease": txn({ success: [putOp("a3", 2n)] }),
-  compact: (c, o) => c.kv.compact({ revision: 1n }, o),
-  "grant a lease": (c, o) => c.lease.leaseGrant({ ID: 1n, TTL: 10n }, o),
-  "revoke another lease": (c, o) => c.lease.leaseRevoke({ ID: 7n }, o),
-  "look at one's lease": only((c, o) => c.lease.leaseTimeToLive({ ID: 1n, keys: true }, o)),
-  "look at another's keys": only((c, o) => c.lease.leaseTimeToLive({ ID: 2n, keys: true }, o)),
-  "look at another lease": only((c, o) => c.lease.leaseTimeToLive({ ID: 2n }, o)),
-  "look at no lease": (c, o) => c.lease.leaseTimeToLive({ ID: 9n, keys: true }, o),
-  "list leases": only((c, o) => c.lease.leaseLeases({}, o)),
-  "keep one's lease": (c, o) => firstOf(c.lease.leaseKeepAlive(o), { ID: 1n }),
-  "keep another's": (c, o) => firstOf(c.lease.leaseKeepAlive(o), { ID: 2n }),
-  "keep none": (c, o) => firstOf(c.lease.leaseKeepAlive(o), { ID: 9n }),
-  "watch what is granted": (c, o) => watched(c, o, "a", "b"),
-  "watch more": (c, o) => watched(c, o, "a", "\0"),
-  "watch from before the beginning": (c, o) => watched(c, o, "z", "", -1n),
-  members: only((c, o) => c.cluster.memberList({}, o)),
-  "add a member with a bad URL": (c, o) => c.cluster.memberAdd({ peerURLs: ["x"] }, o),
-  "remove a member that is none": (c, o) => c.cluster.memberRemove({ ID: 5n }, o),
-  "promote a member that is none": (c, o) => c.cluster.memberPromote({ ID: 5n }, o),
-  status: only((c, o) => c.maintenance.status({}, o)),
-  alarms: (c, o) => c.maintenance.alarm({ action: AlarmAction.GET }, o),
-  disarm: (c, o) => c.maintenance.alarm({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NOSPACE }, o),
-  defragment: (c, o) => c.maintenance.defragment({}, o),
-  hash: only((c, o) => c.maintenance.hash({}, o)),
-  "hash of keys": only((c, o) => c.maintenance.hashKV({}, o)),
-  "move the leader": (c, o) => c.maintenance.moveLeader({ targetID: 5n }, o),
-  snapshot: only((c, o) => drained(c.maintenance.snapshot({}, o))),
-  "state of auth": (c, o) => c.auth.authStatus({}, o),
-  "add a user": (c, o) => c.auth.userAdd({ name: "", password: "x" }, o),
-  "look at oneself": (c, o) => c.auth.userGet({ name: "alice" }, o),
-  "look at root": (c, o) => c.auth.userGet({ name: "root" }, o),
-  "look at nobody": (c, o) => c.auth.userGet({ name: "x" }, o),
-  "list users": (c, o) => c.auth.userList({}, o),
-  "delete root": (c, o) => c.auth.userDelete({ name: "root" }, o),
-  "take root's role": (c, o) => c.auth.userRevokeRole({ name: "root", role: "root" }, o),
-  "take a role that was not granted": (c, o) => c.auth.userRevokeRole({ name: "bob", role: "some" }, o),
-  "a password for nobody": (c, o) => c.auth.userChangePassword({ name: "x", password: "x" }, o),
-  "look at one's role": (c, o) => c.auth.roleGet({ role: "some" }, o),
-  "look at the role of root": (c, o) => c.auth.roleGet({ role: "root" }, o),
-  "list roles": (c, o) => c.auth.roleList({}, o),
-  "delete the role of root": (c, o) => c.auth.roleDelete({ role: "root" }, o),
-  "delete no role": (c, o) => c.auth.roleDelete({ role: "x" }, o),
-  "revoke what was not granted": (c, o) => c.auth.roleRevokePermission({ role: "some", ...range("a") }, o),
-  "auth on again": (c, o) => c.auth.authEnable({}, o),
+  compact: (client, options) => client.kv.compact({ revision: 1n }, options),
+  "grant a lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 10n }, options),
+  "revoke another lease": (client, options) => client.lease.leaseRevoke({ ID: 7n }, options),
+  "look at one's lease": ignoreResponse((client, options) =>
+    client.lease.leaseTimeToLive({ ID: 1n, keys: true }, options),
+  ),
+  "look at another's keys": ignoreResponse((client, options) =>
+    client.lease.leaseTimeToLive({ ID: 2n, keys: true }, options),
+  ),
+  "look at another lease": ignoreResponse((client, options) => client.lease.leaseTimeToLive({ ID: 2n }, options)),
+  "look at no lease": (client, options) => client.lease.leaseTimeToLive({ ID: 9n, keys: true }, options),
+  "list leases": ignoreResponse((client, options) => client.lease.leaseLeases({}, options)),
+  "keep one's lease": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 1n }),
+  "keep another's": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 2n }),
+  "keep none": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 9n }),
+  "watch what is granted": (client, options) => firstWatchResponse(client, options, "a", "b"),
+  "watch more": (client, options) => firstWatchResponse(client, options, "a", "\0"),
+  "watch from before the beginning": (client, options) => firstWatchResponse(client, options, "z", "", -1n),
+  members: ignoreResponse((client, options) => client.cluster.memberList({}, options)),
+  "add a member with a bad URL": (client, options) => client.cluster.memberAdd({ peerURLs: ["x"] }, options),
+  "remove a member that is none": (client, options) => client.cluster.memberRemove({ ID: 5n }, options),
+  "promote a member that is none": (client, options) => client.cluster.memberPromote({ ID: 5n }, options),
+  status: ignoreResponse((client, options) => client.maintenance.status({}, options)),
+  alarms: (client, options) => client.maintenance.alarm({ action: AlarmAction.GET }, options),
+  disarm: (client, options) =>
+    client.maintenance.alarm({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NOSPACE }, options),
+  defragment: (client, options) => client.maintenance.defragment({}, options),
+  hash: ignoreResponse((client, options) => client.maintenance.hash({}, options)),
+  "hash of keys": ignoreResponse((client, options) => client.maintenance.hashKV({}, options)),
+  "move the leader": (client, options) => client.maintenance.moveLeader({ targetID: 5n }, options),
+  snapshot: ignoreResponse((client, options) => drain(client.maintenance.snapshot({}, options))),
+  "state of auth": (client, options) => client.auth.authStatus({}, options),
+  "add a user": (client, options) => client.auth.userAdd({ name: "", password: "x" }, options),
+  "look at oneself": (client, options) => client.auth.userGet({ name: "alice" }, options),
+  "look at root": (client, options) => client.auth.userGet({ name: "root" }, options),
+  "look at nobody": (client, options) => client.auth.userGet({ name: "x" }, options),
+  "list users": (client, options) => client.auth.userList({}, options),
+  "delete root": (client, options) => client.auth.userDelete({ name: "root" }, options),
+  "take root's role": (client, options) => client.auth.userRevokeRole({ name: "root", role: "root" }, options),
+  "take a role that was not granted": (client, options) =>
+    client.auth.userRevokeRole({ name: "bob", role: "some" }, options),
+  "a password for nobody": (client, options) => client.auth.userChangePassword({ name: "x", password: "x" }, options),
+  "look at one's role": (client, options) => client.auth.roleGet({ role: "some" }, options),
+  "look at the role of root": (client, options) => client.auth.roleGet({ role: "root" }, options),
+  "list roles": (client, options) => client.auth.roleList({}, options),
+  "delete the role of root": (client, options) => client.auth.roleDelete({ role: "root" }, options),
+  "delete no role": (client, options) => client.auth.roleDelete({ role: "x" }, options),
+  "revoke what was not granted": (client, options) =>
+    client.auth.roleRevokePermission({ role: "some", ...range("a") }, options),
+  "auth on again": (client, options) => client.auth.authEnable({}, options),
 };
 
 const LOGINS: readonly (readonly [name: string, password: string])[] = [
@@ -164,17 +172,18 @@ const LOGINS: readonly (readonly [name: string, password: string])[] = [
 ];
 
 /** Changes after which callers are asked again, as root. */
-const CHANGES: Readonly<Record<string, Make>> = {
-  "a permission less": (c, o) => c.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, o),
+const CHANGES: Readonly<Record<string, Call>> = {
+  "a permission less": (client, options) =>
+    client.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, options),
   "a permission to all": grant("some", Type.READ, "\0", "\0"),
-  "a role that goes": (c, o) => c.auth.roleDelete({ role: "some" }, o),
-  "a new password": (c, o) => c.auth.userChangePassword({ name: "alice", password: "new" }, o),
-  "bob as root": (c, o) => c.auth.userGrantRole({ user: "bob", role: "root" }, o),
-  "a user that goes": (c, o) => c.auth.userDelete({ name: "bob" }, o),
-  "auth off": (c, o) => c.auth.authDisable({}, o),
+  "a role that goes": (client, options) => client.auth.roleDelete({ role: "some" }, options),
+  "a new password": (client, options) => client.auth.userChangePassword({ name: "alice", password: "new" }, options),
+  "bob as root": (client, options) => client.auth.userGrantRole({ user: "bob", role: "root" }, options),
+  "a user that goes": (client, options) => client.auth.userDelete({ name: "bob" }, options),
+  "auth off": (client, options) => client.auth.authDisable({}, options),
 };
 
-async function firstOf<T>(
+async function firstResponse<T>(
   stream: AsyncIterable<T> & { send(request: { ID: bigint }): Promise<void>; cancel(): void },
   request: { ID: bigint },
 ): Promise<unknown> {
@@ -186,7 +195,13 @@ async function firstOf<T>(
   return {};
 }
 
-async function watched(client: Client, options: CallOptions, key: string, rangeEnd: string, startRevision = 0n) {
+async function firstWatchResponse(
+  client: Client,
+  options: CallOptions,
+  key: string,
+  rangeEnd: string,
+  startRevision = 0n,
+) {
   const stream = client.watch.watch(options);
   await stream.send({ requestUnion: { case: "createRequest", value: { ...range(key, rangeEnd), startRevision } } });
   for await (const response of stream) {
@@ -196,7 +211,7 @@ async function watched(client: Client, options: CallOptions, key: string, rangeE
   return {};
 }
 
-async function drained(stream: AsyncIterable<unknown>): Promise<void> {
+async function drain(stream: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of stream);
 }
 
@@ -212,42 +227,42 @@ test("every call gets etcd's answer, whoever asks: nobody, root, users with and 
     tokens: new Map(),
   }));
   let calls = 0;
-  const different: unknown[] = [];
-  const same = async (name: string, make: Make, caller = ""): Promise<void> => {
-    const answers = await Promise.all(
+  const differences: unknown[] = [];
+  const compareCall = async (name: string, call: Call, caller = ""): Promise<void> => {
+    const responses = await Promise.all(
       servers.map(({ client, tokens }) => {
         const token = caller === "a stranger" ? "abcdefghijklmnop.1" : tokens.get(caller);
         const options = token === undefined ? {} : { metadata: { token } };
-        return answerOf({ name, make: (target) => make(target, options) }, client);
+        return comparableResponse({ name, make: (target) => call(target, options) }, client);
       }),
     );
     calls++;
-    const [expected, actual] = answers;
+    const [expected, actual] = responses;
     if (JSON.stringify(actual) === JSON.stringify(expected)) return;
-    different.push({ call: `${name}, asked by ${caller || "nobody"}`, expected, actual });
+    differences.push({ call: `${name}, asked by ${caller || "nobody"}`, expected, actual });
   };
-  const askAll = async (): Promise<void> => {
+  const compareAllCalls = async (): Promise<void> => {
     for (const caller of ["", "a stranger", "bob", "alice", "root"]) {
-      for (const [name, make] of Object.entries(CALLS)) await same(name, make, caller);
+      for (const [name, call] of Object.entries(CALLS)) await compareCall(name, call, caller);
     }
   };
 
-  for (const [name, make] of Object.entries(SETUP)) await same(name, make);
+  for (const [name, call] of Object.entries(SETUP)) await compareCall(name, call);
   for (const [name, password] of LOGINS) {
-    const login: Make = (client) => client.auth.authenticate({ name, password });
-    await same(`login of ${name} with ${password}`, only(login));
+    const login: Call = (client) => client.auth.authenticate({ name, password });
+    await compareCall(`login of ${name} with ${password}`, ignoreResponse(login));
   }
   for (const { client, tokens } of servers) {
     for (const [name, password] of LOGINS.slice(0, 3)) {
       tokens.set(name, (await client.auth.authenticate({ name, password })).token);
     }
   }
-  await askAll();
-  for (const [name, make] of Object.entries(CHANGES)) {
-    await same(name, make, "root");
-    await askAll();
+  await compareAllCalls();
+  for (const [name, call] of Object.entries(CHANGES)) {
+    await compareCall(name, call, "root");
+    await compareAllCalls();
   }
   for (const { client } of servers) client.close();
-  expect(different).toEqual([]);
+  expect(differences).toEqual([]);
   process.stdout.write(`${calls} calls, each with etcd's answer\n`);
 });

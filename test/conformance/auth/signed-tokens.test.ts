@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { answerOf } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/compared-answers.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -15,7 +15,7 @@ const KEYS = {
 };
 
 /** The flag, with keys in files. */
-function flagFor(signMethod: string, kind: keyof typeof KEYS | "secret"): string {
+function authTokenFlag(signMethod: string, kind: keyof typeof KEYS | "secret"): string {
   const folder = tempFolder();
   const [privateFile, publicFile] = [join(folder, "private"), join(folder, "public")];
   if (kind === "secret") {
@@ -29,7 +29,7 @@ function flagFor(signMethod: string, kind: keyof typeof KEYS | "secret"): string
 }
 
 /** What is read does not matter, that it is. */
-function shape(text: string): string {
+function classifyResponse(text: string): string {
   return text.startsWith("{") ? "good" : text;
 }
 
@@ -43,7 +43,7 @@ test.each([
 ] as const)(
   "%s: a token of etcd's is good at Kvorum and the other way round, until users change",
   async (method, kind) => {
-    const flag = flagFor(method, kind);
+    const flag = authTokenFlag(method, kind);
     const servers = await Promise.all([startEtcd(tempFolder(), flag), startKvorum(tempFolder(), flag)]);
     const clients = servers.map(({ endpoint }) => new Client({ endpoints: [endpoint] }));
     const tokens: string[] = [];
@@ -53,21 +53,35 @@ test.each([
       await client.auth.authEnable({});
       tokens.push((await client.auth.authenticate({ name: "root", password: "rootpw" })).token);
     }
-    const told = async (): Promise<readonly string[]> => {
-      const answers: string[] = [];
+    const readWithEachToken = async (): Promise<readonly string[]> => {
+      const responses: string[] = [];
       for (const client of clients) {
         for (const token of [...tokens, `${tokens[0]}x`]) {
           const make = () => client.kv.range({ key: Buffer.from("a") }, { metadata: { token } });
-          answers.push((await answerOf({ name: "", make }, client)).text);
+          responses.push((await comparableResponse({ name: "", make }, client)).text);
         }
       }
-      return answers;
+      return responses;
     };
-    const bad = "error 16: etcdserver: invalid auth token";
-    expect((await told()).map(shape)).toEqual(["good", "good", bad, "good", "good", bad]);
+    const invalidTokenError = "error 16: etcdserver: invalid auth token";
+    expect((await readWithEachToken()).map(classifyResponse)).toEqual([
+      "good",
+      "good",
+      invalidTokenError,
+      "good",
+      "good",
+      invalidTokenError,
+    ]);
     for (const client of clients) await client.auth.roleAdd({ name: "new" }, { metadata: { token: tokens[0]! } });
-    const old = "error 3: etcdserver: revision of auth store is old";
-    expect((await told()).map(shape)).toEqual([old, old, bad, old, old, bad]);
+    const oldRevisionError = "error 3: etcdserver: revision of auth store is old";
+    expect((await readWithEachToken()).map(classifyResponse)).toEqual([
+      oldRevisionError,
+      oldRevisionError,
+      invalidTokenError,
+      oldRevisionError,
+      oldRevisionError,
+      invalidTokenError,
+    ]);
     for (const client of clients) client.close();
   },
 );

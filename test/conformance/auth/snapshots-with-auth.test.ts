@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { answerOf } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/compared-answers.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { etcdBinary, run, startEtcd, startKvorum, type RunningEtcd } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
@@ -15,8 +15,8 @@ const START = ["--listen-peer-urls", PEER, ...RESTORE];
 const ROOT = ["--user", "root:rootpw"];
 
 /** Users, roles and permissions of every kind; auth is on afterwards. */
-function switchOn(etcd: RunningEtcd): void {
-  for (const words of [
+function setUpAuth(etcd: RunningEtcd): void {
+  for (const command of [
     "user add root:rootpw",
     "user grant-role root root",
     "role add root",
@@ -31,19 +31,19 @@ function switchOn(etcd: RunningEtcd): void {
     "put a1 v",
     "auth enable",
   ]) {
-    etcd.etcdctl(...words.split(" "));
+    etcd.etcdctl(...command.split(" "));
   }
 }
 
 /** What somebody finds who logs in. */
-async function found({ endpoint }: RunningEtcd): Promise<unknown> {
+async function observeAuthState({ endpoint }: RunningEtcd): Promise<unknown> {
   const client = new Client({ endpoints: [endpoint] });
   const login = async (name: string, password: string) => {
     const { token } = await client.auth.authenticate({ name, password });
     return { metadata: { token } };
   };
   const [root, alice] = [await login("root", "rootpw"), await login("alice", "alicepw")];
-  const asked = [
+  const calls = [
     () => client.auth.authStatus({}, root),
     () => client.auth.userList({}, root),
     () => client.auth.userGet({ name: "carol" }, root),
@@ -54,32 +54,32 @@ async function found({ endpoint }: RunningEtcd): Promise<unknown> {
     () => client.kv.range({ key: bytes("a1") }),
     () => client.auth.authenticate({ name: "alice", password: "x" }),
   ];
-  const answers: unknown[] = [];
-  for (const make of asked) answers.push((await answerOf({ name: "", make }, client)).text);
+  const responses: unknown[] = [];
+  for (const make of calls) responses.push((await comparableResponse({ name: "", make }, client)).text);
   client.close();
-  return answers;
+  return responses;
 }
 
 test("users, roles and that auth is on go from etcd to Kvorum and back, over restarts and a crash", async () => {
   const etcd = await startEtcd(tempFolder());
-  switchOn(etcd);
-  const expected = await found(etcd);
+  setUpAuth(etcd);
+  const expected = await observeAuthState(etcd);
   const [first, second] = [join(tempFolder(), "first.db"), join(tempFolder(), "second.db")];
   etcd.etcdctl(...ROOT, "snapshot", "save", first);
   await etcd.stop();
 
-  const ours = join(tempFolder(), "ours");
-  expect(kvorumTool("etcdutl", "snapshot", "restore", first, "--data-dir", ours, ...RESTORE).status).toBe(0);
+  const kvorumDataDir = join(tempFolder(), "ours");
+  expect(kvorumTool("etcdutl", "snapshot", "restore", first, "--data-dir", kvorumDataDir, ...RESTORE).status).toBe(0);
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
-    const kvorum = await startKvorum(ours, ...START);
-    expect(await found(kvorum)).toEqual(expected);
+    const kvorum = await startKvorum(kvorumDataDir, ...START);
+    expect(await observeAuthState(kvorum)).toEqual(expected);
     await kvorum.stop(signal);
   }
-  const kvorum = await startKvorum(ours, ...START);
+  const kvorum = await startKvorum(kvorumDataDir, ...START);
   kvorum.etcdctl(...ROOT, "snapshot", "save", second);
   await kvorum.stop();
 
-  const back = join(tempFolder(), "back");
-  run(etcdBinary("etcdutl"), ["snapshot", "restore", second, "--data-dir", back, ...RESTORE]);
-  expect(await found(await startEtcd(back, ...START))).toEqual(expected);
+  const etcdDataDir = join(tempFolder(), "back");
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", second, "--data-dir", etcdDataDir, ...RESTORE]);
+  expect(await observeAuthState(await startEtcd(etcdDataDir, ...START))).toEqual(expected);
 });

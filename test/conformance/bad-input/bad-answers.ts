@@ -6,73 +6,73 @@ import { pathOf, type BadCall } from "./bad-call.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 
 /** What a server answered, without what is its own: ids, terms, sizes, hashes, tokens. */
-export interface BadAnswer {
+export interface BadCallResult {
   readonly call: string;
   readonly code: number;
   readonly message: string;
   readonly responses: readonly unknown[];
 }
 
-const OWN_FIELDS = new Set(
+const SERVER_SPECIFIC_FIELDS = new Set(
   "clusterId memberId raftTerm token hash raftIndex raftAppliedIndex dbSize dbSizeInUse leader blob remainingBytes ID name peerURLs".split(
     " ",
   ),
 );
 /** Answers to txns within txns are as deep. */
-const DEEPEST = 1000;
+const RECURSION_LIMIT = 1000;
 const PASSWORDS = { root: "r", user: "u" } as const;
 
 /** Makes calls, in their order, at a new server: those of the table unless others are given. */
-export async function badAnswers(endpoint: string, calls = BAD_CALLS): Promise<readonly BadAnswer[]> {
+export async function runBadCalls(endpoint: string, calls = BAD_CALLS): Promise<readonly BadCallResult[]> {
   const client = new Client(new URL(endpoint).host, credentials.createInsecure(), {
     "grpc.max_send_message_length": -1,
     "grpc.enable_retries": 0,
   });
-  const answers: BadAnswer[] = [];
-  for (const call of calls) answers.push(await answerTo(client, call));
+  const results: BadCallResult[] = [];
+  for (const call of calls) results.push(await runCall(client, call));
   client.close();
-  return answers;
+  return results;
 }
 
-async function answerTo(client: Client, call: BadCall): Promise<BadAnswer> {
-  const { code, details, messages } = await rawExchange(client, call, await metadataOf(client, call));
+async function runCall(client: Client, call: BadCall): Promise<BadCallResult> {
+  const { code, details, messages } = await rawExchange(client, call, await buildMetadata(client, call));
   const { output } = call;
   return {
     call: call.text,
     code,
-    message: code === 0 ? "" : call.hasOwnWords ? "own words" : compared(details),
-    responses: output ? messages.map((bytes) => jsonOf(output, bytes)) : [],
+    message: code === 0 ? "" : call.isMessageIgnored ? "own words" : maskIds(details),
+    responses: output ? messages.map((bytes) => toComparableJson(output, bytes)) : [],
   };
 }
 
 /** Sizes of what was refused are the client's; ids within texts are the server's. */
-function compared(details: string): string {
+function maskIds(details: string): string {
   return details.replaceAll(/\b[0-9a-f]{15,16}\b/g, "ID");
 }
 
-async function metadataOf(client: Client, { metadata = {}, as }: BadCall): Promise<Metadata> {
-  const all = new Metadata();
-  for (const [key, value] of Object.entries(metadata)) all.set(key, value);
-  if (as) all.set("token", await tokenOf(client, as));
-  return all;
+async function buildMetadata(client: Client, { metadata = {}, as }: BadCall): Promise<Metadata> {
+  const result = new Metadata();
+  for (const [key, value] of Object.entries(metadata)) result.set(key, value);
+  if (as) result.set("token", await logIn(client, as));
+  return result;
 }
 
 /** A new one each time: a change of who may do what ends the old ones. */
-async function tokenOf(client: Client, name: keyof typeof PASSWORDS): Promise<string> {
+async function logIn(client: Client, name: keyof typeof PASSWORDS): Promise<string> {
   const { authenticate } = Auth.method;
   const request = toBinary(authenticate.input, create(authenticate.input, { name, password: PASSWORDS[name] }));
   const call: BadCall = { text: "", path: pathOf(authenticate), requests: [request], output: authenticate.output };
   const { messages, details } = await rawExchange(client, call);
-  const [answer] = messages;
-  if (!answer) throw new Error(`${name} cannot log in: ${details}`);
-  return fromBinary(authenticate.output, answer).token;
+  const [response] = messages;
+  if (!response) throw new Error(`${name} cannot log in: ${details}`);
+  return fromBinary(authenticate.output, response).token;
 }
 
-function jsonOf(output: DescMessage, bytes: Uint8Array): unknown {
-  const json = toJson(output, fromBinary(output, bytes, { recursionLimit: DEEPEST }));
+function toComparableJson(output: DescMessage, bytes: Uint8Array): unknown {
+  const json = toJson(output, fromBinary(output, bytes, { recursionLimit: RECURSION_LIMIT }));
   // Listed by id, so each server has its own order.
   if (typeof json === "object" && json !== null && "members" in json) delete json["members"];
   return JSON.parse(
-    JSON.stringify(json, (key, value: unknown) => (OWN_FIELDS.has(key) && value !== "7" ? "own" : value)),
+    JSON.stringify(json, (key, value: unknown) => (SERVER_SPECIFIC_FIELDS.has(key) && value !== "7" ? "own" : value)),
   ) as unknown;
 }

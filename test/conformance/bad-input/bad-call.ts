@@ -15,35 +15,35 @@ export interface BadCall {
   /** Whose token goes with it. */
   readonly as?: "root" | "user";
   /** The message is the decoder's own wording of what it cannot read: only the code is compared. */
-  readonly hasOwnWords?: true;
+  readonly isMessageIgnored?: true;
 }
 
-type Extras = Partial<Pick<BadCall, "responses" | "metadata" | "as" | "hasOwnWords">>;
+type BadCallOptions = Partial<Pick<BadCall, "responses" | "metadata" | "as" | "isMessageIgnored">>;
 
 /** A call of a method with a request that can be encoded. */
 export function bad<M extends DescMethod>(
   method: M,
   request: MessageInitShape<M["input"]> | readonly MessageInitShape<M["input"]>[],
-  extras: Extras = {},
+  options: BadCallOptions = {},
 ): BadCall {
   const requests = (Array.isArray(request) ? request : [request]) as readonly MessageInitShape<M["input"]>[];
   return {
-    text: `${method.parent.name}/${method.name} ${requests.map(textOf).join(" ")}${extrasText(extras)}`,
+    text: `${method.parent.name}/${method.name} ${requests.map(describeRequest).join(" ")}${describeOptions(options)}`,
     path: pathOf(method),
-    requests: requests.map((one) => toBinary(method.input, create(method.input, one))),
+    requests: requests.map((message) => toBinary(method.input, create(method.input, message))),
     output: method.output,
-    ...extras,
+    ...options,
   };
 }
 
 /** A call with bytes that need not be a message. */
-export function raw(path: string, hex: string, extras: Extras = {}): BadCall {
+export function raw(path: string, hex: string, options: BadCallOptions = {}): BadCall {
   return {
-    text: `${path} bytes ${hex === "" ? "none" : hex}${extrasText(extras)}`,
+    text: `${path} bytes ${hex === "" ? "none" : hex}${describeOptions(options)}`,
     path,
     requests: [Buffer.from(hex, "hex")],
     output: undefined,
-    ...extras,
+    ...options,
   };
 }
 
@@ -52,22 +52,23 @@ export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;
 }
 
-function extrasText({ as, metadata }: Extras): string {
+function describeOptions({ as, metadata }: BadCallOptions): string {
   return `${as === undefined ? "" : ` as ${as}`}${metadata ? ` with ${JSON.stringify(metadata)}` : ""}`;
 }
 
-const LONG = 60;
+const MAX_DESCRIBED_LENGTH = 60;
 
-function textOf(request: unknown): string {
+function describeRequest(request: unknown): string {
   return JSON.stringify(request, function (this: Readonly<Record<string, unknown>>, key, json: unknown) {
     // A Buffer has turned itself into a list by now.
     const value = this[key] ?? json;
-    if (value instanceof Uint8Array) return shortened(Buffer.from(value).toString("latin1"));
-    if (Array.isArray(value) && value.length > LONG) return `${String(value.length)} of ${textOf(value[0])}`;
+    if (value instanceof Uint8Array) return abbreviate(Buffer.from(value).toString("latin1"));
+    if (Array.isArray(value) && value.length > MAX_DESCRIBED_LENGTH)
+      return `${String(value.length)} of ${describeRequest(value[0])}`;
     return typeof value === "bigint" ? String(value) : value;
   });
 }
 
-function shortened(text: string): string {
-  return text.length <= LONG ? text : `${String(text.length)} bytes`;
+function abbreviate(text: string): string {
+  return text.length <= MAX_DESCRIBED_LENGTH ? text : `${String(text.length)} bytes`;
 }

@@ -9,7 +9,7 @@ const [READ, READWRITE] = [0, 2];
 const asRoot = { as: "root" } as const;
 const asUser = { as: "user" } as const;
 
-const BEFORE: readonly BadCall[] = [
+const SETUP_CALLS: readonly BadCall[] = [
   bad(auth.authEnable, {}),
   bad(auth.authDisable, {}),
   bad(auth.authenticate, {}),
@@ -74,7 +74,7 @@ const LOGINS: readonly BadCall[] = [
   bad(auth.authenticate, { password: "r" }),
 ];
 
-const UNKNOWN: readonly BadCall[] = [
+const UNAUTHENTICATED: readonly BadCall[] = [
   bad(range, { key: a }),
   bad(range, {}),
   bad(put, { key: a }),
@@ -154,4 +154,10 @@ const AS_ROOT: readonly BadCall[] = [
 ];
 
 /** The Auth service, and all others while it is on. */
-export const BAD_AUTH_CALLS: readonly BadCall[] = [...BEFORE, ...LOGINS, ...UNKNOWN, ...NOT_PERMITTED, ...AS_ROOT];
+export const BAD_AUTH_CALLS: readonly BadCall[] = [
+  ...SETUP_CALLS,
+  ...LOGINS,
+  ...UNAUTHENTICATED,
+  ...NOT_PERMITTED,
+  ...AS_ROOT,
+];

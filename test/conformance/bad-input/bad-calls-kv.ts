@@ -18,7 +18,8 @@ const deleteOp = (value: MessageInitShape<typeof deleteRange.input>): Op => ({
   request: { case: "requestDeleteRange", value },
 });
 const txnOp = (value: MessageInitShape<typeof txn.input>): Op => ({ request: { case: "requestTxn", value } });
-const many = (count: number): Op[] => Array.from({ length: count }, (_, i) => putOp({ key: bytes(`k${String(i)}`) }));
+const manyPuts = (count: number): Op[] =>
+  Array.from({ length: count }, (_, i) => putOp({ key: bytes(`k${String(i)}`) }));
 const nested = (depth: number, inner: Op): Op => (depth === 0 ? inner : txnOp({ success: [nested(depth - 1, inner)] }));
 /** Values that an enum does not have. */
 const [UNKNOWN, NEGATIVE] = [9 as never, -1 as never];
@@ -40,7 +41,7 @@ const PUTS: readonly BadCall[] = [
   bad(put, { ignoreValue: true, value: b }),
   bad(put, { key: a, value: new Uint8Array(REQUEST_BYTES) }),
   bad(put, { key: new Uint8Array(REQUEST_BYTES) }),
-  bad(put, { key: a, value: new Uint8Array(MESSAGE_BYTES) }, { hasOwnWords: true }),
+  bad(put, { key: a, value: new Uint8Array(MESSAGE_BYTES) }, { isMessageIgnored: true }),
   bad(put, { key: a, value: bytes("1") }),
   bad(put, { key: zero, value: zero }),
 ];
@@ -93,10 +94,10 @@ const TXNS: readonly BadCall[] = [
   bad(txn, { compare: [{ key: a, target: Target.LEASE, targetUnion: { case: "modRevision", value: 1n } }] }),
   bad(txn, { compare: [{ key: b, rangeEnd: a, target: Target.MOD }] }),
   bad(txn, { compare: [{ key: none, rangeEnd: zero, target: Target.CREATE, result: Result.NOT_EQUAL }] }),
-  bad(txn, { success: many(129) }),
-  bad(txn, { failure: many(129) }),
+  bad(txn, { success: manyPuts(129) }),
+  bad(txn, { failure: manyPuts(129) }),
   bad(txn, { compare: Array.from({ length: 129 }, () => ({ key: a })) }),
-  bad(txn, { success: [txnOp({ success: many(129) })] }),
+  bad(txn, { success: [txnOp({ success: manyPuts(129) })] }),
   bad(txn, { success: [putOp({ key: a }), putOp({ key: a })] }),
   bad(txn, { failure: [putOp({ key: a }), putOp({ key: a })] }),
   bad(txn, { success: [putOp({ key: a }), deleteOp({ key: a })] }),

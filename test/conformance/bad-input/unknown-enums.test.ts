@@ -9,12 +9,12 @@ import {
 import { Code } from "../../../server/rpc/status.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { badAnswers } from "./bad-answers.ts";
+import { runBadCalls } from "./bad-answers.ts";
 import { bad } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";
 
 /** etcd writes an unknown action into its log and ends when it applies it, at every start. */
-const isDeadly = ({ text }: { readonly text: string }): boolean => /^Maintenance\/Alarm .*"action"/.test(text);
+const crashesEtcd = ({ text }: { readonly text: string }): boolean => /^Maintenance\/Alarm .*"action"/.test(text);
 
 const { alarm, status } = Maintenance.method;
 const { roleAdd, roleGet } = Auth.method;
@@ -28,7 +28,7 @@ test("a number that an enum does not know is answered as etcd answers it, in eve
   const calls = [
     bad(KV.method.put, { key: Buffer.from("a") }),
     bad(roleAdd, { name: "a" }),
-    ...unknown.filter((call) => !isDeadly(call)),
+    ...unknown.filter((call) => !crashesEtcd(call)),
     bad(roleGet, { role: "a" }),
     // Whoever names alarms later has to name this one.
     bad(alarm, { action: Action.ACTIVATE, alarm: 99 as AlarmType, memberID: 7n }),
@@ -37,13 +37,16 @@ test("a number that an enum does not know is answered as etcd answers it, in eve
   ];
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
   expect(calls.length).toBeGreaterThan(50);
-  expect(await badAnswers(kvorum.endpoint, calls)).toEqual(await badAnswers(etcd.endpoint, calls));
+  expect(await runBadCalls(kvorum.endpoint, calls)).toEqual(await runBadCalls(etcd.endpoint, calls));
   expect(await health(kvorum.endpoint)).toBe(await health(etcd.endpoint));
-  const deadly = unknown.filter(isDeadly);
-  expect(deadly).toHaveLength(3);
-  for (const { code } of await badAnswers(kvorum.endpoint, deadly)) expect(code).toBe(Code.INVALID_ARGUMENT);
-  const overJson = await fetch(`${kvorum.endpoint}/v3/maintenance/alarm`, { method: "POST", body: '{"action":7}' });
-  expect([overJson.status, await overJson.json()]).toMatchObject([400, { code: Code.INVALID_ARGUMENT }]);
+  const crashingCalls = unknown.filter(crashesEtcd);
+  expect(crashingCalls).toHaveLength(3);
+  for (const { code } of await runBadCalls(kvorum.endpoint, crashingCalls)) expect(code).toBe(Code.INVALID_ARGUMENT);
+  const gatewayResponse = await fetch(`${kvorum.endpoint}/v3/maintenance/alarm`, {
+    method: "POST",
+    body: '{"action":7}',
+  });
+  expect([gatewayResponse.status, await gatewayResponse.json()]).toMatchObject([400, { code: Code.INVALID_ARGUMENT }]);
   const metrics = (await (await fetch(`${kvorum.endpoint}/metrics`)).text()).split("\n");
   expect(metrics).toContain("kvorum_bugs_total 0");
   expect(metrics.filter((line) => line.includes('alarm_type="99"'))).toHaveLength(1);

@@ -5,7 +5,7 @@ import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import { bad, type BadCall } from "./bad-call.ts";
 
 /** Numbers that no enum of etcd has. */
-const UNKNOWN = [7, 99, -1];
+const UNKNOWN_VALUES = [7, 99, -1];
 /** Txns within txns are followed so far. */
 const MAX_DEPTH = 6;
 const SERVICES: readonly DescService[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election];
@@ -19,7 +19,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** A call for each method, each field of its request that is an enum, and each number. */
 export function callsWithUnknownEnums(): readonly BadCall[] {
   return METHODS.flatMap((method) =>
-    UNKNOWN.flatMap((value) => requestsWith(method.input, value, 0)).map((request) => {
+    UNKNOWN_VALUES.flatMap((value) => requestsWith(method.input, value, 0)).map((request) => {
       const responses = method.methodKind === "unary" ? {} : { responses: 1 };
       return bad(method, request, responses);
     }),
@@ -38,10 +38,10 @@ function requestsWith(message: DescMessage, value: number, depth: number): reado
   return message.fields.flatMap((field): Fields[] => {
     const isList = field.fieldKind === "list";
     const inner = field.message ? requestsWith(field.message, value, depth + 1) : field.enum ? [value] : [];
-    return inner.map((one) => {
-      const given = isList ? [one] : one;
-      if (field.oneof === undefined) return { ...common, [field.localName]: given };
-      return { ...common, [field.oneof.localName]: { case: field.localName, value: given } };
+    return inner.map((element) => {
+      const fieldValue = isList ? [element] : element;
+      if (field.oneof === undefined) return { ...common, [field.localName]: fieldValue };
+      return { ...common, [field.oneof.localName]: { case: field.localName, value: fieldValue } };
     });
   });
 }

@@ -16,18 +16,18 @@ const MAX_DEPTH = 4;
 /** A call for each method, each field of its request, also within others, and each wire type that is not the field's own. */
 export function callsWithWrongWireTypes(): readonly BadCall[] {
   return METHODS.flatMap((method) =>
-    misread(method.input, 0).map((bytes) =>
-      raw(pathOf(method), Buffer.from(bytes).toString("hex"), { hasOwnWords: true }),
+    encodeWithWrongTypes(method.input, 0).map((bytes) =>
+      raw(pathOf(method), Buffer.from(bytes).toString("hex"), { isMessageIgnored: true }),
     ),
   );
 }
 
-function misread(message: DescMessage, depth: number): readonly (readonly number[])[] {
+function encodeWithWrongTypes(message: DescMessage, depth: number): readonly (readonly number[])[] {
   if (depth > MAX_DEPTH) return [];
   return message.fields.flatMap((field) => {
-    const inner = field.message ? misread(field.message, depth + 1) : [];
-    const own = wireTypes(field);
-    const wrong = [...VALUES].filter(([type]) => !own.includes(type));
+    const inner = field.message ? encodeWithWrongTypes(field.message, depth + 1) : [];
+    const validTypes = wireTypes(field);
+    const wrong = [...VALUES].filter(([type]) => !validTypes.includes(type));
     return [
       ...wrong.map(([type, value]) => [...varint(field.number * 8 + type), ...value]),
       ...inner.map((bytes) => [...varint(field.number * 8 + 2), ...varint(bytes.length), ...bytes]),
@@ -37,8 +37,9 @@ function misread(message: DescMessage, depth: number): readonly (readonly number
 
 /** The API has no numbers of fixed length. */
 function wireTypes(field: DescField): readonly number[] {
-  const isText = field.message !== undefined || field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
-  if (isText) return [2];
+  const isLengthDelimited =
+    field.message !== undefined || field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
+  if (isLengthDelimited) return [2];
   return field.fieldKind === "list" ? [0, 2] : [0];
 }
 
@@ -59,8 +60,9 @@ const txn = (...operation: readonly Uint8Array[]): Uint8Array => {
   const bytes = Buffer.concat(operation);
   return Buffer.concat([Buffer.from([0x12, ...varint(bytes.length)]), bytes]);
 };
-const inner = (bytes: Uint8Array): Uint8Array => Buffer.concat([Buffer.from([0x22, ...varint(bytes.length)]), bytes]);
-const creation = (key: string, watchId: bigint): Uint8Array =>
+const nestedTxnOp = (bytes: Uint8Array): Uint8Array =>
+  Buffer.concat([Buffer.from([0x22, ...varint(bytes.length)]), bytes]);
+const createWatchRequest = (key: string, watchId: bigint): Uint8Array =>
   toBinary(
     WatchRequestSchema,
     create(WatchRequestSchema, {
@@ -69,21 +71,21 @@ const creation = (key: string, watchId: bigint): Uint8Array =>
   );
 
 /** Unions of which more than one member is set, or one twice: only the last may count. */
-export const REPEATED_UNIONS: readonly BadCall[] = [
+export const REPEATED_ONEOFS: readonly BadCall[] = [
   { text: "a put twice in one operation", requests: [txn(put("x1", "one"), put("x2"))] },
   { text: "a put, then a range", requests: [txn(put("x3", "three"), range("x2"))] },
   { text: "a range, then a put", requests: [txn(range("x2"), put("x4"))] },
-  { text: "two txns in one operation", requests: [txn(inner(txn(put("x5"))), inner(txn(put("x6"))))] },
+  { text: "two txns in one operation", requests: [txn(nestedTxnOp(txn(put("x5"))), nestedTxnOp(txn(put("x6"))))] },
   {
     text: "a put twice in an inner txn",
-    requests: [txn(inner(txn(put("x7", "seven"), put("x8"))))],
+    requests: [txn(nestedTxnOp(txn(put("x7", "seven"), put("x8"))))],
   },
 ]
   .map((call): BadCall => ({ ...call, path: pathOf(KV.method.txn), output: KV.method.txn.output }))
   .concat({
     text: "two watches in one request",
     path: pathOf(Watch.method.watch),
-    requests: [Buffer.concat([creation("x1", 5n), creation("x2", 0n)])],
+    requests: [Buffer.concat([createWatchRequest("x1", 5n), createWatchRequest("x2", 0n)])],
     output: Watch.method.watch.output,
     responses: 1,
   });

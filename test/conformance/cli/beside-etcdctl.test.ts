@@ -73,24 +73,24 @@ function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("latin1");
 }
 
-function both(line: string) {
+function runBothTools(line: string) {
   return Promise.all([run("etcdctl", line), run("kvorum", line)]);
 }
 
 test.concurrent.for(SAME)("kvorum does what etcdctl does: %s", async (line, { expect }) => {
-  const [theirs, ours] = await both(line);
+  const [theirs, ours] = await runBothTools(line);
   expect(theirs.result.isOk, theirs.stderr).toBe(true);
   expect(ours.result, ours.stderr).toEqual(theirs.result);
 });
 
 test.concurrent.for(BOTH_REFUSE)("kvorum refuses what etcdctl refuses: %s", async (line, { expect }) => {
-  for (const { result } of await both(line)) expect(result).toMatchObject({ isOk: false, keys: UNCHANGED });
+  for (const { result } of await runBothTools(line)) expect(result).toMatchObject({ isOk: false, keys: UNCHANGED });
 });
 
 test.concurrent.for(KVORUM_REFUSES)(
   "kvorum refuses what it would do differently: %s",
   async ([line, cause], { expect }) => {
-    const [theirs, ours] = await both(line);
+    const [theirs, ours] = await runBothTools(line);
     expect(theirs.result.isOk, theirs.stderr).toBe(true);
     expect(ours.result).toEqual({ isOk: false, stdout: "", keys: UNCHANGED });
     expect(ours.stderr).toMatch(new RegExp(`^Error: .*${cause}.*\n$`));

@@ -19,7 +19,7 @@ beforeAll(() => {
   return () => installed.remove();
 });
 
-async function clusterOf(server: string): Promise<Cluster> {
+async function startCluster(server: string): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -27,28 +27,28 @@ async function clusterOf(server: string): Promise<Cluster> {
 }
 
 /** The programs in a text; those that need what a test has not are only checked for their types. */
-function examplesIn(markdown: string): readonly { readonly isRun: boolean; readonly text: string }[] {
-  return [...markdown.matchAll(/^```ts( no-run)?\n(.*?)^```$/gms)].map(([, mark, text = ""]) => ({
-    isRun: mark === undefined,
+function extractExamples(markdown: string): readonly { readonly isRun: boolean; readonly text: string }[] {
+  return [...markdown.matchAll(/^```ts( no-run)?\n(.*?)^```$/gms)].map(([, noRunMarker, text = ""]) => ({
+    isRun: noRunMarker === undefined,
     text,
   }));
 }
 
-const TEXTS = ["server/client/README.md", "docs/client.md"];
-const EXAMPLES = TEXTS.flatMap((path) => examplesIn(readFileSync(join(repositoryRoot, path), "utf8")));
+const DOCUMENTS = ["server/client/README.md", "docs/client.md"];
+const EXAMPLES = DOCUMENTS.flatMap((path) => extractExamples(readFileSync(join(repositoryRoot, path), "utf8")));
 
 test("the package is what npm users expect, and nothing else of Kvorum", () => {
   expect(installed.manifest).toMatchObject({ name: "@kvorum/client", license: "Apache-2.0", type: "module" });
   expect(installed.files).toEqual(expect.arrayContaining(["README.md", "LICENSE", "index.js", "index.d.ts"]));
-  const odd = installed.files.filter(
+  const unexpectedFiles = installed.files.filter(
     (path) => /\.test\.|(^|\/)(raft|mvcc|node|cli)\//.test(path) || /[^d]\.ts$/.test(path),
   );
-  expect(odd).toEqual([]);
+  expect(unexpectedFiles).toEqual([]);
 });
 
 test("the examples have the types that the package declares", () => {
   expect(EXAMPLES.length).toBeGreaterThan(6);
-  for (const [at, { text }] of EXAMPLES.entries()) installed.write(`example-${String(at)}.ts`, text);
+  for (const [index, { text }] of EXAMPLES.entries()) installed.write(`example-${String(index)}.ts`, text);
   installed.checkTypes();
 });
 
@@ -59,13 +59,16 @@ const SERVERS = process.env["KVORUM_EXAMPLES"] === "all" ? ["source", "etcd"] : 
 const DEV_ENDPOINTS = ["127.0.0.1:2379", "127.0.0.1:2389", "127.0.0.1:2399"];
 
 test.each(SERVERS)("every example runs against %s", async (server) => {
-  const cluster = await clusterOf(server);
+  const cluster = await startCluster(server);
   const endpoints = cluster.endpointsFlag.split(",");
-  for (const [at, { isRun, text }] of EXAMPLES.entries()) {
+  for (const [index, { isRun, text }] of EXAMPLES.entries()) {
     if (!isRun) continue;
-    const here = text.replaceAll(/127\.0\.0\.1:\d+/g, (address) => endpoints[DEV_ENDPOINTS.indexOf(address)] ?? "");
-    installed.write(`run-${String(at)}.ts`, here);
-    expect([text, installed.run(`run-${String(at)}.ts`)]).toEqual([text, expect.stringMatching(/\S/)]);
+    const localText = text.replaceAll(
+      /127\.0\.0\.1:\d+/g,
+      (address) => endpoints[DEV_ENDPOINTS.indexOf(address)] ?? "",
+    );
+    installed.write(`run-${String(index)}.ts`, localText);
+    expect([text, installed.run(`run-${String(index)}.ts`)]).toEqual([text, expect.stringMatching(/\S/)]);
   }
 });
 
@@ -82,7 +85,7 @@ test("the example of the chart writes with a connection Secret", async () => {
 test.each(["source", "etcd"])(
   "watch, lease and locks of a program outlive a member of %s that is killed under them",
   async (server) => {
-    const cluster = await clusterOf(server);
+    const cluster = await startCluster(server);
     copyFileSync(join(import.meta.dirname, "enduring-client.mjs"), join(installed.folder, "enduring-client.mjs"));
     const child = spawn(process.execPath, ["--no-warnings", join(installed.folder, "enduring-client.mjs")], {
       env: { ...process.env, ENDPOINTS: cluster.endpointsFlag },
@@ -93,10 +96,10 @@ test.each(["source", "etcd"])(
     });
     child.stdout.setEncoding("utf8");
     let text = "";
-    for await (const piece of child.stdout as AsyncIterable<string>) {
+    for await (const chunk of child.stdout as AsyncIterable<string>) {
       // The client is connected to the first endpoint.
       if (text === "") await cluster.member(0).kill();
-      text += piece;
+      text += chunk;
     }
     expect(text.trim().split("\n")).toEqual([
       "ready",

@@ -14,7 +14,7 @@ export interface ClientProgram {
   readonly environment?: (cache: string) => Readonly<Record<string, string>>;
 }
 
-const here = import.meta.dirname;
+const sourceFolder = import.meta.dirname;
 
 /** All of them. The versions are those of the files beside. */
 export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
@@ -23,7 +23,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     needs: ["go"],
     build: (cache) => {
       const env = { GOFLAGS: "-mod=readonly", CGO_ENABLED: "0" };
-      run(["go", "build", "-trimpath", "-o", join(cache, "checks"), "."], join(here, "go"), env);
+      run(["go", "build", "-trimpath", "-o", join(cache, "checks"), "."], join(sourceFolder, "go"), env);
     },
     command: (cache) => [join(cache, "checks")],
   },
@@ -33,7 +33,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     build: (cache) => {
       const plugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
       const maven = ["-B", "-q", `-Dbuild.folder=${cache}`, "compile", plugin];
-      run(["mvn", ...maven, `-Dmdep.outputFile=${join(cache, "classpath")}`], join(here, "jetcd"));
+      run(["mvn", ...maven, `-Dmdep.outputFile=${join(cache, "classpath")}`], join(sourceFolder, "jetcd"));
     },
     command: (cache) => {
       const classpath = [join(cache, "classes"), readFileSync(join(cache, "classpath"), "utf8").trim()].join(":");
@@ -44,23 +44,31 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     name: "python (etcd3)",
     needs: ["python3"],
     build: (cache) => {
-      const requirements = join(here, "python/requirements.txt");
-      const done = join(cache, "installed.txt");
-      if (existsSync(done) && readFileSync(done, "utf8") === readFileSync(requirements, "utf8")) return;
-      run(["python3", "-m", "venv", join(cache, "venv")], here);
-      run([join(cache, "venv/bin/pip"), "install", "--quiet", "-r", requirements], here);
-      copyFileSync(requirements, done);
+      const requirements = join(sourceFolder, "python/requirements.txt");
+      const installedMarker = join(cache, "installed.txt");
+      if (existsSync(installedMarker) && readFileSync(installedMarker, "utf8") === readFileSync(requirements, "utf8"))
+        return;
+      run(["python3", "-m", "venv", join(cache, "venv")], sourceFolder);
+      run([join(cache, "venv/bin/pip"), "install", "--quiet", "-r", requirements], sourceFolder);
+      copyFileSync(requirements, installedMarker);
     },
-    command: (cache) => [join(cache, "venv/bin/python"), join(here, "python/checks.py")],
+    command: (cache) => [join(cache, "venv/bin/python"), join(sourceFolder, "python/checks.py")],
   },
   {
     name: "rust (etcd-client)",
     needs: ["cargo"],
     build: (cache) => {
       const env = { CARGO_TARGET_DIR: cache };
-      const finder = ["--no-default-features", "--features", "protoc", "--bin", "protoc-path"];
-      const protoc = run(["cargo", "run", "--quiet", "--locked", ...finder], join(here, "rust"), env).trim();
-      run(["cargo", "build", "--quiet", "--locked", "--bin", "checks"], join(here, "rust"), { ...env, PROTOC: protoc });
+      const protocPathArgs = ["--no-default-features", "--features", "protoc", "--bin", "protoc-path"];
+      const protoc = run(
+        ["cargo", "run", "--quiet", "--locked", ...protocPathArgs],
+        join(sourceFolder, "rust"),
+        env,
+      ).trim();
+      run(["cargo", "build", "--quiet", "--locked", "--bin", "checks"], join(sourceFolder, "rust"), {
+        ...env,
+        PROTOC: protoc,
+      });
     },
     command: (cache) => [join(cache, "debug/checks")],
   },
@@ -68,20 +76,20 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     name: "node (npm etcd3)",
     needs: ["npm"],
     build: (cache) => {
-      const manifest = readFileSync(join(here, "npm-etcd3/package.json"), "utf8");
+      const manifest = readFileSync(join(sourceFolder, "npm-etcd3/package.json"), "utf8");
       const copy = join(cache, "package.json");
       const isInstalled = existsSync(join(cache, "node_modules/etcd3")) && existsSync(copy);
       if (isInstalled && readFileSync(copy, "utf8") === manifest) return;
       writeFileSync(copy, manifest);
       run(["npm", "install", "--no-audit", "--no-fund", "--silent"], cache);
     },
-    command: () => [process.execPath, join(here, "npm-etcd3/checks.mjs")],
+    command: () => [process.execPath, join(sourceFolder, "npm-etcd3/checks.mjs")],
     environment: (cache) => ({ CHECK_MODULES: cache }),
   },
 ];
 
 /** Where a program's downloads and builds are kept. */
-export function cacheOf({ name }: ClientProgram): string {
+export function programCacheFolder({ name }: ClientProgram): string {
   const folder = join(cacheFolder(), "clients", name.split(" ")[0] ?? name);
   mkdirSync(folder, { recursive: true });
   return folder;

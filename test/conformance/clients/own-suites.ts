@@ -16,24 +16,24 @@ const RUST = join(import.meta.dirname, "rust");
  * turn auth on and add members that nobody starts, are marked as ignored by the crate.
  */
 export async function runRustSuite(binary: ServerBinary, cache: string): Promise<{ passed: number; failed: number }> {
-  if (await isServed()) throw new Error(`${CLIENT_URL} is taken: the suite of the Rust crate can use no other port`);
+  if (await isServing()) throw new Error(`${CLIENT_URL} is taken: the suite of the Rust crate can use no other port`);
   const dataDir = mkdtempSync(join(tmpdir(), "kvorum-rust-suite-"));
   const [program, ...args] = binary.command;
   const member = spawn(program, [...args, "--data-dir", dataDir], { stdio: "ignore" });
-  const ended = new Promise((resolve) => member.once("exit", resolve));
+  const exited = new Promise((resolve) => member.once("exit", resolve));
   try {
-    await waitUntil("the member serves", async () => ((await isServed()) ? true : undefined));
-    return countsOf(runTests(cache));
+    await waitUntil("the member serves", async () => ((await isServing()) ? true : undefined));
+    return reportResults(runTests(cache));
   } finally {
     member.kill("SIGTERM");
-    await ended;
+    await exited;
     rmSync(dataDir, { recursive: true, force: true });
   }
 }
 
-async function isServed(): Promise<boolean> {
-  const answer = await fetch(`${CLIENT_URL}/health`).catch(() => undefined);
-  return answer?.ok === true;
+async function isServing(): Promise<boolean> {
+  const response = await fetch(`${CLIENT_URL}/health`).catch(() => undefined);
+  return response?.ok === true;
 }
 
 /** The crate lies in cargo's registry, where nothing may be written: its tests are built in a copy. */
@@ -41,7 +41,7 @@ function runTests(cache: string): string {
   const folder = join(cache, "suite");
   cpSync(crateFolder(), folder, { recursive: true });
   const env = { ...process.env, CARGO_TARGET_DIR: cache };
-  const finder = [
+  const protocPathArgs = [
     "run",
     "--quiet",
     "--locked",
@@ -51,7 +51,7 @@ function runTests(cache: string): string {
     "--bin",
     "protoc-path",
   ];
-  const protoc = execFileSync("cargo", finder, { cwd: RUST, encoding: "utf8", env }).trim();
+  const protoc = execFileSync("cargo", protocPathArgs, { cwd: RUST, encoding: "utf8", env }).trim();
   const tests = [
     "test",
     "--quiet",
@@ -89,11 +89,11 @@ function crateFolder(): string {
   return dirname(crate.manifest_path);
 }
 
-function countsOf(text: string): { passed: number; failed: number } {
+function reportResults(text: string): { passed: number; failed: number } {
   const lines = [...text.matchAll(/^test (\S+) \.\.\. (ok|FAILED|ignored)/gm)];
   for (const [, name = "", outcome] of lines) {
-    const mark = outcome === "ok" ? "ok  " : outcome === "ignored" ? "none" : "FAIL";
-    console.log(`${mark} rust (etcd-client's own tests): ${name}`);
+    const label = outcome === "ok" ? "ok  " : outcome === "ignored" ? "none" : "FAIL";
+    console.log(`${label} rust (etcd-client's own tests): ${name}`);
   }
   const passed = lines.filter(([, , outcome]) => outcome === "ok").length;
   const failed = lines.filter(([, , outcome]) => outcome === "FAILED").length;

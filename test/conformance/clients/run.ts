@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { SERVER_HELP, serverBinary } from "../../support/server-binary.ts";
-import { cacheOf, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.ts";
+import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.ts";
 import { runRustSuite } from "./own-suites.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";
 
@@ -41,7 +41,7 @@ What they need is downloaded and built once, and kept in the user's cache folder
 async function main(): Promise<number> {
   const programs = CLIENT_PROGRAMS.filter(({ name }) => name.startsWith(options.only));
   const counts: Counts = { passed: 0, failed: 0 };
-  const built = programs.filter((program) => isBuilt(program, counts));
+  const built = programs.filter((program) => tryBuild(program, counts));
   if (built.length > 0) {
     const cluster = await startSecuredCluster(serverBinary(options.server));
     try {
@@ -52,7 +52,7 @@ async function main(): Promise<number> {
   }
   const rust = built.find(({ name }) => name.startsWith("rust"));
   if (options.suites && rust !== undefined) {
-    const suite = await runRustSuite(serverBinary(options.server), cacheOf(rust));
+    const suite = await runRustSuite(serverBinary(options.server), programCacheFolder(rust));
     counts.passed += suite.passed;
     counts.failed += suite.failed;
   }
@@ -61,7 +61,7 @@ async function main(): Promise<number> {
 }
 
 /** Whether its checks can be run; why not is said, and counted. */
-function isBuilt(program: ClientProgram, counts: Counts): boolean {
+function tryBuild(program: ClientProgram, counts: Counts): boolean {
   const missing = program.needs.filter((command) => spawnSync("sh", ["-c", `command -v ${command}`]).status !== 0);
   if (missing.length > 0) {
     const isAllowed = options["allow-missing"];
@@ -71,7 +71,7 @@ function isBuilt(program: ClientProgram, counts: Counts): boolean {
   }
   const startMs = performance.now();
   try {
-    program.build(cacheOf(program));
+    program.build(programCacheFolder(program));
     console.log(`built ${program.name} in ${((performance.now() - startMs) / 1000).toFixed(0)} s`);
     return true;
   } catch (error) {
@@ -82,7 +82,7 @@ function isBuilt(program: ClientProgram, counts: Counts): boolean {
 }
 
 async function runChecks(program: ClientProgram, cluster: SecuredCluster, counts: Counts): Promise<void> {
-  const cache = cacheOf(program);
+  const cache = programCacheFolder(program);
   const [command, ...args] = program.command(cache);
   const { CHECK_MODULES = "" } = program.environment?.(cache) ?? {};
   const child = spawn(command, args, {
@@ -98,7 +98,7 @@ async function runChecks(program: ClientProgram, cluster: SecuredCluster, counts
       CHECK_PREFIX: `${cluster.prefix}${program.name.split(" ")[0] ?? ""}/`,
     },
   });
-  const ended = new Promise<number | NodeJS.Signals | null>((resolve) => {
+  const exited = new Promise<number | NodeJS.Signals | null>((resolve) => {
     child.once("close", (code, signal) => resolve(code ?? signal));
     child.once("error", (error) => {
       console.log(String(error));
@@ -107,14 +107,14 @@ async function runChecks(program: ClientProgram, cluster: SecuredCluster, counts
   });
   let text = "";
   child.stdout.setEncoding("utf8");
-  for await (const piece of child.stdout as AsyncIterable<string>) text += piece;
+  for await (const chunk of child.stdout as AsyncIterable<string>) text += chunk;
   const lines = text.split("\n").filter((line) => line !== "");
   for (const line of lines) console.log(`${line.slice(0, 4)} ${program.name}: ${line.slice(5)}`);
   const passed = lines.filter((line) => line.startsWith("ok ")).length;
   counts.passed += passed;
   counts.failed += lines.length - passed;
-  const end = await ended;
-  if (lines.length > 0 && end === 0) return;
+  const exitStatus = await exited;
+  if (lines.length > 0 && exitStatus === 0) return;
   counts.failed++;
-  console.log(`FAIL ${program.name}: ended with ${String(end)} after ${String(lines.length)} checks`);
+  console.log(`FAIL ${program.name}: ended with ${String(exitStatus)} after ${String(lines.length)} checks`);
 }

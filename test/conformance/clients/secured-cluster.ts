@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import type { ServerBinary } from "../../support/server-binary.ts";
 
@@ -31,9 +31,9 @@ const READ_WRITE = 2;
 /** Three members with a certificate for clients, with auth on, and with a user who may do what he likes under one prefix. */
 export async function startSecuredCluster(binary: ServerBinary): Promise<SecuredCluster> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-clients-"));
-  const authority = await TestAuthority.make(folder, "clients");
-  const { certFile, keyFile } = await authority.issue("member", ["localhost", "127.0.0.1"]);
-  const flags = ["--cert-file", certFile, "--key-file", keyFile, "--auth-token", signedTokens(folder)];
+  const ca = await TestCA.make(folder, "clients");
+  const { certFile, keyFile } = await ca.issue("member", ["localhost", "127.0.0.1"]);
+  const flags = ["--cert-file", certFile, "--key-file", keyFile, "--auth-token", createJwtOptions(folder)];
   const cluster = await Cluster.create({ binary, size: 3, isTls: true, flags });
   const endpoints = cluster.endpoints.map((url) => `localhost:${new URL(url).port}`);
   const destroy = async (): Promise<void> => {
@@ -42,19 +42,19 @@ export async function startSecuredCluster(binary: ServerBinary): Promise<Secured
   };
   try {
     await cluster.start();
-    await turnAuthOn(endpoints, authority.caFile);
+    await enableAuth(endpoints, ca.caFile);
   } catch (error) {
     await destroy();
     throw error;
   }
-  return { endpoints, caFile: authority.caFile, user: USER.name, password: USER.password, prefix: PREFIX, destroy };
+  return { endpoints, caFile: ca.caFile, user: USER.name, password: USER.password, prefix: PREFIX, destroy };
 }
 
 /**
  * Tokens that every member can check by itself. Simple ones reach the others through the log: a client that logs in here and
  * begins a stream there may be too early, with etcd as with Kvorum.
  */
-function signedTokens(folder: string): string {
+function createJwtOptions(folder: string): string {
   const { publicKey, privateKey } = generateKeyPairSync("rsa", {
     modulusLength: 2048,
     publicKeyEncoding: { type: "spki", format: "pem" },
@@ -66,7 +66,7 @@ function signedTokens(folder: string): string {
   return `jwt,pub-key=${publicFile},priv-key=${privateFile},sign-method=RS256,ttl=10m`;
 }
 
-async function turnAuthOn(endpoints: readonly string[], caFile: string): Promise<void> {
+async function enableAuth(endpoints: readonly string[], caFile: string): Promise<void> {
   const client = new Client({ endpoints, tls: { ca: readFileSync(caFile) } });
   try {
     await client.auth.userAdd(ROOT);

@@ -12,7 +12,7 @@ import {
   kubernetesRelease,
   versitygwRelease,
 } from "../../../tools/downloads/released-file.ts";
-import { releaseServer, type Answer, type Site } from "../../support/release-server.ts";
+import { releaseServer, type ScriptedResponse, type Site } from "../../support/release-server.ts";
 import { standInPrograms } from "../../support/stand-in-programs.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -23,8 +23,8 @@ const KUBECTL = `dl.k8s.io/release/v1.2.3/bin/linux/${architecture}/kubectl`;
 const kubectl = kubernetesRelease("v1.2.3")("kubectl", architecture);
 const ETCD = "github.com/etcd-io/etcd/releases/download/v1.2.3/etcd-v1.2.3-linux-arm64.tar.gz";
 
-function kubectlSite(answers: readonly Answer[], sum: Answer = Buffer.from(SUM)): Site {
-  return { [KUBECTL]: answers, [`${KUBECTL}.sha256`]: [sum] };
+function kubectlSite(responses: readonly ScriptedResponse[], sum: ScriptedResponse = Buffer.from(SUM)): Site {
+  return { [KUBECTL]: responses, [`${KUBECTL}.sha256`]: [sum] };
 }
 
 function archiveSite(path: string, sumsFile: string, ...members: readonly string[]): Site {
@@ -60,22 +60,28 @@ test.each([
     "checksums.txt",
     "versitygw_v1.2.3_Linux_x86_64/versitygw",
   ],
-] as const)("%s is taken out of the archive of its release", async (name, release, processor, path, sums, member) => {
-  const { url } = await releaseServer(archiveSite(path, sums, member));
-  const program = new Downloader({ mirror: url }).fetchProgram(release("v1.2.3")(name, processor), tempFolder());
-  expect(readFileSync(program)).toEqual(PROGRAM);
-  expect(statSync(program).mode & 0o777).toBe(0o755);
-});
+] as const)(
+  "%s is taken out of the archive of its release",
+  async (name, release, targetArchitecture, path, sums, member) => {
+    const { url } = await releaseServer(archiveSite(path, sums, member));
+    const program = new Downloader({ mirror: url }).fetchProgram(
+      release("v1.2.3")(name, targetArchitecture),
+      tempFolder(),
+    );
+    expect(readFileSync(program)).toEqual(PROGRAM);
+    expect(statSync(program).mode & 0o777).toBe(0o755);
+  },
+);
 
 test("an archive is fetched once for all its programs, and one that it lacks is an error", async () => {
   const server = await releaseServer(
     archiveSite(ETCD, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd", "etcd-v1.2.3-linux-arm64/etcdctl"),
   );
   const [downloader, folder] = [new Downloader({ mirror: server.url }), tempFolder()];
-  const take = (name: string): string => downloader.fetchProgram(etcdRelease("v1.2.3")(name, "arm64"), folder);
-  take("etcd");
-  take("etcdctl");
-  expect(() => take("etcdutl")).toThrow(DownloadError);
+  const fetchProgram = (name: string): string => downloader.fetchProgram(etcdRelease("v1.2.3")(name, "arm64"), folder);
+  fetchProgram("etcd");
+  fetchProgram("etcdctl");
+  expect(() => fetchProgram("etcdutl")).toThrow(DownloadError);
   expect(await server.requests()).toHaveLength(2);
 });
 
@@ -91,20 +97,23 @@ test.each([
   ["a login page for a checksum", kubectlSite([PROGRAM], Buffer.from("<html>")), "has no checksum", 1],
   ["the checksum of another file", kubectlSite([PROGRAM], Buffer.from(`${SUM}  kubelet`)), "has no checksum", 1],
   ["a cut in every attempt", kubectlSite(["cut"]), "curl:", 4],
-])("a program with %s is refused, also the second time", async (_, site, words, requests) => {
+])("a program with %s is refused, also the second time", async (_, site, message, requests) => {
   const server = await releaseServer(site);
   const [downloader, folder] = [new Downloader({ mirror: server.url }), tempFolder()];
-  expect(() => downloader.fetchProgram(kubectl, folder)).toThrow(words);
+  expect(() => downloader.fetchProgram(kubectl, folder)).toThrow(message);
   expect(await server.requests()).toHaveLength(requests);
   expect(() => downloader.fetchProgram(kubectl, folder)).toThrow(DownloadError);
 });
 
-test.each(["stall", "silence"] as const)("after a %s the host is given up and not waited for again", async (answer) => {
-  const { url } = await releaseServer(kubectlSite([answer]));
-  const downloader = new Downloader({ mirror: url, stallLimitSeconds: 1 });
-  expect(() => downloader.fetchProgram(kubectl, tempFolder())).toThrow("(28)");
-  expect(() => downloader.fetchProgram(kubectl, tempFolder())).toThrow("dl.k8s.io is out of reach");
-});
+test.each(["stall", "silence"] as const)(
+  "after a %s the host is given up and not waited for again",
+  async (response) => {
+    const { url } = await releaseServer(kubectlSite([response]));
+    const downloader = new Downloader({ mirror: url, stallLimitSeconds: 1 });
+    expect(() => downloader.fetchProgram(kubectl, tempFolder())).toThrow("(28)");
+    expect(() => downloader.fetchProgram(kubectl, tempFolder())).toThrow("dl.k8s.io is out of reach");
+  },
+);
 
 describe("from an empty cache", () => {
   const SCRIPT = `import { goBinaries } from "./tools/go-binaries.ts";

@@ -20,15 +20,15 @@ test("of three members one goes on alone with all the data, and stays alone", as
   await Promise.all(cluster.members.map((member) => member.kill()));
 
   const { dataDir } = cluster.member(0);
-  const alone = await startKvorum(dataDir, "--name", "m0", "--force-new-cluster");
-  expect(alone.etcdctl("get", "key19", "--print-value-only")).toBe("value19\n");
-  expect(alone.etcdctl("member", "list").trim().split("\n")).toHaveLength(1);
-  alone.etcdctl("put", "after", "the end");
-  await alone.stop();
+  const survivor = await startKvorum(dataDir, "--name", "m0", "--force-new-cluster");
+  expect(survivor.etcdctl("get", "key19", "--print-value-only")).toBe("value19\n");
+  expect(survivor.etcdctl("member", "list").trim().split("\n")).toHaveLength(1);
+  survivor.etcdctl("put", "after", "the end");
+  await survivor.stop();
 
-  const again = await startKvorum(dataDir, "--name", "m0");
-  expect(again.etcdctl("get", "", "--prefix", "--count-only", "--write-out=fields")).toContain('"Count" : 21');
-  expect(again.etcdctl("member", "list").trim().split("\n")).toHaveLength(1);
+  const restarted = await startKvorum(dataDir, "--name", "m0");
+  expect(restarted.etcdctl("get", "", "--prefix", "--count-only", "--write-out=fields")).toContain('"Count" : 21');
+  expect(restarted.etcdctl("member", "list").trim().split("\n")).toHaveLength(1);
 });
 
 test("a flag that was left in place removes no member that has joined since, even if none of them answers", async () => {

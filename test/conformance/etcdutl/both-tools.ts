@@ -13,18 +13,18 @@ export interface Outcome {
 }
 
 /** Runs etcd's etcdutl. */
-export function theirs(...args: readonly string[]): Outcome {
+export function runEtcdTool(...args: readonly string[]): Outcome {
   const { status, stdout, stderr } = spawnSync(etcdBinary("etcdutl"), args, { encoding: "utf8", timeout: 120_000 });
-  return outcome(status, stdout, stderr);
+  return toOutcome(status, stdout, stderr);
 }
 
 /** Runs ours. */
-export function ours(...args: readonly string[]): Outcome {
+export function runKvorumTool(...args: readonly string[]): Outcome {
   const { status, stdout, stderr } = kvorumTool("etcdutl", ...args);
-  return outcome(status, stdout, stderr);
+  return toOutcome(status, stdout, stderr);
 }
 
-function outcome(status: number | null, stdout: string, stderr: string): Outcome {
+function toOutcome(status: number | null, stdout: string, stderr: string): Outcome {
   const lines = stderr.split("\n");
   return {
     status,
@@ -36,8 +36,8 @@ function outcome(status: number | null, stdout: string, stderr: string): Outcome
       if (!["info", "warn"].includes(level)) return [];
       const [time = "", , ...fields] = line.split("\t");
       // etcd's lines name the place in its sources first.
-      const said = fields.filter((field) => !/^[\w/@.-]+\.go:\d+$/.test(field));
-      return time === "" || rest.length === 0 || fields[0] === "bbolt" ? [] : [said[0] ?? ""];
+      const messageFields = fields.filter((field) => !/^[\w/@.-]+\.go:\d+$/.test(field));
+      return time === "" || rest.length === 0 || fields[0] === "bbolt" ? [] : [messageFields[0] ?? ""];
     }),
   };
 }

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { ours, theirs } from "./both-tools.ts";
+import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 test.each([
   ["hashkv"],
@@ -27,9 +27,9 @@ test.each([
   ["snapshot", "restore", "a", "--mark-compacted"],
   ["nothing"],
 ])("both tools refuse %j in the same words and with the same code", (...args) => {
-  const refused = ours(...args.flat());
-  expect(refused.status).not.toBe(0);
-  expect(refused).toEqual(theirs(...args.flat()));
+  const outcome = runKvorumTool(...args.flat());
+  expect(outcome.status).not.toBe(0);
+  expect(outcome).toEqual(runEtcdTool(...args.flat()));
 });
 
 test("a data dir that is not there is told by the file that is missing in it", () => {
@@ -38,7 +38,7 @@ test("a data dir that is not there is told by the file that is missing in it", (
     ["defrag", "--data-dir", "/nowhere"],
     ["migrate", "--data-dir", "/nowhere", "--target-version", "3.6"],
   ]) {
-    for (const { status, error } of [ours(...args), theirs(...args)]) {
+    for (const { status, error } of [runKvorumTool(...args), runEtcdTool(...args)]) {
       expect(status).toBe(1);
       expect(error).toMatch(missing);
     }
@@ -46,7 +46,7 @@ test("a data dir that is not there is told by the file that is missing in it", (
 });
 
 /** The long flags that a help text lists. */
-function flagsOf(help: string): readonly string[] {
+function listedFlags(help: string): readonly string[] {
   return [...help.matchAll(/^\s+(?:-\w, )?--([a-z-]+)/gm)].map(([, name = ""]) => name).toSorted();
 }
 
@@ -59,27 +59,27 @@ test.each([
   [["completion"]],
   [["snapshot", "restore"]],
 ])("the help of %j names all flags of etcd's", (args) => {
-  const own = ours(...args, "--help");
-  expect(own.status).toBe(0);
+  const kvorumHelp = runKvorumTool(...args, "--help");
+  expect(kvorumHelp.status).toBe(0);
   const global = args.length === 0 ? [] : ["write-out"];
-  const of37 = args.length === 0 ? ["timeout"] : [];
-  const expected = [...flagsOf(theirs(...args, "--help").stdout), ...of37];
-  expect([...flagsOf(own.stdout), ...global].toSorted()).toEqual(expected.toSorted());
-  expect(ours("help", ...args).stdout).toBe(own.stdout);
+  const flagsAddedIn37 = args.length === 0 ? ["timeout"] : [];
+  const expected = [...listedFlags(runEtcdTool(...args, "--help").stdout), ...flagsAddedIn37];
+  expect([...listedFlags(kvorumHelp.stdout), ...global].toSorted()).toEqual(expected.toSorted());
+  expect(runKvorumTool("help", ...args).stdout).toBe(kvorumHelp.stdout);
 });
 
 test("the version begins with what etcd's tool says", () => {
-  const asNewer = theirs("version").stdout.replace("3.6.16", "3.7.4").replace("3.6", "3.7");
-  expect(ours("version").stdout.startsWith(asNewer)).toBe(true);
+  const expectedPrefix = runEtcdTool("version").stdout.replace("3.6.16", "3.7.4").replace("3.6", "3.7");
+  expect(runKvorumTool("version").stdout.startsWith(expectedPrefix)).toBe(true);
 });
 
 test("a beginning that only one command has stands for it", () => {
-  expect(ours("ver")).toEqual(ours("version"));
-  expect(ours("snap", "stat", "/nowhere")).toEqual(ours("snapshot", "status", "/nowhere"));
+  expect(runKvorumTool("ver")).toEqual(runKvorumTool("version"));
+  expect(runKvorumTool("snap", "stat", "/nowhere")).toEqual(runKvorumTool("snapshot", "status", "/nowhere"));
 });
 
 /** What bash offers after these words. */
-function offered(script: string, ...words: readonly string[]): readonly string[] {
+function bashCompletions(script: string, ...words: readonly string[]): readonly string[] {
   const file = join(tempFolder(), "completion.bash");
   writeFileSync(file, script);
   const program = `source ${file}; COMP_WORDS=(etcdutl ${words.map((word) => `'${word}'`).join(" ")}); COMP_CWORD=${String(words.length)}; _etcdutl; printf '%s\\n' "\${COMPREPLY[@]}"`;
@@ -87,18 +87,18 @@ function offered(script: string, ...words: readonly string[]): readonly string[]
 }
 
 test("bash completes commands and flags as etcd's script does", () => {
-  const script = ours("completion", "bash").stdout;
-  expect(offered(script, "")).toEqual(
+  const script = runKvorumTool("completion", "bash").stdout;
+  expect(bashCompletions(script, "")).toEqual(
     expect.arrayContaining(["completion", "defrag", "hashkv", "migrate", "snapshot", "version"]),
   );
-  expect(offered(script, "snapshot", "re")).toEqual(["restore"]);
-  expect(offered(script, "snapshot", "restore", "--b")).toEqual(["--bump-revision"]);
-  expect(offered(script, "migrate", "--t")).toEqual(["--target-version"]);
-  expect(offered(script, "completion", "f")).toEqual(["fish"]);
+  expect(bashCompletions(script, "snapshot", "re")).toEqual(["restore"]);
+  expect(bashCompletions(script, "snapshot", "restore", "--b")).toEqual(["--bump-revision"]);
+  expect(bashCompletions(script, "migrate", "--t")).toEqual(["--target-version"]);
+  expect(bashCompletions(script, "completion", "f")).toEqual(["fish"]);
 });
 
 test.each(["bash", "zsh", "fish", "powershell"])("there is a script for %s that names every command", (shell) => {
-  const { status, stdout } = ours("completion", shell);
+  const { status, stdout } = runKvorumTool("completion", shell);
   expect(status).toBe(0);
   for (const name of ["hashkv", "defrag", "migrate", "restore", "target-version"]) expect(stdout).toContain(name);
 });

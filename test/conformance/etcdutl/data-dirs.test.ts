@@ -5,12 +5,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { ours, theirs } from "./both-tools.ts";
+import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /** Members, each with the tool of its maker. */
-const BOTH = [
-  [startKvorum, ours],
-  [startEtcd, theirs],
+const IMPLEMENTATIONS = [
+  [startKvorum, runKvorumTool],
+  [startEtcd, runEtcdTool],
 ] as const;
 
 /** Makes a member big and then deletes nearly all of it. */
@@ -24,7 +24,7 @@ async function fillAndEmpty(endpoint: string): Promise<void> {
   client.close();
 }
 
-async function standing(endpoint: string) {
+async function readHashAndSize(endpoint: string) {
   const client = new Client({ endpoints: [endpoint] });
   const { hash, hashRevision, compactRevision } = await client.maintenance.hashKV({});
   const { dbSize, dbSizeInUse } = await client.maintenance.status({});
@@ -33,21 +33,21 @@ async function standing(endpoint: string) {
 }
 
 test("defrag shrinks a stopped member as etcd's does, and no hash changes by it", async () => {
-  for (const [start, tool] of BOTH) {
+  for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
     await fillAndEmpty(member.endpoint);
-    const before = await standing(member.endpoint);
+    const before = await readHashAndSize(member.endpoint);
     expect(before.dbSize).toBeGreaterThan(5_000_000);
     await member.stop();
     const outcome = tool("defrag", "--data-dir", dataDir);
     expect(outcome).toMatchObject({ status: 0, stdout: "" });
     expect(outcome.messages).toEqual(["defragmenting", "finished defragmenting directory"]);
-    const again = await start(dataDir);
-    const after = await standing(again.endpoint);
+    const restarted = await start(dataDir);
+    const after = await readHashAndSize(restarted.endpoint);
     expect(after.hash).toEqual(before.hash);
     expect(after.dbSize).toBeLessThan(200_000);
-    await again.stop();
+    await restarted.stop();
   }
 });
 
@@ -55,11 +55,11 @@ test("defrag and migrate refuse the data dir of a running member with one line, 
   const dataDir = tempFolder();
   const member = await startKvorum(dataDir);
   const inUse = `data directory ${dataDir} is in use by a running member`;
-  expect(ours("--timeout", "1ms", "defrag", "--data-dir", dataDir)).toMatchObject({
+  expect(runKvorumTool("--timeout", "1ms", "defrag", "--data-dir", dataDir)).toMatchObject({
     status: 1,
     error: `Error: Failed to defragment etcd data[${dataDir}] (${inUse}: stop the member, or defragment it online with "etcdctl defrag")`,
   });
-  expect(ours("migrate", "--data-dir", dataDir, "--target-version", "3.5", "--timeout=1ms")).toMatchObject({
+  expect(runKvorumTool("migrate", "--data-dir", dataDir, "--target-version", "3.5", "--timeout=1ms")).toMatchObject({
     status: 1,
     error: `Error: ${inUse}: stop the member first`,
   });
@@ -72,19 +72,19 @@ test("a command waits for a member that ends within its timeout", async () => {
   const main = join(import.meta.dirname, "../../../server/cli/etcdutl-main.ts");
   const tool = spawn(process.execPath, [main, "defrag", "--data-dir", dataDir, "--timeout=0"], { stdio: "ignore" });
   onTestFinished(() => void tool.kill());
-  const ended = once(tool, "exit");
+  const exited = once(tool, "exit");
   // Begun later, so the first has found the lock taken by then.
-  expect(ours("defrag", "--data-dir", dataDir, "--timeout=500ms").error).toContain("in use");
+  expect(runKvorumTool("defrag", "--data-dir", dataDir, "--timeout=500ms").error).toContain("in use");
   expect(tool.exitCode).toBeNull();
   await member.stop();
-  expect(await ended).toEqual([0, null]);
+  expect(await exited).toEqual([0, null]);
 });
 
 test("a data dir of etcd's is refused by name", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir);
   await etcd.stop();
-  const { status, error } = ours("migrate", "--data-dir", dataDir, "--target-version", "3.5");
+  const { status, error } = runKvorumTool("migrate", "--data-dir", dataDir, "--target-version", "3.5");
   expect(status).toBe(1);
   expect(error).toBe(
     `Error: data directory ${dataDir} was written by etcd, not by Kvorum: use the etcdutl of that etcd release, ` +
@@ -93,45 +93,48 @@ test("a data dir of etcd's is refused by name", async () => {
 });
 
 test("migrate goes from 3.6 to 3.5 and back, and refuses the same ways in the same words as etcd's", async () => {
-  const [own, other] = [tempFolder(), tempFolder()];
+  const [kvorumDataDir, etcdDataDir] = [tempFolder(), tempFolder()];
   for (const [start, dataDir] of [
-    [startKvorum, own],
-    [startEtcd, other],
+    [startKvorum, kvorumDataDir],
+    [startEtcd, etcdDataDir],
   ] as const) {
     const member = await start(dataDir);
     member.etcdctl("put", "a", "1");
     await member.stop();
   }
-  const before = ours("hashkv", own);
+  const before = runKvorumTool("hashkv", kvorumDataDir);
   const steps = ["3.6", "3.5", "3.5", "3.6", "4.0", "3.5", "3.6"].map((version) => [version]);
   for (const [version = "", ...rest] of [...steps, ["3.8", "--force"], ["3.6"], ["3.5"], ["3.6", "--force"]]) {
     const args = ["--target-version", version, ...rest];
-    const outcome = ours("migrate", "--data-dir", own, ...args);
-    expect([args, outcome]).toEqual([args, theirs("migrate", "--data-dir", other, ...args)]);
+    const outcome = runKvorumTool("migrate", "--data-dir", kvorumDataDir, ...args);
+    expect([args, outcome]).toEqual([args, runEtcdTool("migrate", "--data-dir", etcdDataDir, ...args)]);
   }
   // Ours knows 3.7, too.
-  const to = (version: string) => ours("migrate", "--data-dir", own, "--target-version", version);
-  expect(to("3.9").error).toContain('version "3.8.0" is not supported');
-  for (const version of ["3.7", "3.6"]) expect(to(version).messages).toEqual(["updated storage version"]);
-  expect(ours("hashkv", own)).toEqual(before);
+  const migrateTo = (version: string) =>
+    runKvorumTool("migrate", "--data-dir", kvorumDataDir, "--target-version", version);
+  expect(migrateTo("3.9").error).toContain('version "3.8.0" is not supported');
+  for (const version of ["3.7", "3.6"]) expect(migrateTo(version).messages).toEqual(["updated storage version"]);
+  expect(runKvorumTool("hashkv", kvorumDataDir)).toEqual(before);
 });
 
 test("a member that starts on data of storage version 3.5 brings it back to 3.6 as etcd does, and keeps what it had", async () => {
-  for (const [start, tool] of BOTH) {
+  for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
     member.etcdctl("put", "a", "1");
-    const before = await standing(member.endpoint);
-    await untilStorageIs(member.endpoint, "3.6.0");
+    const before = await readHashAndSize(member.endpoint);
+    await waitForStorageVersion(member.endpoint, "3.6.0");
     await member.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.5").status).toBe(0);
-    const again = await start(dataDir);
-    await untilStorageIs(again.endpoint, "3.6.0");
-    expect(await snapshotVersions(again.endpoint)).toEqual(["3.6.0"]);
-    expect(((await (await fetch(`${again.endpoint}/version`)).json()) as { storage: string }).storage).toBe("3.6.0");
-    expect((await standing(again.endpoint)).hash).toEqual(before.hash);
-    expect(again.etcdctl("get", "a", "--print-value-only").trim()).toBe("1");
-    await again.stop();
+    const restarted = await start(dataDir);
+    await waitForStorageVersion(restarted.endpoint, "3.6.0");
+    expect(await snapshotVersions(restarted.endpoint)).toEqual(["3.6.0"]);
+    expect(((await (await fetch(`${restarted.endpoint}/version`)).json()) as { storage: string }).storage).toBe(
+      "3.6.0",
+    );
+    expect((await readHashAndSize(restarted.endpoint)).hash).toEqual(before.hash);
+    expect(restarted.etcdctl("get", "a", "--print-value-only").trim()).toBe("1");
+    await restarted.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.6").messages).toEqual([
       "storage version up-to-date",
     ]);
@@ -141,22 +144,22 @@ test("a member that starts on data of storage version 3.5 brings it back to 3.6 
 test("a cluster on its way back to 3.5 has a store of 3.5, whose snapshots say no version, as etcd's", async () => {
   for (const start of [startKvorum, startEtcd]) {
     const member = await start(tempFolder());
-    await untilStorageIs(member.endpoint, "3.6.0");
+    await waitForStorageVersion(member.endpoint, "3.6.0");
     member.etcdctl("downgrade", "enable", "3.5");
-    await untilStorageIs(member.endpoint, "3.5.0");
+    await waitForStorageVersion(member.endpoint, "3.5.0");
     expect(await snapshotVersions(member.endpoint)).toEqual([""]);
     member.etcdctl("downgrade", "cancel");
-    await untilStorageIs(member.endpoint, "3.6.0");
+    await waitForStorageVersion(member.endpoint, "3.6.0");
     expect(await snapshotVersions(member.endpoint)).toEqual(["3.6.0"]);
     await member.stop();
   }
 });
 
 test("a store of a later release is refused at the start by both", async () => {
-  for (const [start, tool] of BOTH) {
+  for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
-    await untilStorageIs(member.endpoint, "3.6.0");
+    await waitForStorageVersion(member.endpoint, "3.6.0");
     await member.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.7", "--force").status).toBe(0);
     await expect(start(dataDir)).rejects.toThrow("has ended");
@@ -166,7 +169,7 @@ test("a store of a later release is refused at the start by both", async () => {
 });
 
 /** The member looks every four seconds. */
-async function untilStorageIs(endpoint: string, version: string): Promise<void> {
+async function waitForStorageVersion(endpoint: string, version: string): Promise<void> {
   const client = new Client({ endpoints: [endpoint] });
   await expect.poll(async () => (await client.maintenance.status({})).storageVersion).toBe(version);
   client.close();

@@ -4,13 +4,13 @@ import { seededRandom } from "../../../server/base/prng.ts";
 import { Client } from "../../../server/client/client.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { ours, theirs } from "./both-tools.ts";
+import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /**
  * A member with a history of puts and deletes, compacted in its middle. No key has a lease: etcd's own hashkv ends with a panic
  * ("no lessor to attach lease") where one has.
  */
-async function withHistory({ endpoint }: Awaited<ReturnType<typeof startEtcd>>, seed: number): Promise<bigint> {
+async function writeHistory({ endpoint }: Awaited<ReturnType<typeof startEtcd>>, seed: number): Promise<bigint> {
   const client = new Client({ endpoints: [endpoint] });
   const random = seededRandom(seed);
   let last = 0n;
@@ -27,32 +27,32 @@ async function withHistory({ endpoint }: Awaited<ReturnType<typeof startEtcd>>, 
   return last;
 }
 
-const STARTS = [
+const SERVERS = [
   ["Kvorum", startKvorum],
   ["etcd", startEtcd],
 ] as const;
 
-test.each(STARTS)("of a snapshot of %s both tools say what the HashKV call says", async (_name, start) => {
+test.each(SERVERS)("of a snapshot of %s both tools say what the HashKV call says", async (_name, start) => {
   const server = await start(tempFolder());
-  const last = await withHistory(server, 11);
+  const last = await writeHistory(server, 11);
   const client = new Client({ endpoints: [server.endpoint] });
   const file = join(tempFolder(), "saved.db");
   server.etcdctl("snapshot", "save", file);
   for (const revision of [0n, last, last - 3n, last - 20n]) {
     const { hash, compactRevision, hashRevision } = await client.maintenance.hashKV({ revision });
-    const said = { hash, hashRevision: Number(hashRevision), compactRevision: Number(compactRevision) };
+    const expected = { hash, hashRevision: Number(hashRevision), compactRevision: Number(compactRevision) };
     const args = ["hashkv", file, "--rev", String(revision), "-w", "json"];
-    expect(ours(...args)).toMatchObject({ status: 0, stdout: `${JSON.stringify(said)}\n` });
-    expect(ours(...args)).toEqual(theirs(...args));
+    expect(runKvorumTool(...args)).toMatchObject({ status: 0, stdout: `${JSON.stringify(expected)}\n` });
+    expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
   }
   for (const rest of [[], ["-w", "table"], ["-w", "fields"], ["-w", "protobuf"], ["-w", "xml"], ["--rev=-1"]]) {
     const args = ["hashkv", file, ...rest];
-    expect(ours(...args)).toEqual(theirs(...args));
+    expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
   }
   for (const revision of ["1", String(last + 5n)]) {
     const args = ["hashkv", file, "--rev", revision];
-    expect(ours(...args)).toEqual(theirs(...args));
-    expect(ours(...args).status).toBe(1);
+    expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
+    expect(runKvorumTool(...args).status).toBe(1);
   }
   client.close();
 });
@@ -67,22 +67,25 @@ test("keys with leases count like all others", async () => {
   client.close();
   const file = join(tempFolder(), "saved.db");
   server.etcdctl("snapshot", "save", file);
-  expect(JSON.parse(ours("hashkv", file, "-w", "json").stdout)).toMatchObject({ hash, hashRevision: 11 });
+  expect(JSON.parse(runKvorumTool("hashkv", file, "-w", "json").stdout)).toMatchObject({ hash, hashRevision: 11 });
 });
 
 test("of a stopped member's data dir it is the hash that the member gives at that revision", async () => {
   const dataDir = tempFolder();
   const server = await startKvorum(dataDir);
-  await withHistory(server, 12);
-  const running = ours("hashkv", dataDir, "--timeout=1ms");
+  await writeHistory(server, 12);
+  const running = runKvorumTool("hashkv", dataDir, "--timeout=1ms");
   expect(running).toMatchObject({ status: 1 });
   expect(running.error).toBe(
     `Error: data directory ${dataDir} is in use by a running member: stop the member, or query it with "etcdctl endpoint hashkv"`,
   );
   await server.stop();
-  const stopped = JSON.parse(ours("hashkv", dataDir, "-w", "json").stdout) as { hash: number; hashRevision: number };
-  const again = await startKvorum(dataDir);
-  const client = new Client({ endpoints: [again.endpoint] });
+  const stopped = JSON.parse(runKvorumTool("hashkv", dataDir, "-w", "json").stdout) as {
+    hash: number;
+    hashRevision: number;
+  };
+  const restarted = await startKvorum(dataDir);
+  const client = new Client({ endpoints: [restarted.endpoint] });
   const { hash } = await client.maintenance.hashKV({ revision: BigInt(stopped.hashRevision) });
   expect(hash).toBe(stopped.hash);
   client.close();

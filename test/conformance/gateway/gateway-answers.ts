@@ -1,7 +1,7 @@
 import { GATEWAY_CALLS, type GatewayCallCase } from "./gateway-calls.ts";
 
 /** What a server answered, without what is its own: ids, terms, sizes, hashes. */
-export interface GatewayAnswer {
+export interface GatewayResult {
   readonly call: string;
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -17,7 +17,7 @@ const COMPARED_HEADERS = [
   "access-control-allow-headers",
 ];
 /** These belong to the server, its address or its disk. */
-const OWN = new Set(
+const SERVER_SPECIFIC_FIELDS = new Set(
   "cluster_id member_id raft_term ID leader raftIndex raftTerm raftAppliedIndex dbSize dbSizeInUse hash peerURLs clientURLs".split(
     " ",
   ),
@@ -25,13 +25,13 @@ const OWN = new Set(
 const TIMEOUT_MS = 60_000;
 
 /** Makes all calls of the table at a new server. */
-export async function gatewayAnswers(endpoint: string): Promise<readonly GatewayAnswer[]> {
-  const answers: GatewayAnswer[] = [];
-  for (const call of GATEWAY_CALLS) answers.push(await answerTo(endpoint, call));
-  return answers;
+export async function runGatewayCalls(endpoint: string): Promise<readonly GatewayResult[]> {
+  const results: GatewayResult[] = [];
+  for (const call of GATEWAY_CALLS) results.push(await runCall(endpoint, call));
+  return results;
 }
 
-async function answerTo(endpoint: string, call: GatewayCallCase): Promise<GatewayAnswer> {
+async function runCall(endpoint: string, call: GatewayCallCase): Promise<GatewayResult> {
   const { path, method = "POST", headers = {}, lines, body, text = JSON.stringify(body) } = call;
   const abort = new AbortController();
   const timer = setTimeout(() => {
@@ -44,7 +44,7 @@ async function answerTo(endpoint: string, call: GatewayCallCase): Promise<Gatewa
       signal: abort.signal,
       ...(method !== "GET" && method !== "OPTIONS" && { body: text }),
     });
-    const said = await linesOf(response, lines);
+    const bodyLines = await readLines(response, lines);
     return {
       call: `${method} ${path} ${text ?? ""} ${JSON.stringify(headers)}`,
       status: response.status,
@@ -54,7 +54,7 @@ async function answerTo(endpoint: string, call: GatewayCallCase): Promise<Gatewa
           return value === null ? [] : [[name, value]];
         }),
       ),
-      body: said.map((line) => compared(line, call.hasOwnWords === true)),
+      body: bodyLines.map((line) => normalizeLine(line, call.isMessageIgnored === true)),
     };
   } finally {
     clearTimeout(timer);
@@ -62,11 +62,11 @@ async function answerTo(endpoint: string, call: GatewayCallCase): Promise<Gatewa
   }
 }
 
-async function linesOf(response: Response, count: number | undefined): Promise<readonly string[]> {
+async function readLines(response: Response, count: number | undefined): Promise<readonly string[]> {
   let text = "";
   const decoder = new TextDecoder();
-  for await (const piece of (response.body ?? []) as AsyncIterable<Uint8Array>) {
-    text += decoder.decode(piece, { stream: true });
+  for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
+    text += decoder.decode(chunk, { stream: true });
     const lines = text.split("\n").filter((line) => line !== "");
     if (count !== undefined && lines.length >= count && text.endsWith("\n")) return lines.slice(0, count);
   }
@@ -83,12 +83,12 @@ function hasEvents(value: unknown): value is Events {
   return typeof value === "object" && value !== null && "events" in value;
 }
 
-function compared(line: string, hasOwnWords: boolean): unknown {
+function normalizeLine(line: string, isMessageIgnored: boolean): unknown {
   try {
     return JSON.parse(line, (key, value: unknown) => {
       if (key === "result" && hasEvents(value)) delete value.header.revision;
-      if (OWN.has(key) && value !== "7" && value !== "99" && value !== "11") return "own";
-      return key === "message" && hasOwnWords ? "own words" : value;
+      if (SERVER_SPECIFIC_FIELDS.has(key) && value !== "7" && value !== "99" && value !== "11") return "own";
+      return key === "message" && isMessageIgnored ? "own words" : value;
     });
   } catch {
     return line;

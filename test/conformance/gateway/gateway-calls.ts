@@ -9,7 +9,7 @@ export interface GatewayCallCase {
   /** Lines to read of an answer that does not end by itself. */
   readonly lines?: number;
   /** The message says in the parser's own words what is wrong with the text. */
-  readonly hasOwnWords?: true;
+  readonly isMessageIgnored?: true;
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -47,18 +47,18 @@ export const GATEWAY_CALLS: readonly GatewayCallCase[] = [
   { path: "/v3/kv/range", text: " \n\t" },
   { path: "/v3/kv/range", text: `${JSON.stringify({ key: foo })} behind it` },
   { path: "/v3/kv/range", text: `${JSON.stringify({ key: foo })}${JSON.stringify({ key: bar })}` },
-  { path: "/v3/kv/range", text: "{bad", hasOwnWords: true },
-  { path: "/v3/kv/range", text: '{"key":', hasOwnWords: true },
-  { path: "/v3/kv/range", text: '{"key":"%%"}', hasOwnWords: true },
-  { path: "/v3/kv/range", text: '{"key":5}', hasOwnWords: true },
-  { path: "/v3/kv/range", text: `{"key":"${foo}","limit":"abc"}`, hasOwnWords: true },
-  { path: "/v3/kv/range", text: `{"key":"${foo}","limit":1.5}`, hasOwnWords: true },
-  { path: "/v3/kv/range", text: `{"key":"${foo}","limit":"9223372036854775808"}`, hasOwnWords: true },
-  { path: "/v3/kv/range", text: `{"key":"${foo}","keys_only":"true"}`, hasOwnWords: true },
-  { path: "/v3/kv/range", text: "[]", hasOwnWords: true },
-  { path: "/v3/kv/range", text: "null", hasOwnWords: true },
-  { path: "/v3/kv/range", text: "7", hasOwnWords: true },
-  { path: "/v3/kv/range", text: '"text"', hasOwnWords: true },
+  { path: "/v3/kv/range", text: "{bad", isMessageIgnored: true },
+  { path: "/v3/kv/range", text: '{"key":', isMessageIgnored: true },
+  { path: "/v3/kv/range", text: '{"key":"%%"}', isMessageIgnored: true },
+  { path: "/v3/kv/range", text: '{"key":5}', isMessageIgnored: true },
+  { path: "/v3/kv/range", text: `{"key":"${foo}","limit":"abc"}`, isMessageIgnored: true },
+  { path: "/v3/kv/range", text: `{"key":"${foo}","limit":1.5}`, isMessageIgnored: true },
+  { path: "/v3/kv/range", text: `{"key":"${foo}","limit":"9223372036854775808"}`, isMessageIgnored: true },
+  { path: "/v3/kv/range", text: `{"key":"${foo}","keys_only":"true"}`, isMessageIgnored: true },
+  { path: "/v3/kv/range", text: "[]", isMessageIgnored: true },
+  { path: "/v3/kv/range", text: "null", isMessageIgnored: true },
+  { path: "/v3/kv/range", text: "7", isMessageIgnored: true },
+  { path: "/v3/kv/range", text: '"text"', isMessageIgnored: true },
   { path: "/v3/kv/range", method: "GET" },
   { path: "/v3/kv/range", method: "PUT", body: { key: foo } },
   { path: "/v3/kv/range", method: "OPTIONS" },

@@ -3,29 +3,29 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { gatewayAnswers, type GatewayAnswer } from "./gateway-answers.ts";
+import { runGatewayCalls, type GatewayResult } from "./gateway-answers.ts";
 
 /** Recorded from real etcd; RECORD=1 writes it anew. */
 const GOLDEN = join(import.meta.dirname, "gateway-answers.json");
 
-function golden(): readonly GatewayAnswer[] {
-  return JSON.parse(readFileSync(GOLDEN, "utf8")) as readonly GatewayAnswer[];
+function readGolden(): readonly GatewayResult[] {
+  return JSON.parse(readFileSync(GOLDEN, "utf8")) as readonly GatewayResult[];
 }
 
 test("real etcd answers the table of calls as recorded", async () => {
   const { endpoint } = await startEtcd(tempFolder());
-  const answers = await gatewayAnswers(endpoint);
-  if (process.env["RECORD"] === "1") writeFileSync(GOLDEN, `${JSON.stringify(answers, undefined, 2)}\n`);
-  expect(answers).toEqual(golden());
+  const results = await runGatewayCalls(endpoint);
+  if (process.env["RECORD"] === "1") writeFileSync(GOLDEN, `${JSON.stringify(results, undefined, 2)}\n`);
+  expect(results).toEqual(readGolden());
 });
 
 test("the gateway answers every call as etcd does", async () => {
   const { endpoint } = await startKvorum(tempFolder());
-  const answers = await gatewayAnswers(endpoint);
-  const expected = golden();
-  expect(answers).toHaveLength(expected.length);
-  expect(answers.filter((answer, at) => JSON.stringify(answer) !== JSON.stringify(expected[at]))).toEqual(
-    expected.filter((answer, at) => JSON.stringify(answer) !== JSON.stringify(answers[at])),
+  const results = await runGatewayCalls(endpoint);
+  const expected = readGolden();
+  expect(results).toHaveLength(expected.length);
+  expect(results.filter((result, index) => JSON.stringify(result) !== JSON.stringify(expected[index]))).toEqual(
+    expected.filter((result, index) => JSON.stringify(result) !== JSON.stringify(results[index])),
   );
 });
 

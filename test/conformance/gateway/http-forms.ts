@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 
 /** Requests as they go over the wire: what is legal for Go's server, and not always for Node's. */
-export const HTTP_FORMS: Readonly<Record<string, string>> = {
+export const RAW_HTTP_REQUESTS: Readonly<Record<string, string>> = {
   "a plain request": "GET /health HTTP/1.1\r\nHost: a\r\n\r\n",
   "two slashes before a path of the gateway": "POST //v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
   "two slashes within": "POST /v3//kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
@@ -31,14 +31,14 @@ export const HTTP_FORMS: Readonly<Record<string, string>> = {
 export async function statusAndLocation(endpoint: string, request: string): Promise<string> {
   const { hostname, port } = new URL(endpoint);
   const text = await new Promise<string>((resolve) => {
-    let answer = "";
+    let response = "";
     const socket = connect(Number(port), hostname, () => socket.write(request));
     socket.on("data", (chunk: Buffer) => {
-      answer += chunk.toString("latin1");
-      if (answer.includes("\r\n\r\n")) socket.destroy();
+      response += chunk.toString("latin1");
+      if (response.includes("\r\n\r\n")) socket.destroy();
     });
     socket.on("error", () => undefined);
-    socket.on("close", () => resolve(answer));
+    socket.on("close", () => resolve(response));
   });
   const [status = ""] = text.split("\r\n");
   const location = /^Location: (.*)$/im.exec(text)?.[1];

@@ -20,14 +20,14 @@ test("a backup of etcd logs in, names a refused login, and reports the writes th
   etcd.etcdctl("auth", "enable");
   const upload = async (backup, user, onLine = () => {}) => {
     const lines = [];
-    const place = {
+    const destination = {
       store: `file://${folder}/store`,
       key: `ns/shop/external/${backup}/snapshot.db`,
       backup,
       clusterUid: "external",
     };
     const flags = {
-      ...place,
+      ...destination,
       endpoints: [etcd.endpoint],
       clusterId: "",
       peerPort: 0,
@@ -58,10 +58,10 @@ test("a backup of an etcd with --auto-tls needs its certificate and a name in it
   copyFileSync(join(folder, "data/fixtures/client/cert.pem"), join(folder, "ca.crt"));
   const upload = (backup, external, ...flags) => {
     const { args } = withExternal({ args: [], volumes: [], volumeMounts: [] }, { passwordKey: "p", ...external });
-    const place = [`--store=file://${store}`, `--key=ns/x/external/${backup}/snapshot.db`, `--backup=${backup}`];
+    const destination = [`--store=file://${store}`, `--key=ns/x/external/${backup}/snapshot.db`, `--backup=${backup}`];
     const source = ["--cluster-uid=external", `--endpoint=https://localhost:${port}`, `--work-folder=${folder}`];
     const program = join(repositoryRoot, "dist/bin/kvorum-operator");
-    const { stdout } = spawnSync(program, ["backup-upload", ...place, ...source, ...args, ...flags], {
+    const { stdout } = spawnSync(program, ["backup-upload", ...destination, ...source, ...args, ...flags], {
       encoding: "utf8",
     });
     return JSON.parse(stdout.trim().split("\n").at(-1));
@@ -69,7 +69,7 @@ test("a backup of an etcd with --auto-tls needs its certificate and a name in it
   const refusal = { code: "CertificateRefused", retryable: false, message: expect.stringContaining("tlsServerName") };
   expect(upload("unknown-ca", {}).error).toMatchObject(refusal);
   expect(upload("other-name", {}, `--tls-folder=${folder}`).error).toMatchObject(refusal);
-  const taken = { ok: true, revision: 1, sourceRevision: 1 };
-  expect(upload("named", { tlsServerName: "127.0.0.1" }, `--tls-folder=${folder}`)).toMatchObject(taken);
-  expect(upload("unverified", { insecureSkipTLSVerify: true })).toMatchObject(taken);
+  const success = { ok: true, revision: 1, sourceRevision: 1 };
+  expect(upload("named", { tlsServerName: "127.0.0.1" }, `--tls-folder=${folder}`)).toMatchObject(success);
+  expect(upload("unverified", { insecureSkipTLSVerify: true })).toMatchObject(success);
 });

@@ -44,10 +44,11 @@ export async function startApiFront(
     onRequest(incoming);
     const { url = "", method, headers } = incoming;
     const path = url.replace(/^\/behind/, "");
-    const fixed = DISCOVERY.get(path.split("?")[0] ?? "");
-    if (fixed) return void response.setHeader("Content-Type", "application/json").end(JSON.stringify(fixed));
-    const forwarded = request(target + path, { method, headers }, (answer) => {
-      answer.pipe(response.writeHead(answer.statusCode ?? 500, answer.headers));
+    const discoveryDocument = DISCOVERY.get(path.split("?")[0] ?? "");
+    if (discoveryDocument)
+      return void response.setHeader("Content-Type", "application/json").end(JSON.stringify(discoveryDocument));
+    const forwarded = request(target + path, { method, headers }, (upstreamResponse) => {
+      upstreamResponse.pipe(response.writeHead(upstreamResponse.statusCode ?? 500, upstreamResponse.headers));
     });
     incoming.pipe(forwarded.on("error", () => response.destroy()));
   };

@@ -8,7 +8,7 @@ import { memberSelector } from "../../../operator/types/names.ts";
 import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { StoredObjects } from "../../simulation/operator/controllers/stored-objects.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { FakeKube } from "../../support/fake-kube/fake-kube.ts";
 import { etcdCluster } from "../../support/operator-objects.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -20,7 +20,7 @@ const PLUGIN = [KUBECTL, "kvorum", "status", "x"];
 const PYTHON = execFileSync("python3", ["-c", "import sys; print(sys.executable)"], { encoding: "utf8" }).trim();
 const GET = [KUBECTL, "get", "etcdclusters", "x"];
 
-let folder, port, plainPort, proxyUrl, objects, seen;
+let folder, port, plainPort, proxyUrl, objects, recordedRequests;
 beforeEach(async () => {
   folder = tempFolder();
   for (const name of ["tmp", "bin", ".kube"]) mkdirSync(join(folder, name));
@@ -28,16 +28,16 @@ beforeEach(async () => {
   const target = await kube.start();
   objects = new StoredObjects(kube.store);
   objects.create("clusters", etcdCluster({}));
-  const authority = await TestAuthority.make(folder, "api");
-  copyFileSync(authority.caFile, join(folder, "ca"));
-  const { certFile, keyFile } = await authority.issue("alice", []);
+  const ca = await TestCA.make(folder, "api");
+  copyFileSync(ca.caFile, join(folder, "ca"));
+  const { certFile, keyFile } = await ca.issue("alice", []);
   copyFileSync(certFile, join(folder, "cert"));
   copyFileSync(keyFile, join(folder, "key"));
-  seen = [];
-  const serving = await authority.issue("server", ["127.0.0.1", "api.test"]);
-  ({ port, plainPort } = await startApiFront(target, serving, authority.caFile, (incoming) => {
+  recordedRequests = [];
+  const serving = await ca.issue("server", ["127.0.0.1", "api.test"]);
+  ({ port, plainPort } = await startApiFront(target, serving, ca.caFile, (incoming) => {
     if (/\/(etcdclusters\/x|pods\/x-\d)(\?|$)/.test(incoming.url))
-      seen.push(`${identityOf(incoming)} ${incoming.url.split("?")[0]}`);
+      recordedRequests.push(`${identityOf(incoming)} ${incoming.url.split("?")[0]}`);
   }));
   proxyUrl = `http://127.0.0.1:${await startHttpProxy(port)}`;
   return () => kube.down();
@@ -50,9 +50,13 @@ function write(name, content, mode = 0o600) {
 
 /** Writes a kubeconfig with the context `here`. */
 function kubeconfig({ cluster = {}, user = { token: "t" }, contexts = [], clusters = [] } = {}, name = "config") {
-  const own = { server: `https://127.0.0.1:${port}`, "certificate-authority": join(folder, "ca"), ...cluster };
+  const clusterSettings = {
+    server: `https://127.0.0.1:${port}`,
+    "certificate-authority": join(folder, "ca"),
+    ...cluster,
+  };
   return write(name, {
-    clusters: [{ name: "c", cluster: own }, ...clusters],
+    clusters: [{ name: "c", cluster: clusterSettings }, ...clusters],
     users: user ? [{ name: "u", user }] : [],
     contexts: [{ name: "here", context: { cluster: "c", user: "u", namespace: "ns" } }, ...contexts],
     "current-context": "here",
@@ -60,7 +64,7 @@ function kubeconfig({ cluster = {}, user = { token: "t" }, contexts = [], cluste
 }
 
 /** A user whose login helper runs `script`, and then returns the token in $TOKEN. */
-function helper(script, settings = {}) {
+function loginHelperUser(script, settings = {}) {
   const apiVersion = "client.authentication.k8s.io/v1";
   const credential = `{"apiVersion":"${apiVersion}","kind":"ExecCredential","status":{"token":"%s"}}`;
   write("login", `#!/bin/sh\n${script}\nprintf '${credential}' "$TOKEN"\n`, 0o700);
@@ -75,13 +79,13 @@ function start([program, ...args], env = {}) {
   });
 }
 
-async function finished(child) {
+async function waitForResult(child) {
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
-  return { code, stdout, stderr, requests: [...new Set(seen.splice(0))] };
+  return { code, stdout, stderr, requests: [...new Set(recordedRequests.splice(0))] };
 }
 
 /** Each row writes its files, and may return flags and environment variables. */
-const CONNECTING = [
+const CONNECTION_CASES = [
   ["a token", "Bearer t", () => kubeconfig()],
   [
     "a client certificate and a CA with relative paths",
@@ -98,7 +102,7 @@ const CONNECTING = [
     "Bearer api",
     () => {
       const script = 'case "$KUBERNETES_EXEC_INFO" in *https://127.0.0.1*) TOKEN=api;; *) exit 1;; esac';
-      return kubeconfig({ user: helper(script, { provideClusterInfo: true }) });
+      return kubeconfig({ user: loginHelperUser(script, { provideClusterInfo: true }) });
     },
   ],
   [
@@ -147,12 +151,12 @@ const CONNECTING = [
   ],
 ];
 
-test.each(CONNECTING)("the plugin connects as kubectl does with %s", async (_title, identity, prepare) => {
+test.each(CONNECTION_CASES)("the plugin connects as kubectl does with %s", async (_title, identity, prepare) => {
   const { flags = [], env } = prepare();
-  const theirs = await finished(start([...GET, ...flags], env));
+  const theirs = await waitForResult(start([...GET, ...flags], env));
   const requests = [expect.stringMatching(`^${String(identity)} /.*/namespaces/ns/`)];
   expect(theirs).toMatchObject({ code: 0, requests });
-  expect(await finished(start([...PLUGIN, ...flags], env))).toEqual({
+  expect(await waitForResult(start([...PLUGIN, ...flags], env))).toEqual({
     code: 0,
     stdout: expect.stringContaining("ns/x"),
     stderr: "",
@@ -163,12 +167,12 @@ test.each(CONNECTING)("the plugin connects as kubectl does with %s", async (_tit
 test.each([
   ["an unknown CA", "unknown authority", () => kubeconfig({ cluster: { "certificate-authority": undefined } })],
   ["a missing CA file", "no such file", () => kubeconfig({ cluster: { "certificate-authority": "none" } })],
-  ["a login helper that fails", "exit code 3", () => kubeconfig({ user: helper("exit 3") })],
+  ["a login helper that fails", "exit code 3", () => kubeconfig({ user: loginHelperUser("exit 3") })],
   ["a file that is no kubeconfig", "error loading config file", () => write("config", "[")],
 ])("with %s, the plugin fails as kubectl does, in one line", async (_title, cause, prepare) => {
   prepare();
-  expect(await finished(start(GET))).toMatchObject({ code: 1, stderr: expect.stringContaining(cause) });
-  expect(await finished(start(PLUGIN))).toMatchObject({
+  expect(await waitForResult(start(GET))).toMatchObject({ code: 1, stderr: expect.stringContaining(cause) });
+  expect(await waitForResult(start(PLUGIN))).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(`^error: kubectl cannot .*${cause}.*\\. Check --.*\n$`),
   });
@@ -177,56 +181,56 @@ test.each([
 test("a kubeconfig may come from a pipe", async () => {
   kubeconfig();
   const piped = ["bash", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN];
-  expect(await finished(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
+  expect(await waitForResult(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
 });
 
 /** A device-code login prints where to go, and waits until the user has been there. */
 const DEVICE_LOGIN = 'printf "Enter code 42: " >&2; until [ -e "$HOME/done" ]; do sleep 0.05; done; TOKEN=device';
 
 test("the plugin shows the prompt of a device-code login while that login waits", async () => {
-  kubeconfig({ user: helper(DEVICE_LOGIN) });
+  kubeconfig({ user: loginHelperUser(DEVICE_LOGIN) });
   const child = start(PLUGIN);
   expect(String(await once(child.stderr, "data"))).toBe("Enter code 42: ");
   const [socketFolder] = readdirSync(join(folder, "tmp")).filter((name) => name.startsWith("kubectl-kvorum-"));
   expect(statSync(join(folder, "tmp", socketFolder)).mode & 0o777).toBe(0o700);
   write("done", "");
-  expect(await finished(child)).toMatchObject({ code: 0, requests: [expect.stringMatching(/^Bearer device /)] });
+  expect(await waitForResult(child)).toMatchObject({ code: 0, requests: [expect.stringMatching(/^Bearer device /)] });
 });
 
 test("a login helper reads the terminal, for the plugin's requests and for each port-forward", async () => {
   const script = 'printf "Token: " >&2; read TOKEN';
-  kubeconfig({ user: helper(script, { interactiveMode: "Always" }) });
+  kubeconfig({ user: loginHelperUser(script, { interactiveMode: "Always" }) });
   const labels = memberSelector("x");
   for (const name of ["x-0", "x-1"]) {
     objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata: { name, labels } });
     objects.setStatus("pods", name, { phase: "Running" });
   }
   const child = start([PYTHON, "-c", "import pty, sys; pty.spawn(sys.argv[1:])", ...PLUGIN]);
-  let [screen, answers] = ["", 0];
+  let [screen, replyCount] = ["", 0];
   child.stdout.on("data", (data) => {
     screen += data;
-    while (answers < screen.split("Token: ").length - 1) child.stdin.write(`typed${++answers}\n`);
+    while (replyCount < screen.split("Token: ").length - 1) child.stdin.write(`typed${++replyCount}\n`);
   });
   await once(child, "close");
   expect(screen).toContain("ns/x");
-  expect([...new Set(seen)].map((request) => request.replace(/ \/.*\//, " "))).toEqual([
+  expect([...new Set(recordedRequests)].map((request) => request.replace(/ \/.*\//, " "))).toEqual([
     "Bearer typed1 x",
     "Bearer typed2 x-0",
     "Bearer typed3 x-1",
   ]);
 });
 
-const running = () => spawnSync("ps", ["-A", "-ww", "-o", "args="], { encoding: "utf8" }).stdout;
+const listProcesses = () => spawnSync("ps", ["-A", "-ww", "-o", "args="], { encoding: "utf8" }).stdout;
 
 test.each(["an exit", "SIGTERM during a login"])(
   "after %s, no process and no socket is left, even if kubectl is a wrapper script",
-  async (end) => {
+  async (ending) => {
     write("bin/kubectl", `#!/bin/sh\n"${KUBECTL}" "$@"\nexit $?\n`, 0o700);
-    kubeconfig(end === "an exit" ? {} : { user: helper(DEVICE_LOGIN) });
+    kubeconfig(ending === "an exit" ? {} : { user: loginHelperUser(DEVICE_LOGIN) });
     const child = start(PLUGIN);
     child.stderr.once("data", () => child.kill("SIGTERM"));
-    expect((await finished(child)).code).toBe(end === "an exit" ? 0 : 143);
-    await expect.poll(running).not.toContain(folder);
+    expect((await waitForResult(child)).code).toBe(ending === "an exit" ? 0 : 143);
+    await expect.poll(listProcesses).not.toContain(folder);
     expect(readdirSync(join(folder, "tmp")).filter((name) => name.startsWith("kubectl-kvorum-"))).toEqual([]);
   },
 );
@@ -236,6 +240,8 @@ test.each([
   ["accepts a typed U+FFFD", "\\357\\277\\275", "there is no EtcdCluster y"],
 ])("the plugin %s", async (_title, bytes, message) => {
   kubeconfig();
-  const { stderr } = await finished(start(["sh", "-c", `kubectl kvorum etcdctl y -- del "$(printf '/b/${bytes}')"`]));
+  const { stderr } = await waitForResult(
+    start(["sh", "-c", `kubectl kvorum etcdctl y -- del "$(printf '/b/${bytes}')"`]),
+  );
   expect(stderr).toContain(message);
 });

@@ -17,12 +17,12 @@ test.each([
   await cluster.member(0).client.put("before", "");
   const driver = new MembershipDriver(cluster);
   if (hasGrown) await driver.promote(await driver.addLearner());
-  const ours = [...cluster.members];
-  for (const member of ours) onTestFinished(() => member.kill());
+  const kvorumMembers = [...cluster.members];
+  for (const member of kvorumMembers) onTestFinished(() => member.kill());
 
   const etcd = await driver.add({ isLearner, binary: serverBinary("etcd") });
   if (isLearner) await driver.promote(etcd);
-  for (const member of ours) await driver.remove(member);
+  for (const member of kvorumMembers) await driver.remove(member);
   await etcd.client.put("after", "", 10_000);
   await etcd.stop();
   await cluster.start();

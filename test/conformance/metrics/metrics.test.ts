@@ -5,18 +5,18 @@ import { bytes } from "../../support/etcd-client.ts";
 import { metricFamilies, type MetricFamily } from "../../support/metric-families.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { AFTER_FAILURES, isListed, NOT_OURS, NOT_THEIRS } from "./deliberate-differences.ts";
+import { ONLY_AFTER_FAILURES, isListed, ETCD_ONLY, KVORUM_ONLY } from "./deliberate-differences.ts";
 
 type Families = ReadonlyMap<string, MetricFamily>;
 
 /** Three members that have done a little of everything; what their first one then tells. */
-async function familiesOf(server: string, detail: "basic" | "extensive"): Promise<Families> {
+async function collectFamilies(server: string, detail: "basic" | "extensive"): Promise<Families> {
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 3, flags: ["--metrics", detail] });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const { clientUrl } = cluster.member(0);
   const client = new Client({ endpoints: [clientUrl] });
-  await aLittleOfEverything(client);
+  await runWorkload(client);
   client.close();
   for (const path of ["health", "livez", "readyz"]) await fetch(`${clientUrl}/${path}`);
   // Peers are asked how far away they are every five seconds at etcd.
@@ -36,7 +36,7 @@ async function scrape(url: string): Promise<string> {
 }
 
 /** What each of these does is known, so that the counters of both servers can be compared, too. */
-async function aLittleOfEverything(client: Client): Promise<void> {
+async function runWorkload(client: Client): Promise<void> {
   const [a, b] = [bytes("a"), bytes("b")];
   await client.kv.put({ key: a, value: bytes("1") });
   await client.kv.put({ key: b, value: bytes("22") });
@@ -62,11 +62,11 @@ async function aLittleOfEverything(client: Client): Promise<void> {
 }
 
 function withoutFailures(families: Families): Families {
-  return new Map([...families].filter(([name]) => !isListed(AFTER_FAILURES, name)));
+  return new Map([...families].filter(([name]) => !isListed(ONLY_AFTER_FAILURES, name)));
 }
 
 /** What does not depend on how fast a server is, in one line: scripts look for labels in the order that Go gives them. */
-function formOf({ name, type, samples }: MetricFamily): string {
+function describeShape({ name, type, samples }: MetricFamily): string {
   const labels = new Set(samples.flatMap((sample) => Object.keys(sample.labels)).filter((label) => label !== "le"));
   const bounds = new Set(
     samples.flatMap(({ labels: { le } }) => (le === undefined ? [] : [Number(le.replace("+Inf", "Infinity"))])),
@@ -74,7 +74,7 @@ function formOf({ name, type, samples }: MetricFamily): string {
   return [name, type, [...labels].join(","), [...bounds].join(" ")].join("|");
 }
 
-function valueOf(families: Families, name: string): number {
+function totalValue(families: Families, name: string): number {
   const samples = families.get(name)?.samples ?? [];
   return samples
     .filter((sample) => sample.name === name || sample.name === `${name}_count`)
@@ -82,7 +82,7 @@ function valueOf(families: Families, name: string): number {
 }
 
 /** Whose number follows from the calls alone, not from time. Histograms are compared by their counts. */
-const COUNTED = [
+const DETERMINISTIC_METRICS = [
   "etcd_mvcc_put_total",
   "etcd_mvcc_delete_total",
   "etcd_mvcc_txn_total",
@@ -111,8 +111,8 @@ const COUNTED = [
   "etcd_server_is_learner",
 ];
 
-function countsOf(families: Families): Readonly<Record<string, number>> {
-  return Object.fromEntries(COUNTED.map((name) => [name, valueOf(families, name)]));
+function deterministicValues(families: Families): Readonly<Record<string, number>> {
+  return Object.fromEntries(DETERMINISTIC_METRICS.map((name) => [name, totalValue(families, name)]));
 }
 
 describe.each([
@@ -121,19 +121,19 @@ describe.each([
   ["basic", "etcd-3.7", "source-3.7"],
 ] as const)("with %s metrics, beside %s", (detail, reference, server) => {
   test("three members expose the families that etcd's expose, of the same types, labels and buckets", async () => {
-    const theirs = withoutFailures(await familiesOf(reference, detail));
-    const ours = withoutFailures(await familiesOf(server, detail));
-    const missing = [...theirs.keys()].filter((name) => !ours.has(name) && !isListed(NOT_OURS, name));
-    const additional = [...ours.keys()].filter((name) => !theirs.has(name) && !isListed(NOT_THEIRS, name));
+    const theirs = withoutFailures(await collectFamilies(reference, detail));
+    const ours = withoutFailures(await collectFamilies(server, detail));
+    const missing = [...theirs.keys()].filter((name) => !ours.has(name) && !isListed(ETCD_ONLY, name));
+    const additional = [...ours.keys()].filter((name) => !theirs.has(name) && !isListed(KVORUM_ONLY, name));
     const shared = [...theirs.keys()].filter((name) => ours.has(name));
-    const form = (families: Families) =>
+    const shapes = (families: Families) =>
       [...families.values()]
         .filter(({ name }) => shared.includes(name))
-        .map(formOf)
+        .map(describeShape)
         .toSorted();
     expect({ missing, additional }).toEqual({ missing: [], additional: [] });
-    expect(form(ours)).toEqual(form(theirs));
-    expect(countsOf(ours)).toEqual(countsOf(theirs));
+    expect(shapes(ours)).toEqual(shapes(theirs));
+    expect(deterministicValues(ours)).toEqual(deterministicValues(theirs));
     for (const { name, help } of ours.values()) expect(help, name).not.toBe("");
     console.log(`${detail}: ${String(shared.length)} families are etcd's`);
   });

@@ -4,21 +4,24 @@ import { bytes } from "../../support/etcd-client.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
 
-test.each(["etcd", "kvorum"] as const)("the gateway of %s passes over the member that is away", async (maker) => {
-  const [gone, member] = [await startEtcd(tempFolder()), await startEtcd(tempFolder())];
-  await gone.stop();
-  const gateway = await startProxy(maker, "gateway", [gone.endpoint, member.endpoint]);
-  await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
-  expect(member.etcdctl("get", "k")).toBe("k\nv\n");
-  // What a process says comes by another way than its answers, and may come later.
-  const said = (): unknown[] =>
-    gateway
-      .log()
-      .split("\n")
-      .filter((line) => line.startsWith("{"))
-      .map((line) => (JSON.parse(line) as { msg: string }).msg);
-  await expect
-    .poll(said)
-    .toEqual(expect.arrayContaining(["Running: ", "ready to proxy client requests", "deactivated endpoint"]));
-  expect(gateway.log()).toContain(gone.endpoint.replace("http://", ""));
-});
+test.each(["etcd", "kvorum"] as const)(
+  "the gateway of %s passes over the member that is away",
+  async (implementation) => {
+    const [stoppedMember, member] = [await startEtcd(tempFolder()), await startEtcd(tempFolder())];
+    await stoppedMember.stop();
+    const gateway = await startProxy(implementation, "gateway", [stoppedMember.endpoint, member.endpoint]);
+    await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
+    expect(member.etcdctl("get", "k")).toBe("k\nv\n");
+    // What a process says comes by another way than its answers, and may come later.
+    const loggedMessages = (): unknown[] =>
+      gateway
+        .log()
+        .split("\n")
+        .filter((line) => line.startsWith("{"))
+        .map((line) => (JSON.parse(line) as { msg: string }).msg);
+    await expect
+      .poll(loggedMessages)
+      .toEqual(expect.arrayContaining(["Running: ", "ready to proxy client requests", "deactivated endpoint"]));
+    expect(gateway.log()).toContain(stoppedMember.endpoint.replace("http://", ""));
+  },
+);

@@ -6,10 +6,10 @@ import { atEnd } from "../../support/lifetime.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { bytes, text } from "../../support/test-machine.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { startProxy, type Maker, type RunningProxy } from "./running-proxy.ts";
+import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 
 /** Whose member it is, and whose the two proxies before it. */
-export type Makers = readonly [server: Maker, first: Maker, second: Maker];
+export type Implementations = readonly [server: Implementation, first: Implementation, second: Implementation];
 
 /** A member that is read past the proxies, too, and the prefix by which those before it heed each other. */
 export interface LeasedMember {
@@ -19,13 +19,13 @@ export interface LeasedMember {
 }
 
 /** A member, and two proxies before it with the same leasing prefix. */
-export interface LeasingWorld extends LeasedMember {
+export interface LeasingFixture extends LeasedMember {
   readonly first: RunningProxy;
   readonly second: RunningProxy;
 }
 
 /** Starts a member. */
-export async function leasedMember(server: Maker): Promise<LeasedMember> {
+export async function startLeasedMember(server: Implementation): Promise<LeasedMember> {
   const member = await (server === "etcd" ? startEtcd(tempFolder()) : startKvorum(tempFolder()));
   const direct = new Client({ endpoints: [member.endpoint] });
   atEnd(() => direct.close());
@@ -33,19 +33,26 @@ export async function leasedMember(server: Maker): Promise<LeasedMember> {
 }
 
 /** Starts a proxy before the member. */
-export function leasingProxy({ member, prefix }: LeasedMember, maker: Maker, ...flags: string[]) {
+export function startLeasingProxy(
+  { member, prefix }: LeasedMember,
+  implementation: Implementation,
+  ...flags: string[]
+) {
   const endpoint = member.endpoint.replace("http://", "");
-  return startProxy(maker, "grpc-proxy", [endpoint], `--experimental-leasing-prefix=${prefix}`, ...flags);
+  return startProxy(implementation, "grpc-proxy", [endpoint], `--experimental-leasing-prefix=${prefix}`, ...flags);
 }
 
 /** Starts the three of them; `flags` are for the proxies. */
-export async function leasingWorld([server, ...makers]: Makers, ...flags: string[]): Promise<LeasingWorld> {
-  const the = await leasedMember(server);
+export async function startLeasingFixture(
+  [server, ...proxies]: Implementations,
+  ...flags: string[]
+): Promise<LeasingFixture> {
+  const leased = await startLeasedMember(server);
   const [first, second] = await Promise.all([
-    leasingProxy(the, makers[0], ...flags),
-    leasingProxy(the, makers[1], ...flags),
+    startLeasingProxy(leased, proxies[0], ...flags),
+    startLeasingProxy(leased, proxies[1], ...flags),
   ]);
-  return { ...the, first, second };
+  return { ...leased, first, second };
 }
 
 /** Puts a key. */
@@ -59,7 +66,11 @@ export async function read(client: Client, key: string): Promise<string | undefi
 }
 
 /** Reads until the key is owned: a session may have to begin, and what was just asked for rests for two seconds. */
-export async function owned({ direct, prefix }: LeasedMember, { client }: RunningProxy, key: string): Promise<void> {
+export async function waitUntilOwned(
+  { direct, prefix }: LeasedMember,
+  { client }: RunningProxy,
+  key: string,
+): Promise<void> {
   await waitUntil(`${key} is owned`, async () => {
     await client.kv.range({ key: bytes(key) });
     const { kvs } = await direct.kv.range({ key: bytes(`${prefix}${key}`) });
@@ -69,7 +80,7 @@ export async function owned({ direct, prefix }: LeasedMember, { client }: Runnin
 }
 
 /** Reads and transactions that the member has begun so far. */
-export async function asked({ member }: LeasedMember): Promise<number> {
+export async function countMemberRequests({ member }: LeasedMember): Promise<number> {
   const metrics = await (await fetch(`${member.endpoint}/metrics`)).text();
   const started = sampleLines(metrics).filter(
     ({ name, labels = "" }) => name === "grpc_server_started_total" && /grpc_method="(?:Range|Txn)"/.test(labels),

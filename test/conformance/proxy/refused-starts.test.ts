@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { outcomeOf } from "./running-proxy.ts";
+import { runToExit } from "./running-proxy.ts";
 
 const GATEWAY = ["gateway", "start"] as const;
 const PROXY = ["grpc-proxy", "start"] as const;
@@ -31,16 +31,16 @@ test.each([
   [[...PROXY, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"]],
   [[...PROXY, "--tls-min-version=TLS1.3", "--listen-cipher-suites=TLS_AES_128_GCM_SHA256"]],
 ])("%j ends as etcd's does", (args) => {
-  expect(outcomeOf("kvorum", ...args)).toEqual(outcomeOf("etcd", ...args));
+  expect(runToExit("kvorum", ...args)).toEqual(runToExit("etcd", ...args));
 });
 
 test("a certificate that names somebody is not shown to the cluster: every client would be that user", async () => {
-  const authority = await TestAuthority.make(tempFolder(), "authority");
-  const { certFile, keyFile } = await authority.issue("named", ["127.0.0.1"]);
+  const ca = await TestCA.make(tempFolder(), "authority");
+  const { certFile, keyFile } = await ca.issue("named", ["127.0.0.1"]);
   const args = [...PROXY, "--listen-addr=127.0.0.1:0", `--cert=${certFile}`, `--key=${keyFile}`];
-  const both = [outcomeOf("kvorum", ...args), outcomeOf("etcd", ...args)];
-  for (const { status, stderr } of both) {
+  const outcomes = [runToExit("kvorum", ...args), runToExit("etcd", ...args)];
+  for (const { status, stderr } of outcomes) {
     expect([status, stderr.trim()]).toEqual([1, expect.stringContaining("cert has non empty Common Name (")]);
   }
-  expect(both[0]!.stderr).toBe(both[1]!.stderr);
+  expect(outcomes[0]!.stderr).toBe(outcomes[1]!.stderr);
 });

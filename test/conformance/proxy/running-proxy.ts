@@ -8,7 +8,7 @@ import { atEnd } from "../../support/lifetime.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 /** Whose proxy it is. */
-export type Maker = "etcd" | "kvorum";
+export type Implementation = "etcd" | "kvorum";
 
 /** A proxy that runs until the test, or whatever it was started for, has finished. */
 export interface RunningProxy {
@@ -24,8 +24,8 @@ export interface RunningProxy {
 }
 
 /** The program of each maker: ours from its source, or built where $KVORUM_PROXY_BIN names the executable. */
-export function commandOf(maker: Maker): readonly [string, ...string[]] {
-  if (maker === "etcd") return [etcdBinary("etcd")];
+export function proxyCommand(implementation: Implementation): readonly [string, ...string[]] {
+  if (implementation === "etcd") return [etcdBinary("etcd")];
   const built = process.env["KVORUM_PROXY_BIN"];
   if (built !== undefined) return [built];
   return [process.execPath, "--no-warnings", join(import.meta.dirname, "../../../server/cli/etcd-main.ts")];
@@ -33,24 +33,31 @@ export function commandOf(maker: Maker): readonly [string, ...string[]] {
 
 /** Starts `etcd NAME start` on a free port and waits for the line that says that it is ready. */
 export async function startProxy(
-  maker: Maker,
+  implementation: Implementation,
   name: "gateway" | "grpc-proxy",
   endpoints: readonly string[],
   ...flags: string[]
 ): Promise<RunningProxy> {
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${String(port)}`;
-  const [program, ...args] = commandOf(maker);
-  const own = name === "grpc-proxy" && !flags.some((flag) => flag.startsWith("--advertise-client-url"));
-  const advertised = own ? [`--advertise-client-url=${address}`] : [];
-  const all = [name, "start", `--listen-addr=${address}`, `--endpoints=${endpoints.join()}`, ...advertised, ...flags];
-  const child = spawn(program, [...args, ...all], { stdio: ["ignore", "pipe", "pipe"] });
+  const [program, ...args] = proxyCommand(implementation);
+  const needsAdvertiseUrl = name === "grpc-proxy" && !flags.some((flag) => flag.startsWith("--advertise-client-url"));
+  const advertised = needsAdvertiseUrl ? [`--advertise-client-url=${address}`] : [];
+  const proxyArgs = [
+    name,
+    "start",
+    `--listen-addr=${address}`,
+    `--endpoints=${endpoints.join()}`,
+    ...advertised,
+    ...flags,
+  ];
+  const child = spawn(program, [...args, ...proxyArgs], { stdio: ["ignore", "pipe", "pipe"] });
   let log = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (piece) => (log += String(piece)));
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (log += String(chunk)));
   const kill = (): void => void child.kill("SIGKILL");
   atEnd(kill);
   const ready = name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy";
-  await waitUntil(`${maker} says "${ready}"`, () => {
+  await waitUntil(`${implementation} says "${ready}"`, () => {
     if (child.exitCode !== null) throw new Error(`it ended: ${log}`);
     return log.includes(ready) ? true : undefined;
   });
@@ -68,11 +75,14 @@ export async function startProxy(
 }
 
 /** What a command that ends by itself says, and how it ends. */
-export function outcomeOf(maker: Maker, ...args: string[]) {
-  const [program, ...before] = commandOf(maker);
-  const { status, stdout, stderr } = spawnSync(program, [...before, ...args], { encoding: "utf8", timeout: 20_000 });
+export function runToExit(implementation: Implementation, ...args: string[]) {
+  const [program, ...commandArgs] = proxyCommand(implementation);
+  const { status, stdout, stderr } = spawnSync(program, [...commandArgs, ...args], {
+    encoding: "utf8",
+    timeout: 20_000,
+  });
   // Log lines have times in them.
-  const plain = stderr.split("\n").filter((line) => !line.startsWith("{"));
+  const nonLogLines = stderr.split("\n").filter((line) => !line.startsWith("{"));
   // Some of etcd's lines have no end.
-  return { status, stdout: stdout.trimEnd(), stderr: plain.join("\n").trimEnd() };
+  return { status, stdout: stdout.trimEnd(), stderr: nonLogLines.join("\n").trimEnd() };
 }

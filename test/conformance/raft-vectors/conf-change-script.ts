@@ -4,7 +4,7 @@ import { simpleChange, enterJoint, leaveJoint } from "../../../server/raft/conf-
 import type { ChangeResult, Members, NewMemberOptions } from "../../../server/raft/conf-changer.ts";
 import { emptyConfiguration } from "../../../server/raft/configuration.ts";
 import { progressStatus } from "../../../server/raft/status.ts";
-import { type Directive, valuesOf } from "../../support/data-driven.ts";
+import { type Directive, argumentValues } from "../../support/data-driven.ts";
 import { describeConfiguration, describeProgress } from "./describe-configuration.ts";
 
 const changeTypes: Readonly<Record<string, ConfChangeType>> = {
@@ -38,7 +38,7 @@ export function confChangeScript(): (directive: Directive) => string {
     lastIndex++;
     if ("refused" in result) return result.refused;
     members = result.members;
-    const progress = new Map([...members.progress].map(([id, each]) => [id, progressStatus(each)]));
+    const progress = new Map([...members.progress].map(([id, follower]) => [id, progressStatus(follower)]));
     return `${describeConfiguration(members.configuration)}\n${describeProgress(progress)}`;
   };
 }
@@ -49,7 +49,10 @@ function change(before: Members, directive: Directive, options: NewMemberOptions
     case "simple":
       return simpleChange(before, changes, options);
     case "enter-joint":
-      return enterJoint(before, changes, { ...options, autoLeave: valuesOf(directive, "autoleave")[0] === "true" });
+      return enterJoint(before, changes, {
+        ...options,
+        autoLeave: argumentValues(directive, "autoleave")[0] === "true",
+      });
     case "leave-joint":
       return changes.length > 0 ? { refused: "this command takes no input" } : leaveJoint(before, options);
     default:

@@ -40,7 +40,7 @@ export function describeMessage(message: Message, indent = ""): string {
     text += `\n${indent}  Snapshot: ${describeSnapshot(snapshot)}`;
   }
   if (responses.length > 0) {
-    text += ` Responses:[${responses.map((each) => `\n${describeMessage(each, `${indent}  `)}`).join("")}\n${indent}]`;
+    text += ` Responses:[${responses.map((response) => `\n${describeMessage(response, `${indent}  `)}`).join("")}\n${indent}]`;
   }
   return text;
 }

@@ -1,7 +1,7 @@
 import { ConfChangeTransition } from "../../../server/proto/raft-message.ts";
 import type { Snapshot } from "../../../server/proto/raft-message.ts";
 import type { RaftConfig } from "../../../server/raft/raft-config.ts";
-import { type Directive, valuesOf } from "../../support/data-driven.ts";
+import { type Directive, argumentValues } from "../../support/data-driven.ts";
 import { parseConfChanges } from "./conf-change-script.ts";
 import type { Interaction } from "./interaction.ts";
 
@@ -12,14 +12,14 @@ const transitions: Readonly<Record<string, ConfChangeTransition>> = {
 };
 
 /** Adds members with the options that a script names. */
-export function addNodes(on: Interaction, directive: Directive): void {
-  const number = (key: string) => valuesOf(directive, key).map(Number)[0];
-  const is = (key: string) => valuesOf(directive, key)[0] === "true";
-  const index = number("index") ?? 0;
-  const [content] = valuesOf(directive, "content");
+export function addNodes(interaction: Interaction, directive: Directive): void {
+  const numberOption = (key: string) => argumentValues(directive, key).map(Number)[0];
+  const isEnabled = (key: string) => argumentValues(directive, key)[0] === "true";
+  const index = numberOption("index") ?? 0;
+  const [content] = argumentValues(directive, "content");
   const confState = {
-    voters: valuesOf(directive, "voters").map(BigInt),
-    learners: valuesOf(directive, "learners").map(BigInt),
+    voters: argumentValues(directive, "voters").map(BigInt),
+    learners: argumentValues(directive, "learners").map(BigInt),
     votersOutgoing: [],
     learnersNext: [],
     autoLeave: false,
@@ -32,30 +32,30 @@ export function addNodes(on: Interaction, directive: Directive): void {
     electionTicks: 3,
     heartbeatTicks: 1,
     applied: index,
-    asyncStorageWrites: is("async-storage-writes"),
+    asyncStorageWrites: isEnabled("async-storage-writes"),
     maxSizePerMessage: Infinity,
-    maxCommittedSizePerReady: number("max-committed-size-per-ready") ?? 0,
+    maxCommittedSizePerReady: numberOption("max-committed-size-per-ready") ?? 0,
     maxUncommittedEntriesSize: 0,
-    maxInflightMessages: number("inflight") ?? 2 ** 31 - 1,
+    maxInflightMessages: numberOption("inflight") ?? 2 ** 31 - 1,
     maxInflightBytes: 0,
-    checkQuorum: is("checkquorum"),
-    preVote: is("prevote"),
-    readOnly: valuesOf(directive, "read-only")[0] === "lease-based" ? "lease-based" : "safe",
+    checkQuorum: isEnabled("checkquorum"),
+    preVote: isEnabled("prevote"),
+    readOnly: argumentValues(directive, "read-only")[0] === "lease-based" ? "lease-based" : "safe",
     disableProposalForwarding: false,
-    disableConfChangeValidation: is("disable-conf-change-validation"),
-    stepDownOnRemoval: is("step-down-on-removal"),
+    disableConfChangeValidation: isEnabled("disable-conf-change-validation"),
+    stepDownOnRemoval: isEnabled("step-down-on-removal"),
   };
-  for (let i = 0; i < Number(directive.args[0]!.key); i++) on.add(config, start);
+  for (let i = 0; i < Number(directive.args[0]!.key); i++) interaction.add(config, start);
 }
 
 /** Proposes the changes that a script names, in either encoding. */
-export function proposeConfChange(on: Interaction, directive: Directive): void {
-  const { node } = on.member(BigInt(directive.args[0]!.key));
+export function proposeConfChange(interaction: Interaction, directive: Directive): void {
+  const { node } = interaction.member(BigInt(directive.args[0]!.key));
   const changes = parseConfChanges(directive.input);
-  if (valuesOf(directive, "v1")[0] === "true") {
-    on.check(node.proposeConfChange({ id: 0n, ...changes[0]!, context: undefined }));
+  if (argumentValues(directive, "v1")[0] === "true") {
+    interaction.check(node.proposeConfChange({ id: 0n, ...changes[0]!, context: undefined }));
   } else {
-    const transition = transitions[valuesOf(directive, "transition")[0] ?? "auto"]!;
-    on.check(node.proposeConfChange({ transition, changes, context: undefined }));
+    const transition = transitions[argumentValues(directive, "transition")[0] ?? "auto"]!;
+    interaction.check(node.proposeConfChange({ transition, changes, context: undefined }));
   }
 }

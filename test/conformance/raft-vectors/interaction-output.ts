@@ -23,10 +23,10 @@ export class InteractionOutput {
   }
 
   /** Runs a part at another level. */
-  atLevel(name: string | undefined, part: () => void): void {
+  atLevel(name: string | undefined, action: () => void): void {
     const before = this.#isQuiet;
     if (name !== undefined) this.setLevel(name);
-    part();
+    action();
     this.#isQuiet = before;
   }
 
@@ -39,11 +39,11 @@ export class InteractionOutput {
   }
 
   /** Prints a part indented by two spaces. */
-  indented(part: () => void): void {
+  indented(action: () => void): void {
     const before = this.#text;
     this.#text = "";
-    part();
+    action();
     const lines = this.#text.replace(/\n$/, "").split("\n");
-    this.#text = before + (this.#text === "" ? "" : lines.map((each) => `  ${each}\n`).join(""));
+    this.#text = before + (this.#text === "" ? "" : lines.map((line) => `  ${line}\n`).join(""));
   }
 }

@@ -1,5 +1,5 @@
 import { MessageType } from "../../../server/proto/raft-message.ts";
-import { type Directive, valuesOf } from "../../support/data-driven.ts";
+import { type Directive, argumentValues } from "../../support/data-driven.ts";
 import { Interaction } from "./interaction.ts";
 import { addNodes, proposeConfChange } from "./interaction-arguments.ts";
 
@@ -27,47 +27,50 @@ export function interactionScript(): (directive: Directive) => string {
 const commands: Readonly<Record<string, Command>> = {
   "add-nodes": addNodes,
   "propose-conf-change": proposeConfChange,
-  campaign: (on, directive) => on.member(first(directive)).node.campaign(),
-  compact: (on, directive) => on.compact(first(directive), Number(directive.args[1]!.key)),
+  campaign: (interaction, directive) => interaction.member(firstMemberId(directive)).node.campaign(),
+  compact: (interaction, directive) => interaction.compact(firstMemberId(directive), Number(directive.args[1]!.key)),
   "deliver-msgs": deliver,
-  "process-ready": (on, directive) => each(on, directive, "handling Ready", (id) => on.processReady(id)),
-  "process-append-thread": (on, directive) =>
-    each(on, directive, "processing append thread", (id) => on.processAppend(id)),
-  "process-apply-thread": (on, directive) =>
-    each(on, directive, "processing apply thread", (id) => on.processApply(id)),
-  "log-level": (on, directive) => on.output.setLevel(directive.args[0]!.key),
-  "raft-log": (on, directive) => on.showLog(first(directive)),
-  "raft-state": (on) => on.showStates(),
-  "set-randomized-election-timeout": (on, directive) => {
-    const { random, config } = on.member(first(directive));
-    random.next = Number(valuesOf(directive, "timeout")[0]) - config.electionTicks;
+  "process-ready": (interaction, directive) =>
+    forEachMember(interaction, directive, "handling Ready", (id) => interaction.processReady(id)),
+  "process-append-thread": (interaction, directive) =>
+    forEachMember(interaction, directive, "processing append thread", (id) => interaction.processAppend(id)),
+  "process-apply-thread": (interaction, directive) =>
+    forEachMember(interaction, directive, "processing apply thread", (id) => interaction.processApply(id)),
+  "log-level": (interaction, directive) => interaction.output.setLevel(directive.args[0]!.key),
+  "raft-log": (interaction, directive) => interaction.showLog(firstMemberId(directive)),
+  "raft-state": (interaction) => interaction.showStates(),
+  "set-randomized-election-timeout": (interaction, directive) => {
+    const { random, config } = interaction.member(firstMemberId(directive));
+    random.next = Number(argumentValues(directive, "timeout")[0]) - config.electionTicks;
   },
-  stabilize: (on, directive) => {
-    on.output.atLevel(valuesOf(directive, "log-level")[0], () => on.stabilize(memberIds(directive)));
+  stabilize: (interaction, directive) => {
+    interaction.output.atLevel(argumentValues(directive, "log-level")[0], () =>
+      interaction.stabilize(memberIds(directive)),
+    );
   },
-  status: (on, directive) => on.showProgress(first(directive)),
-  "tick-election": (on, directive) => on.tick(first(directive), "electionTicks"),
-  "tick-heartbeat": (on, directive) => on.tick(first(directive), "heartbeatTicks"),
-  "transfer-leadership": (on, directive) => {
-    const [from, to] = [valuesOf(directive, "from")[0]!, valuesOf(directive, "to")[0]!];
-    on.member(BigInt(from)).node.transferLeader(BigInt(to));
+  status: (interaction, directive) => interaction.showProgress(firstMemberId(directive)),
+  "tick-election": (interaction, directive) => interaction.tick(firstMemberId(directive), "electionTicks"),
+  "tick-heartbeat": (interaction, directive) => interaction.tick(firstMemberId(directive), "heartbeatTicks"),
+  "transfer-leadership": (interaction, directive) => {
+    const [from, to] = [argumentValues(directive, "from")[0]!, argumentValues(directive, "to")[0]!];
+    interaction.member(BigInt(from)).node.transferLeader(BigInt(to));
   },
-  "forget-leader": (on, directive) => on.member(first(directive)).node.forgetLeader(),
-  "send-snapshot": (on, directive) => {
+  "forget-leader": (interaction, directive) => interaction.member(firstMemberId(directive)).node.forgetLeader(),
+  "send-snapshot": (interaction, directive) => {
     const [from, to] = memberIds(directive);
-    on.sendSnapshot(from!, to!);
+    interaction.sendSnapshot(from!, to!);
   },
-  propose: (on, directive) => {
+  propose: (interaction, directive) => {
     const data = new TextEncoder().encode(directive.args[1]!.key);
-    on.check(on.member(first(directive)).node.propose([data]));
+    interaction.check(interaction.member(firstMemberId(directive)).node.propose([data]));
   },
-  "report-unreachable": (on, directive) => {
-    const [by, about] = memberIds(directive);
-    on.member(by!).node.reportUnreachable(about!);
+  "report-unreachable": (interaction, directive) => {
+    const [reporter, unreachable] = memberIds(directive);
+    interaction.member(reporter!).node.reportUnreachable(unreachable!);
   },
 };
 
-function first(directive: Directive): bigint {
+function firstMemberId(directive: Directive): bigint {
   return BigInt(directive.args[0]!.key);
 }
 
@@ -75,22 +78,29 @@ function memberIds(directive: Directive): bigint[] {
   return directive.args.filter(({ values }) => values.length === 0).map(({ key }) => BigInt(key));
 }
 
-function each(on: Interaction, directive: Directive, what: string, act: (id: bigint) => void): void {
+function forEachMember(
+  interaction: Interaction,
+  directive: Directive,
+  label: string,
+  action: (id: bigint) => void,
+): void {
   const ids = memberIds(directive);
   for (const id of ids) {
     if (ids.length === 1) {
-      act(id);
+      action(id);
     } else {
-      on.output.line(`> ${id} ${what}`);
-      on.output.indented(() => act(id));
+      interaction.output.line(`> ${id} ${label}`);
+      interaction.output.indented(() => action(id));
     }
   }
 }
 
-function deliver(on: Interaction, directive: Directive): void {
-  const [typeName] = valuesOf(directive, "type");
+function deliver(interaction: Interaction, directive: Directive): void {
+  const [typeName] = argumentValues(directive, "type");
   const type = typeName === undefined ? undefined : MessageType[typeName.slice(3) as keyof typeof MessageType];
-  const delivered = memberIds(directive).map((id) => on.deliver(id, { type, isDropped: false }));
-  const dropped = valuesOf(directive, "drop").map((id) => on.deliver(BigInt(id), { type, isDropped: true }));
-  if ([...delivered, ...dropped].every((count) => count === 0)) on.output.line("no messages");
+  const delivered = memberIds(directive).map((id) => interaction.deliver(id, { type, isDropped: false }));
+  const dropped = argumentValues(directive, "drop").map((id) =>
+    interaction.deliver(BigInt(id), { type, isDropped: true }),
+  );
+  if ([...delivered, ...dropped].every((count) => count === 0)) interaction.output.line("no messages");
 }

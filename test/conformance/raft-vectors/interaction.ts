@@ -80,18 +80,18 @@ export class Interaction {
   }
 
   /** Delivers or drops what is under way to a member, and says how many messages that were. */
-  deliver(to: NodeId, how: { readonly type: MessageType | undefined; readonly isDropped: boolean }): number {
-    const isMeant = (message: Message) =>
-      message.to === to && !(how.isDropped && isLocal(message)) && (how.type ?? message.type) === message.type;
-    const meant = this.#messages.filter(isMeant);
-    this.#messages = this.#messages.filter((message) => !isMeant(message));
-    for (const message of meant) {
-      this.output.line(`${how.isDropped ? "dropped: " : ""}${describeMessage(message)}`);
-      if (how.isDropped) continue;
+  deliver(to: NodeId, options: { readonly type: MessageType | undefined; readonly isDropped: boolean }): number {
+    const isSelected = (message: Message) =>
+      message.to === to && !(options.isDropped && isLocal(message)) && (options.type ?? message.type) === message.type;
+    const selected = this.#messages.filter(isSelected);
+    this.#messages = this.#messages.filter((message) => !isSelected(message));
+    for (const message of selected) {
+      this.output.line(`${options.isDropped ? "dropped: " : ""}${describeMessage(message)}`);
+      if (options.isDropped) continue;
       const result = this.member(to).node.step(message);
       if (result !== "accepted") this.output.line(refusals[result]);
     }
-    return meant.length;
+    return selected.length;
   }
 
   /** Lets the given members (or all) work and exchange messages until nothing is left to do. */
@@ -109,12 +109,12 @@ export class Interaction {
     ];
     for (let isDone = false; !isDone;) {
       isDone = true;
-      for (const [what, isDue, act] of rounds) {
+      for (const [label, hasWork, action] of rounds) {
         for (const id of members) {
-          if (!isDue(id)) continue;
+          if (!hasWork(id)) continue;
           isDone = false;
-          this.output.line(`> ${id} ${what}`);
-          this.output.indented(() => act(id));
+          this.output.line(`> ${id} ${label}`);
+          this.output.indented(() => action(id));
         }
       }
     }

@@ -9,10 +9,10 @@ const files = runVectors();
 const outcomes = files.flatMap((file) => file.outcomes);
 
 describe("the vectors of etcd's raft", () => {
-  test.each(files)("$name gives the expected output", ({ name, outcomes: own }) => {
-    const differences = own.flatMap(({ directive, actual }) => {
-      const found = difference(directive.expected, actual);
-      return found === undefined ? [] : [`${name}:${directive.line} ${directive.command}: ${found}`];
+  test.each(files)("$name gives the expected output", ({ name, outcomes: fileOutcomes }) => {
+    const differences = fileOutcomes.flatMap(({ directive, actual }) => {
+      const mismatch = difference(directive.expected, actual);
+      return mismatch === undefined ? [] : [`${name}:${directive.line} ${directive.command}: ${mismatch}`];
     });
     expect(differences).toEqual([]);
   });

@@ -12,15 +12,20 @@ import { serverBinary } from "../../support/server-binary.ts";
 const GRPC = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
 /** The series of a family that have these labels and have counted something, by one more label. */
-async function counted({ clientUrl }: ClusterMember, family: string, by: string, wanted = {}): Promise<object> {
+async function countsByLabel(
+  { clientUrl }: ClusterMember,
+  family: string,
+  groupLabel: string,
+  requiredLabels = {},
+): Promise<object> {
   const { samples = [] } = metricFamilies(await (await fetch(`${clientUrl}/metrics`)).text()).get(family) ?? {};
-  const found = samples.filter(
+  const matching = samples.filter(
     ({ name, labels, value }) =>
       value > 0 &&
       [family, `${family}_count`].includes(name) &&
-      Object.entries(wanted).every(([label, text]) => labels[label] === text),
+      Object.entries(requiredLabels).every(([label, text]) => labels[label] === text),
   );
-  return Object.fromEntries(found.map(({ labels, value }) => [labels[by] ?? "", value]));
+  return Object.fromEntries(matching.map(({ labels, value }) => [labels[groupLabel] ?? "", value]));
 }
 
 /** Renews lease 9 once and cancels the stream. */
@@ -43,12 +48,12 @@ test.each(["etcd-3.7", "source-3.7"])("%s counts, logs and names things as etcd 
   await cluster.start();
   const member = cluster.member(0);
   const { client } = member;
-  const handled = (method: string, by: string): Promise<object> =>
-    counted(member, "grpc_server_handled_total", by, { grpc_method: method });
+  const handledCounts = (method: string, groupLabel: string): Promise<object> =>
+    countsByLabel(member, "grpc_server_handled_total", groupLabel, { grpc_method: method });
 
   await client.call(Lease.method.leaseGrant, { ID: 9n, TTL: 100n });
   for (const headers of [{}, { hasleader: "true" }]) await cancelKeepAlive(member, headers);
-  await expect.poll(() => handled("LeaseKeepAlive", "grpc_code"), { timeout: 10_000 }).toEqual({ Canceled: 2 });
+  await expect.poll(() => handledCounts("LeaseKeepAlive", "grpc_code"), { timeout: 10_000 }).toEqual({ Canceled: 2 });
 
   for (const value of ["1", "2", "3"]) await client.put("a", value);
   await client.call(KV.method.compact, { revision: 4n, physical: true });
@@ -57,10 +62,10 @@ test.each(["etcd-3.7", "source-3.7"])("%s counts, logs and names things as etcd 
 
   for await (const { rangeResponse } of client.stream(KV.method.rangeStream, { key: bytes("a") }))
     expect(rangeResponse?.count).toBe(1n);
-  await expect.poll(() => handled("RangeStream", "grpc_type")).toEqual({ server_stream: 1 });
-  expect(await counted(member, "etcd_server_client_requests_total", "type")).toMatchObject({ stream: 3 });
-  expect(await counted(member, "etcd_server_range_duration_seconds", "success")).toEqual({ true: 1 });
-  const durations = await counted(member, "etcd_server_request_duration_seconds", "type");
+  await expect.poll(() => handledCounts("RangeStream", "grpc_type")).toEqual({ server_stream: 1 });
+  expect(await countsByLabel(member, "etcd_server_client_requests_total", "type")).toMatchObject({ stream: 3 });
+  expect(await countsByLabel(member, "etcd_server_range_duration_seconds", "success")).toEqual({ true: 1 });
+  const durations = await countsByLabel(member, "etcd_server_request_duration_seconds", "type");
   expect(durations).toMatchObject({ Put: 3, LeaseGrant: 1, Compaction: 1 });
   expect(Object.keys(durations).filter((type) => type.startsWith("Range"))).toEqual([]);
   expect((await fetch(`${member.clientUrl}/v3/kv/rangestream`, { method: "POST", body: "{}" })).status).toBe(404);
@@ -89,22 +94,22 @@ test.each(["etcd-3.7", "source-3.7"])(
     watch.write(Buffer.from("00000000050a030a0161", "hex"));
     await once(watch, "data");
     await Promise.all([once(watch, "data"), client.put("a", "1")]);
-    const sent = (part: string): Promise<object> =>
-      counted(member, `etcd_debugging_server_watch_send_loop_${part}_seconds`, "");
+    const sendLoopCounts = (part: string): Promise<object> =>
+      countsByLabel(member, `etcd_debugging_server_watch_send_loop_${part}_seconds`, "");
     for (const part of ["control_stream_duration", "watch_stream_duration", "watch_stream_duration_per_event"])
-      await expect.poll(() => sent(part), { timeout: 10_000, message: part }).toEqual({ "": 1 });
-    await expect.poll(() => sent("progress_duration"), { timeout: 10_000 }).not.toEqual({});
+      await expect.poll(() => sendLoopCounts(part), { timeout: 10_000, message: part }).toEqual({ "": 1 });
+    await expect.poll(() => sendLoopCounts("progress_duration"), { timeout: 10_000 }).not.toEqual({});
     watch.close();
 
     await client.range({ key });
     await expect(client.range({ key, revision: 99n })).rejects.toThrow("future revision");
     await client.call(KV.method.txn, { success: [{ request: { case: "requestRange", value: { key } } }] });
     await expect(client.call(KV.method.put, { key, lease: 5n })).rejects.toThrow("lease not found");
-    const timed = (success: string): Promise<object> =>
-      counted(member, "etcd_server_request_duration_seconds", "type", { success });
+    const durationCounts = (success: string): Promise<object> =>
+      countsByLabel(member, "etcd_server_request_duration_seconds", "type", { success });
     // A proposal that raft has taken is a success, whatever its answer.
-    expect(await timed("true")).toMatchObject({ Put: 2, Range: 1, ReadonlyTxn: 1 });
-    expect(await timed("false")).toEqual({ Range: 1 });
+    expect(await durationCounts("true")).toMatchObject({ Put: 2, Range: 1, ReadonlyTxn: 1 });
+    expect(await durationCounts("false")).toEqual({ Range: 1 });
   },
 );
 

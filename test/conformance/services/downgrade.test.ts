@@ -7,28 +7,28 @@ import { waitUntil } from "../../support/wait-until.ts";
 
 const [VALIDATE, ENABLE, CANCEL] = [0, 1, 2];
 
-async function story(endpoint: string): Promise<readonly unknown[]> {
+async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[]> {
   const client = new Client({ endpoints: [endpoint] });
   const lines: unknown[] = [];
-  const ask = async (action: number, version = ""): Promise<void> => {
+  const requestDowngrade = async (action: number, version = ""): Promise<void> => {
     try {
-      const answer = await client.maintenance.downgrade({ action, version });
-      lines.push([action, version, answer.version, answer.header?.revision]);
+      const response = await client.maintenance.downgrade({ action, version });
+      lines.push([action, version, response.version, response.header?.revision]);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       lines.push([action, version, error.code, error.message]);
     }
   };
-  const clusterIs = (version: string) =>
+  const waitForClusterVersion = (version: string) =>
     waitUntil(`the cluster speaks ${version}`, async () => {
-      const said = (await (await fetch(`${endpoint}/version`)).json()) as { readonly etcdcluster: string };
-      return said.etcdcluster === version ? true : undefined;
+      const versions = (await (await fetch(`${endpoint}/version`)).json()) as { readonly etcdcluster: string };
+      return versions.etcdcluster === version ? true : undefined;
     });
-  const status = async (): Promise<void> => {
+  const recordStatus = async (): Promise<void> => {
     const { downgradeInfo } = await client.maintenance.status({});
     lines.push([downgradeInfo?.enabled, downgradeInfo?.targetVersion]);
   };
-  await clusterIs("3.6.0");
+  await waitForClusterVersion("3.6.0");
   for (const version of [
     "3.5",
     "3.5.0",
@@ -43,28 +43,28 @@ async function story(endpoint: string): Promise<readonly unknown[]> {
     "v3.5",
     "3.5.x",
   ]) {
-    await ask(VALIDATE, version);
+    await requestDowngrade(VALIDATE, version);
   }
-  await ask(7, "3.5.0");
-  await ask(CANCEL);
-  await ask(ENABLE, "3.4.0");
-  await status();
-  await ask(ENABLE, "3.5.0");
-  await status();
-  await ask(VALIDATE, "3.6.0");
-  await clusterIs("3.5.0");
-  await ask(VALIDATE, "3.4.0");
-  await ask(ENABLE, "3.4.0");
-  await ask(CANCEL);
-  await status();
-  await clusterIs("3.6.0");
-  await ask(VALIDATE, "3.5.0");
+  await requestDowngrade(7, "3.5.0");
+  await requestDowngrade(CANCEL);
+  await requestDowngrade(ENABLE, "3.4.0");
+  await recordStatus();
+  await requestDowngrade(ENABLE, "3.5.0");
+  await recordStatus();
+  await requestDowngrade(VALIDATE, "3.6.0");
+  await waitForClusterVersion("3.5.0");
+  await requestDowngrade(VALIDATE, "3.4.0");
+  await requestDowngrade(ENABLE, "3.4.0");
+  await requestDowngrade(CANCEL);
+  await recordStatus();
+  await waitForClusterVersion("3.6.0");
+  await requestDowngrade(VALIDATE, "3.5.0");
   client.close();
   return lines;
 }
 
 test("a downgrade is validated, enabled and cancelled as etcd does it", async () => {
   const servers = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const [theirs, ours] = await Promise.all(servers.map(({ endpoint }) => story(endpoint)));
+  const [theirs, ours] = await Promise.all(servers.map(({ endpoint }) => runDowngradeScenario(endpoint)));
   expect(ours).toEqual(theirs);
 });

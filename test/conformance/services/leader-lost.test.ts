@@ -9,7 +9,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 const WITH_LEADER = { metadata: { hasleader: "true" } };
 
 /** How streams that asked for a leader end when two of three members are gone: code and text. */
-async function endings(server: "source" | "etcd"): Promise<Readonly<Record<string, unknown>>> {
+async function collectStreamErrors(server: "source" | "etcd"): Promise<Readonly<Record<string, unknown>>> {
   // With etcd's own timeouts: with shorter ones a busy machine loses its leader before the test takes it away.
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 3 });
   onTestFinished(() => cluster.destroy());
@@ -25,10 +25,10 @@ async function endings(server: "source" | "etcd"): Promise<Readonly<Record<strin
   const watch = client.watch.watch(WITH_LEADER);
   await watch.send({ requestUnion: { case: "createRequest", value: { key: bytes("key") } } });
   const streams = { keepAlive, observe, watch };
-  const begun: Promise<unknown>[] = [];
-  const ended = Object.entries(streams).map(async ([name, stream]) => {
+  const firstResponses: Promise<unknown>[] = [];
+  const outcomes = Object.entries(streams).map(async ([name, stream]) => {
     const first = Promise.withResolvers<void>();
-    begun.push(first.promise);
+    firstResponses.push(first.promise);
     try {
       for await (const message of stream) {
         void message;
@@ -40,13 +40,13 @@ async function endings(server: "source" | "etcd"): Promise<Readonly<Record<strin
       return [name, { code, message }] as const;
     }
   });
-  await Promise.all(begun);
+  await Promise.all(firstResponses);
   await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
-  return Object.fromEntries(await Promise.all(ended));
+  return Object.fromEntries(await Promise.all(outcomes));
 }
 
 test("streams that asked for a leader end without one, as etcd's do", async () => {
-  const [ours, theirs] = await Promise.all([endings("source"), endings("etcd")]);
+  const [ours, theirs] = await Promise.all([collectStreamErrors("source"), collectStreamErrors("etcd")]);
   expect(ours).toEqual(theirs);
   const noLeader = { code: 14, message: "etcdserver: no leader" };
   expect(ours).toEqual({ keepAlive: noLeader, observe: noLeader, watch: noLeader });

@@ -8,7 +8,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** How long a call may wait for its turn. */
-const WAIT_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 
 /** What two servers can be compared by: no ids of clusters, members or leases that a server has chosen. */
 function comparable(value: unknown): unknown {
@@ -22,7 +22,7 @@ function comparable(value: unknown): unknown {
   ) as unknown;
 }
 
-async function said(call: Promise<unknown>): Promise<unknown> {
+async function comparableResult(call: Promise<unknown>): Promise<unknown> {
   try {
     return comparable(await call);
   } catch (error) {
@@ -32,10 +32,10 @@ async function said(call: Promise<unknown>): Promise<unknown> {
 }
 
 /** Waits until so many keys are there: a call that waits for its turn has got into line. */
-async function keysAre(client: Client, count: bigint): Promise<void> {
+async function waitForKeyCount(client: Client, count: bigint): Promise<void> {
   await waitUntil("the line is that long", async () => {
-    const answer = await client.kv.range({ ...ALL, countOnly: true });
-    return answer.count === count ? true : undefined;
+    const response = await client.kv.range({ ...ALL, countOnly: true });
+    return response.count === count ? true : undefined;
   });
 }
 
@@ -43,120 +43,129 @@ async function contents(client: Client): Promise<unknown> {
   return comparable((await client.kv.range(ALL)).kvs);
 }
 
-type Scenario = (client: Client, tell: (line: unknown) => void) => Promise<void>;
+type Scenario = (client: Client, record: (line: unknown) => void) => Promise<void>;
 
 const scenarios: Record<string, Scenario> = {
-  "a free lock is had at once, again by the same lease, and by the next when it is unlocked": async (client, tell) => {
+  "a free lock is had at once, again by the same lease, and by the next when it is unlocked": async (
+    client,
+    record,
+  ) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
-    tell(await said(client.lock.lock({ name: bytes("l"), lease: 1n })));
-    tell(await said(client.lock.lock({ name: bytes("l"), lease: 1n })));
-    const second = said(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_MS }));
-    await keysAre(client, 2n);
-    tell(await said(client.lock.unlock({ key: bytes("l/1") })));
-    tell(await second);
-    tell(await contents(client));
-    tell(await said(client.lock.unlock({ key: bytes("l/2") })));
-    tell(await said(client.lock.unlock({ key: bytes("l/2") })));
-    tell(await contents(client));
+    record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));
+    record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));
+    const second = comparableResult(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_TIMEOUT_MS }));
+    await waitForKeyCount(client, 2n);
+    record(await comparableResult(client.lock.unlock({ key: bytes("l/1") })));
+    record(await second);
+    record(await contents(client));
+    record(await comparableResult(client.lock.unlock({ key: bytes("l/2") })));
+    record(await comparableResult(client.lock.unlock({ key: bytes("l/2") })));
+    record(await contents(client));
   },
-  "whoever gives up leaves the line, and the others keep their order": async (client, tell) => {
+  "whoever gives up leaves the line, and the others keep their order": async (client, record) => {
     for (const ID of [1n, 2n, 3n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.lock.lock({ name: bytes("l"), lease: 1n });
     const waiting = new AbortController();
-    const second = said(
-      client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_MS, signal: waiting.signal }),
+    const second = comparableResult(
+      client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_TIMEOUT_MS, signal: waiting.signal }),
     );
-    await keysAre(client, 2n);
-    const third = said(client.lock.lock({ name: bytes("l"), lease: 3n }, { timeoutMs: WAIT_MS }));
-    await keysAre(client, 3n);
+    await waitForKeyCount(client, 2n);
+    const third = comparableResult(client.lock.lock({ name: bytes("l"), lease: 3n }, { timeoutMs: WAIT_TIMEOUT_MS }));
+    await waitForKeyCount(client, 3n);
     // Not by a deadline: it could be over before the call has got into line.
     waiting.abort();
-    tell(await second);
-    await keysAre(client, 2n);
+    record(await second);
+    await waitForKeyCount(client, 2n);
     await client.lock.unlock({ key: bytes("l/1") });
-    tell(await third);
-    tell(await contents(client));
+    record(await third);
+    record(await contents(client));
   },
-  "a lease that ends while it waits does not get the lock": async (client, tell) => {
+  "a lease that ends while it waits does not get the lock": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.lock.lock({ name: bytes("l"), lease: 1n });
-    const second = said(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_MS }));
-    await keysAre(client, 2n);
+    const second = comparableResult(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_TIMEOUT_MS }));
+    await waitForKeyCount(client, 2n);
     await client.lease.leaseRevoke({ ID: 2n });
     await client.lease.leaseRevoke({ ID: 1n });
-    tell(await second);
-    tell(await contents(client));
+    record(await second);
+    record(await contents(client));
   },
-  "without a lease the server makes one of 60 seconds": async (client, tell) => {
+  "without a lease the server makes one of 60 seconds": async (client, record) => {
     const { key } = await client.lock.lock({ name: bytes("l") });
     const { leases } = await client.lease.leaseLeases({});
     const ID = leases[0]?.ID ?? 0n;
-    tell([leases.length, Buffer.from(key).toString() === `l/${ID.toString(16)}`]);
+    record([leases.length, Buffer.from(key).toString() === `l/${ID.toString(16)}`]);
     const { grantedTTL, keys } = await client.lease.leaseTimeToLive({ ID, keys: true });
-    tell([String(grantedTTL), keys.length]);
+    record([String(grantedTTL), keys.length]);
   },
-  "what cannot be": async (client, tell) => {
-    tell(await said(client.lock.lock({ name: bytes("l"), lease: 99n })));
-    tell(await said(client.lock.unlock({ key: bytes("") })));
-    tell(await said(client.election.campaign({ name: bytes("e"), lease: 99n, value: bytes("v") })));
-    tell(await said(client.election.leader({ name: bytes("e") })));
-    tell(await said(client.election.proclaim({ value: bytes("v") })));
-    tell(await said(client.election.resign({})));
-    const stranger = { name: bytes("e"), key: bytes("e/7"), rev: 3n, lease: 7n };
-    tell(await said(client.election.proclaim({ leader: stranger, value: bytes("v") })));
-    tell(await said(client.election.resign({ leader: stranger })));
-    tell(await said(client.election.proclaim({ leader: { ...stranger, key: bytes("") }, value: bytes("v") })));
-    tell(await said(client.election.resign({ leader: { ...stranger, key: bytes("") } })));
-    tell(await contents(client));
+  "what cannot be": async (client, record) => {
+    record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 99n })));
+    record(await comparableResult(client.lock.unlock({ key: bytes("") })));
+    record(await comparableResult(client.election.campaign({ name: bytes("e"), lease: 99n, value: bytes("v") })));
+    record(await comparableResult(client.election.leader({ name: bytes("e") })));
+    record(await comparableResult(client.election.proclaim({ value: bytes("v") })));
+    record(await comparableResult(client.election.resign({})));
+    const unknownLeader = { name: bytes("e"), key: bytes("e/7"), rev: 3n, lease: 7n };
+    record(await comparableResult(client.election.proclaim({ leader: unknownLeader, value: bytes("v") })));
+    record(await comparableResult(client.election.resign({ leader: unknownLeader })));
+    record(
+      await comparableResult(
+        client.election.proclaim({ leader: { ...unknownLeader, key: bytes("") }, value: bytes("v") }),
+      ),
+    );
+    record(await comparableResult(client.election.resign({ leader: { ...unknownLeader, key: bytes("") } })));
+    record(await contents(client));
   },
-  "a line without a name": async (client, tell) => {
+  "a line without a name": async (client, record) => {
     await client.lease.leaseGrant({ ID: 255n, TTL: 60n });
-    tell(await said(client.lock.lock({ lease: 255n })));
-    tell(await said(client.election.leader({})));
+    record(await comparableResult(client.lock.lock({ lease: 255n })));
+    record(await comparableResult(client.election.leader({})));
   },
-  "a campaign is won, proclaims, is won again and resigns": async (client, tell) => {
+  "a campaign is won, proclaims, is won again and resigns": async (client, record) => {
     for (const ID of [1n, -2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     const won = await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
-    tell(comparable(won));
+    record(comparable(won));
     const { leader } = won;
     if (!leader) throw new Error("who wins is told as what");
-    tell(await said(client.election.leader({ name: bytes("e") })));
-    tell(await said(client.election.proclaim({ leader, value: bytes("more") })));
-    tell(await said(client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("once more") })));
-    tell(await said(client.election.leader({ name: bytes("e") })));
-    const next = said(
-      client.election.campaign({ name: bytes("e"), lease: -2n, value: bytes("two") }, { timeoutMs: WAIT_MS }),
+    record(await comparableResult(client.election.leader({ name: bytes("e") })));
+    record(await comparableResult(client.election.proclaim({ leader, value: bytes("more") })));
+    record(
+      await comparableResult(client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("once more") })),
     );
-    await keysAre(client, 2n);
-    tell(await said(client.election.resign({ leader })));
-    tell(await next);
-    tell(await said(client.election.leader({ name: bytes("e") })));
-    tell(await said(client.election.resign({ leader })));
-    tell(await said(client.election.proclaim({ leader, value: bytes("too late") })));
-    tell(await contents(client));
+    record(await comparableResult(client.election.leader({ name: bytes("e") })));
+    const next = comparableResult(
+      client.election.campaign({ name: bytes("e"), lease: -2n, value: bytes("two") }, { timeoutMs: WAIT_TIMEOUT_MS }),
+    );
+    await waitForKeyCount(client, 2n);
+    record(await comparableResult(client.election.resign({ leader })));
+    record(await next);
+    record(await comparableResult(client.election.leader({ name: bytes("e") })));
+    record(await comparableResult(client.election.resign({ leader })));
+    record(await comparableResult(client.election.proclaim({ leader, value: bytes("too late") })));
+    record(await contents(client));
   },
-  "a candidate that gives up leaves the line": async (client, tell) => {
+  "a candidate that gives up leaves the line": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
     const waiting = new AbortController();
-    const second = said(
+    const second = comparableResult(
       client.election.campaign(
         { name: bytes("e"), lease: 2n, value: bytes("two") },
-        { timeoutMs: WAIT_MS, signal: waiting.signal },
+        { timeoutMs: WAIT_TIMEOUT_MS, signal: waiting.signal },
       ),
     );
-    await keysAre(client, 2n);
+    await waitForKeyCount(client, 2n);
     waiting.abort();
-    tell(await second);
-    await keysAre(client, 1n);
-    tell(await contents(client));
+    record(await second);
+    await waitForKeyCount(client, 1n);
+    record(await contents(client));
   },
-  "an observer is told of every leader and of what it proclaims": async (client, tell) => {
+  "an observer is told of every leader and of what it proclaims": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     const observed = client.election.observe({ name: bytes("e") });
     const next = async (): Promise<void> => {
       const { value } = await observed[Symbol.asyncIterator]().next();
-      tell(comparable(value));
+      record(comparable(value));
     };
     const { leader } = await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
     if (!leader) throw new Error("who wins is told as what");
@@ -165,9 +174,9 @@ const scenarios: Record<string, Scenario> = {
     await next();
     const second = client.election.campaign(
       { name: bytes("e"), lease: 2n, value: bytes("two") },
-      { timeoutMs: WAIT_MS },
+      { timeoutMs: WAIT_TIMEOUT_MS },
     );
-    await keysAre(client, 2n);
+    await waitForKeyCount(client, 2n);
     await client.election.resign({ leader });
     await second;
     await next();

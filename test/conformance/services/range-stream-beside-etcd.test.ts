@@ -27,47 +27,47 @@ const REQUESTS: readonly Request[] = [
 ];
 
 /** All messages merged, since the contract leaves their sizes open; or the error. */
-async function merged({ client }: ClusterMember, request: Request, headers = {}): Promise<string> {
-  const pieces: RangeResponse[] = [];
+async function readMerged({ client }: ClusterMember, request: Request, headers = {}): Promise<string> {
+  const chunks: RangeResponse[] = [];
   try {
     for await (const { rangeResponse } of client.stream(KV.method.rangeStream, request, headers))
-      pieces.push(rangeResponse!);
+      chunks.push(rangeResponse!);
   } catch (error) {
     const { code, details } = error as ServiceError;
-    return `error ${String(code)} ${details}, after ${String(pieces.length)} messages`;
+    return `error ${String(code)} ${details}, after ${String(chunks.length)} messages`;
   }
-  const { header, more, count } = pieces.at(-1)!;
-  const keys = pieces.flatMap(({ kvs }) =>
+  const { header, more, count } = chunks.at(-1)!;
+  const keys = chunks.flatMap(({ kvs }) =>
     kvs.map((kv) => [Buffer.from(kv.key), kv.modRevision, kv.value.length].join()),
   );
   return [header?.revision, more, count, ...keys].join(" ");
 }
 
 /** What Kvorum and etcd 3.7 answer, each in a cluster of its own with thirty keys. */
-function ofBoth(ask: (cluster: Cluster) => Promise<readonly string[]>): Promise<(readonly string[])[]> {
+function runOnBothServers(scenario: (cluster: Cluster) => Promise<readonly string[]>): Promise<(readonly string[])[]> {
   return Promise.all(
     ["source-3.7", "etcd-3.7"].map(async (server) => {
       const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags: ["--bcrypt-cost=4"] });
       onTestFinished(() => cluster.destroy());
       await cluster.start();
-      for (let at = 0; at < KEYS; at++)
-        await cluster.member(0).client.put(`p/${String(at + 10)}`, "x".repeat(100_000), 30_000);
-      return ask(cluster);
+      for (let index = 0; index < KEYS; index++)
+        await cluster.member(0).client.put(`p/${String(index + 10)}`, "x".repeat(100_000), 30_000);
+      return scenario(cluster);
     }),
   );
 }
 
 test("limits, revisions and ends of a range are streamed as by etcd", async () => {
-  const [ours, theirs] = await ofBoth(async (cluster) => {
+  const [ours, theirs] = await runOnBothServers(async (cluster) => {
     await cluster.member(0).client.call(KV.method.compact, { revision: 4n });
-    return Promise.all(REQUESTS.map((request) => merged(cluster.member(0), request)));
+    return Promise.all(REQUESTS.map((request) => readMerged(cluster.member(0), request)));
   });
   expect(ours).toEqual(theirs);
-  expect(theirs?.filter((answer) => answer.startsWith("error"))).toHaveLength(2);
+  expect(theirs?.filter((result) => result.startsWith("error"))).toHaveLength(2);
 });
 
 test("so is who may read what, also by two ranges that cover the request together", async () => {
-  const [ours, theirs] = await ofBoth(async (cluster) => {
+  const [ours, theirs] = await runOnBothServers(async (cluster) => {
     const member = cluster.member(0);
     const { client } = member;
     for (const name of ["root", "reader"]) {
@@ -86,24 +86,28 @@ test("so is who may read what, also by two ranges that cover the request togethe
       { ...ALL, minModRevision: 1n },
     ];
     const callers = [{}, { token: "abcdefgh.5" }, { token }];
-    return Promise.all(callers.flatMap((headers) => requests.map((request) => merged(member, request, headers))));
+    return Promise.all(callers.flatMap((headers) => requests.map((request) => readMerged(member, request, headers))));
   });
   expect(ours).toEqual(theirs);
-  expect(theirs?.filter((answer) => !answer.startsWith("error"))).toHaveLength(1);
+  expect(theirs?.filter((result) => !result.startsWith("error"))).toHaveLength(1);
 });
 
 test("and what a learner says, or a member without a leader", async () => {
-  const [ours, theirs] = await ofBoth(async (cluster) => {
+  const [ours, theirs] = await runOnBothServers(async (cluster) => {
     const driver = new MembershipDriver(cluster);
     const [first, second] = [cluster.member(0), await driver.addLearner()];
     const serializable = { ...ALL, serializable: true };
-    const ofLearner = [await merged(second, ALL), await merged(second, serializable)];
+    const learnerResults = [await readMerged(second, ALL), await readMerged(second, serializable)];
     await driver.promote(second);
     await second.kill();
     await expect.poll(async () => (await first.client.status()).leader, { timeout: 30_000 }).toBe(0n);
-    const alone = [merged(first, serializable), merged(first, serializable, { hasleader: "true" }), merged(first, ALL)];
-    return [...ofLearner, ...(await Promise.all(alone))];
+    const leaderlessResults = [
+      readMerged(first, serializable),
+      readMerged(first, serializable, { hasleader: "true" }),
+      readMerged(first, ALL),
+    ];
+    return [...learnerResults, ...(await Promise.all(leaderlessResults))];
   });
   expect(ours).toEqual(theirs);
-  expect(theirs?.filter((answer) => answer.startsWith("error"))).toHaveLength(4);
+  expect(theirs?.filter((result) => result.startsWith("error"))).toHaveLength(4);
 });

@@ -25,11 +25,11 @@ export class SpanCollector implements Disposable {
 
   /** Resolves with its address. */
   async listen(): Promise<string> {
-    const take = ({ request }: ServerUnaryCall<Buffer, Buffer>, answer: sendUnaryData<Buffer>): void => {
-      this.spans.push(...new Fields(request).messages(1).flatMap(spansOf));
-      answer(null, Buffer.alloc(0));
+    const handleExport = ({ request }: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>): void => {
+      this.spans.push(...new Fields(request).messages(1).flatMap(decodeSpans));
+      respond(null, Buffer.alloc(0));
     };
-    this.#server.register(EXPORT, take, asItIs, asItIs, "unary");
+    this.#server.register(EXPORT, handleExport, identity, identity, "unary");
     const bind = promisify(this.#server.bindAsync.bind(this.#server));
     return `127.0.0.1:${String(await bind("127.0.0.1:0", ServerCredentials.createInsecure()))}`;
   }
@@ -39,14 +39,14 @@ export class SpanCollector implements Disposable {
   }
 }
 
-function asItIs(bytes: Buffer): Buffer {
+function identity(bytes: Buffer): Buffer {
   return bytes;
 }
 
 /** Field numbers are those of opentelemetry/proto/trace/v1/trace.proto. */
-function spansOf(ofResource: Fields): CollectedSpan[] {
-  const resource = ofResource.messages(1).flatMap((each) => each.messages(1));
-  const spans = ofResource.messages(2).flatMap((scope) => scope.messages(2));
+function decodeSpans(resourceSpans: Fields): CollectedSpan[] {
+  const resource = resourceSpans.messages(1).flatMap((message) => message.messages(1));
+  const spans = resourceSpans.messages(2).flatMap((scope) => scope.messages(2));
   return spans.map((span) => ({
     name: span.text(5),
     traceId: span.text(1, "hex"),
@@ -55,11 +55,11 @@ function spansOf(ofResource: Fields): CollectedSpan[] {
     traceState: span.text(3),
     kind: Number(span.number(6)),
     hasFailed: span.messages(15)[0]?.number(3) === ERROR,
-    attributes: Object.fromEntries([...resource, ...span.messages(9)].map(attributeOf)),
+    attributes: Object.fromEntries([...resource, ...span.messages(9)].map(decodeAttribute)),
   }));
 }
 
-function attributeOf(pair: Fields): readonly [string, unknown] {
+function decodeAttribute(pair: Fields): readonly [string, unknown] {
   const [value] = pair.messages(2);
   const flag = value?.number(2);
   return [pair.text(1), flag === undefined ? (value?.number(3) ?? value?.text(1)) : flag === 1n];

@@ -10,10 +10,10 @@ const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const PARENT = "b7ad6b7169203331";
 const SAMPLED = { metadata: { traceparent: `00-${TRACE}-${PARENT}-01` } };
 /** What etcd says of the connection, and Kvorum does not. */
-const ADDRESSES = /^(net\.sock|server)\./;
+const CONNECTION_ATTRIBUTES = /^(net\.sock|server)\./;
 
 /** Runs a lone member that traces while a client does something, and stops it. Resolves with its log. */
-async function whileTracing(
+async function runWithTracing(
   server: string,
   flags: readonly string[],
   work: (client: Client) => Promise<unknown>,
@@ -31,7 +31,7 @@ async function whileTracing(
   return cluster.member(0).lastLog(100);
 }
 
-async function spansOf(
+async function collectSpans(
   server: string,
   rate: number,
   work: (client: Client) => Promise<unknown>,
@@ -43,7 +43,7 @@ async function spansOf(
     "instance-id": "one",
     "sampling-rate": rate,
   };
-  await whileTracing(
+  await runWithTracing(
     server,
     Object.entries(flags).map(([name, value]) => `--distributed-tracing-${name}=${String(value)}`),
     work,
@@ -51,7 +51,7 @@ async function spansOf(
   return collector.spans;
 }
 
-async function everyOperation({ kv, lease, watch, cluster }: Client, hasRangeStream: boolean): Promise<void> {
+async function runAllOperations({ kv, lease, watch, cluster }: Client, hasRangeStream: boolean): Promise<void> {
   const [key, rangeEnd] = [bytes("a"), bytes("z")];
   await lease.leaseGrant({ ID: 5n, TTL: 60n }, SAMPLED);
   await kv.put({ key, value: bytes("secret") }, SAMPLED);
@@ -78,12 +78,12 @@ async function everyOperation({ kv, lease, watch, cluster }: Client, hasRangeStr
 }
 
 /** Without what differs from run to run. */
-function outline(spans: readonly CollectedSpan[]): readonly string[] {
+function describeSpans(spans: readonly CollectedSpan[]): readonly string[] {
   const names = new Map(spans.map(({ id, name }) => [id, name]));
   return spans
     .map(({ name, traceId, parentId, kind, hasFailed, attributes }) => {
-      const shown = Object.entries(attributes).filter(([key]) => !ADDRESSES.test(key));
-      const texts = shown.map(([key, value]) => `${key}=${typeof value} ${String(value)}`).toSorted();
+      const comparedAttributes = Object.entries(attributes).filter(([key]) => !CONNECTION_ATTRIBUTES.test(key));
+      const texts = comparedAttributes.map(([key, value]) => `${key}=${typeof value} ${String(value)}`).toSorted();
       return [name, traceId, names.get(parentId) ?? parentId, kind, hasFailed, ...texts].join(", ");
     })
     .toSorted();
@@ -93,14 +93,14 @@ test.each([
   ["etcd", "source", 12],
   ["etcd-3.7", "kvorum", 25],
 ])("calls within a client's trace have the spans that they have at %s", async (theirs, ours, count) => {
-  const work = (client: Client): Promise<void> => everyOperation(client, theirs === "etcd-3.7");
-  const [expected, found] = await Promise.all([spansOf(theirs, 0, work), spansOf(ours, 0, work)]);
-  expect(outline(found)).toEqual(outline(expected));
-  expect(found).toHaveLength(count);
+  const work = (client: Client): Promise<void> => runAllOperations(client, theirs === "etcd-3.7");
+  const [expected, actual] = await Promise.all([collectSpans(theirs, 0, work), collectSpans(ours, 0, work)]);
+  expect(describeSpans(actual)).toEqual(describeSpans(expected));
+  expect(actual).toHaveLength(count);
 });
 
 test("calls outside a trace are sampled by the rate, long keys are cut, and large ids are exact", async () => {
-  const spans = await spansOf("kvorum", 1_000_000, async ({ kv, lease }) => {
+  const spans = await collectSpans("kvorum", 1_000_000, async ({ kv, lease }) => {
     await kv.put({ key: bytes("k".repeat(100_000)) });
     await kv.put({ key: bytes("refused") }, { metadata: { traceparent: `00-${TRACE}-${PARENT}-00` } });
     await lease.leaseGrant({ ID: 2n ** 62n + 1n, TTL: 60n });
@@ -111,7 +111,7 @@ test("calls outside a trace are sampled by the rate, long keys are cut, and larg
 });
 
 test("a trace's state goes on with its spans, unless it is too long", async () => {
-  const spans = await spansOf("kvorum", 0, async ({ cluster }) => {
+  const spans = await collectSpans("kvorum", 0, async ({ cluster }) => {
     for (const tracestate of ["a=1", `a=1${",b=2".repeat(200)}`])
       await cluster.memberList({}, { metadata: { ...SAMPLED.metadata, tracestate } });
   });
@@ -121,6 +121,6 @@ test("a trace's state goes on with its spans, unless it is too long", async () =
 test("a member serves and stops without its collector, and says that spans are lost", async () => {
   const [port] = await freePorts(1);
   const flags = [`--distributed-tracing-address=127.0.0.1:${String(port)}`];
-  const log = await whileTracing("kvorum", flags, ({ kv }) => kv.put({ key: bytes("a") }, SAMPLED));
+  const log = await runWithTracing("kvorum", flags, ({ kv }) => kv.put({ key: bytes("a") }, SAMPLED));
   expect(log).toMatch(/ECONNREFUSED.*failed to send spans/);
 });

@@ -5,20 +5,20 @@ import { bytes } from "../../support/etcd-client.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** The header's revision and those of the events, of the first answers of a watch that begins in the past. */
-async function answers(endpoint: string): Promise<readonly unknown[]> {
+async function firstResponses(endpoint: string): Promise<readonly unknown[]> {
   const client = new Client({ endpoints: [endpoint] });
   for (const key of ["a", "b", "a", "c", "d"]) await client.kv.put({ key: bytes(key) });
   const watch = client.watch.watch();
   const value = { key: bytes("a"), startRevision: 2n };
   await watch.send({ requestUnion: { case: "createRequest", value } });
-  const seen: unknown[] = [];
+  const responses: unknown[] = [];
   for await (const { header, created, events } of watch) {
-    seen.push({ revision: header?.revision, created, events: events.map(({ kv }) => kv?.modRevision) });
-    if (seen.length === 2) await client.kv.put({ key: bytes("a") });
-    if (seen.length === 3) break;
+    responses.push({ revision: header?.revision, created, events: events.map(({ kv }) => kv?.modRevision) });
+    if (responses.length === 2) await client.kv.put({ key: bytes("a") });
+    if (responses.length === 3) break;
   }
   client.close();
-  return seen;
+  return responses;
 }
 
 test("events of the past come with the present revision in their header, later ones with their own", async () => {
@@ -28,33 +28,33 @@ test("events of the past come with the present revision in their header, later o
     { revision: 6n, created: false, events: [2n, 4n] },
     { revision: 7n, created: false, events: [7n] },
   ];
-  expect(await answers(theirs.endpoint)).toEqual(expected);
-  expect(await answers(ours.endpoint)).toEqual(expected);
+  expect(await firstResponses(theirs.endpoint)).toEqual(expected);
+  expect(await firstResponses(ours.endpoint)).toEqual(expected);
 });
 
 /** How many events each answer brings of a watch over ten large ones of the past. */
-async function eventsPerAnswer(endpoint: string): Promise<readonly number[]> {
+async function eventsPerResponse(endpoint: string): Promise<readonly number[]> {
   const client = new Client({ endpoints: [endpoint] });
   for (let i = 0; i < 10; i++) await client.kv.put({ key: bytes("large"), value: new Uint8Array(200_000) });
   const watch = client.watch.watch();
   await watch.send({ requestUnion: { case: "createRequest", value: { key: bytes("large"), startRevision: 1n } } });
-  const seen: number[] = [];
+  const eventCounts: number[] = [];
   for await (const { created, events } of watch) {
-    if (!created) seen.push(events.length);
-    if (seen.reduce((sum, count) => sum + count, 0) >= 10) break;
+    if (!created) eventCounts.push(events.length);
+    if (eventCounts.reduce((sum, count) => sum + count, 0) >= 10) break;
   }
   client.close();
-  return seen;
+  return eventCounts;
 }
 
 test("two megabytes of history come in one answer to whoever has not asked for fragments", async () => {
   const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  expect(await eventsPerAnswer(theirs.endpoint)).toEqual([10]);
-  expect(await eventsPerAnswer(ours.endpoint)).toEqual([10]);
+  expect(await eventsPerResponse(theirs.endpoint)).toEqual([10]);
+  expect(await eventsPerResponse(ours.endpoint)).toEqual([10]);
 });
 
 /** What is said of a watcher that compaction has ended, while its client goes on as if it had not. */
-async function afterCompaction(endpoint: string): Promise<readonly unknown[]> {
+async function responsesAfterCompaction(endpoint: string): Promise<readonly unknown[]> {
   const client = new Client({ endpoints: [endpoint] });
   for (const value of ["1", "2", "3"]) await client.kv.put({ key: bytes("a"), value: bytes(value) });
   await client.kv.compact({ revision: 4n });
@@ -66,11 +66,11 @@ async function afterCompaction(endpoint: string): Promise<readonly unknown[]> {
   const cancel = (): Promise<unknown> =>
     watch.send({ requestUnion: { case: "cancelRequest", value: { watchId: 7n } } });
   const steps = [() => createWatcher(0n), cancel, cancel, () => createWatcher(0n), cancel];
-  const seen: unknown[] = [];
+  const responses: unknown[] = [];
   await createWatcher(2n);
   for await (const { watchId, created, canceled, compactRevision, cancelReason } of watch) {
-    seen.push({ watchId, created, canceled, compactRevision, cancelReason });
-    if (created && !canceled && seen.length === 1) continue;
+    responses.push({ watchId, created, canceled, compactRevision, cancelReason });
+    if (created && !canceled && responses.length === 1) continue;
     const step = steps.shift();
     if (!step) break;
     await step();
@@ -78,12 +78,12 @@ async function afterCompaction(endpoint: string): Promise<readonly unknown[]> {
     if (steps.length === 2) await steps.shift()?.();
   }
   client.close();
-  return seen;
+  return responses;
 }
 
 test("a watcher that compaction has ended keeps its id until its client cancels it", async () => {
   const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const expected = await afterCompaction(theirs.endpoint);
+  const expected = await responsesAfterCompaction(theirs.endpoint);
   expect(expected).toContainEqual(expect.objectContaining({ compactRevision: 4n }));
-  expect(await afterCompaction(ours.endpoint)).toEqual(expected);
+  expect(await responsesAfterCompaction(ours.endpoint)).toEqual(expected);
 });

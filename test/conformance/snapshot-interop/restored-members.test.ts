@@ -14,7 +14,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const SNAPSHOTS = ["first", "users", "later"] as const;
 type Snapshot = (typeof SNAPSHOTS)[number];
 
-const saved = forAll(async () => {
+const snapshotFolder = forAll(async () => {
   const folder = tempFolder();
   const server = await startKvorum(join(folder, "data"));
   const save = (name: Snapshot): unknown => server.etcdctl("snapshot", "save", join(folder, name));
@@ -31,16 +31,16 @@ const saved = forAll(async () => {
 type Restore = readonly [snapshot: Snapshot, ...flags: string[]] | undefined;
 
 /** Three members, each restored in its own way; undefined: begun without data. */
-async function restored(...restores: readonly Restore[]): Promise<Cluster> {
+async function restoreCluster(...restores: readonly Restore[]): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: restores.length });
   onTestFinished(() => cluster.destroy());
   const initial = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-  for (const [at, restore] of restores.entries()) {
+  for (const [index, restore] of restores.entries()) {
     if (!restore) continue;
-    const { name, peerUrl, dataDir } = cluster.member(at);
+    const { name, peerUrl, dataDir } = cluster.member(index);
     const [snapshot, ...flags] = restore;
-    const file = join(saved(), snapshot);
-    const own = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initial];
+    const file = join(snapshotFolder(), snapshot);
+    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initial];
     const { status, stderr } = kvorumTool(
       "etcdutl",
       "snapshot",
@@ -48,7 +48,7 @@ async function restored(...restores: readonly Restore[]): Promise<Cluster> {
       file,
       "--data-dir",
       dataDir,
-      ...own,
+      ...memberFlags,
       ...flags,
     );
     expect(status, stderr).toBe(0);
@@ -56,7 +56,7 @@ async function restored(...restores: readonly Restore[]): Promise<Cluster> {
   return cluster;
 }
 
-async function hashes(members: readonly ClusterMember[]): Promise<readonly (number | undefined)[]> {
+async function hashesAfterWrite(members: readonly ClusterMember[]): Promise<readonly (number | undefined)[]> {
   await members[0]!.client.put("after", "");
   return Promise.all(
     members.map(async ({ client }) => {
@@ -66,17 +66,17 @@ async function hashes(members: readonly ClusterMember[]): Promise<readonly (numb
   );
 }
 
-const A: Restore = ["first"];
+const FIRST: Restore = ["first"];
 const BUMP = ["--bump-revision", "1000", "--mark-compacted"] as const;
 
 test.each<[string, Restore, Restore]>([
-  ["a newer snapshot", A, ["later"]],
-  ["an older snapshot", ["later"], A],
-  ["a snapshot of the same revision without the users", ["users"], A],
-  ["a revision that was not bumped", ["first", ...BUMP], A],
-  ["no data", A, undefined],
-])("a member with %s ends and says why, the others go on", async (_, right, wrong) => {
-  const cluster = await restored(right, right, wrong);
+  ["a newer snapshot", FIRST, ["later"]],
+  ["an older snapshot", ["later"], FIRST],
+  ["a snapshot of the same revision without the users", ["users"], FIRST],
+  ["a revision that was not bumped", ["first", ...BUMP], FIRST],
+  ["no data", FIRST, undefined],
+])("a member with %s ends and says why, the others go on", async (_, majorityRestore, differentRestore) => {
+  const cluster = await restoreCluster(majorityRestore, majorityRestore, differentRestore);
   const members = [cluster.member(0), cluster.member(1)];
   await Promise.all(
     members.map((member) => {
@@ -84,38 +84,45 @@ test.each<[string, Restore, Restore]>([
       return member.ready();
     }),
   );
-  expect(new Set(await hashes(members)).size).toBe(1);
-  const odd = cluster.member(2);
-  odd.start();
-  await odd.ended();
-  expect(odd.exit).toBe(1);
-  expect(odd.lastLog()).toContain("started from different initial data");
-  expect(new Set(await hashes(members)).size).toBe(1);
+  expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
+  const differentMember = cluster.member(2);
+  differentMember.start();
+  await differentMember.ended();
+  expect(differentMember.exit).toBe(1);
+  expect(differentMember.lastLog()).toContain("started from different initial data");
+  expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
 });
 
 test("restores of one snapshot make one cluster, which takes in another member", async () => {
-  const cluster = await restored(["users"], ["users"], ["users"]);
+  const cluster = await restoreCluster(["users"], ["users"], ["users"]);
   await cluster.start();
-  expect(new Set(await hashes(cluster.members)).size).toBe(1);
+  expect(new Set(await hashesAfterWrite(cluster.members)).size).toBe(1);
   const driver = new MembershipDriver(cluster);
   await driver.promote(await driver.addLearner());
-  expect(new Set(await hashes(cluster.members)).size).toBe(1);
+  expect(new Set(await hashesAfterWrite(cluster.members)).size).toBe(1);
 });
 
 test("members that etcd and Kvorum have restored, each its own, make one cluster", async () => {
   const ports = await freePorts(6);
-  const places = ["etcd", "source", "etcd"].map((kind, at) => ({
+  const memberConfigs = ["etcd", "source", "etcd"].map((kind, index) => ({
     kind,
-    name: `m${String(at)}`,
-    peerUrl: `http://127.0.0.1:${String(ports[at])}`,
-    clientUrl: `http://127.0.0.1:${String(ports[at + 3])}`,
+    name: `m${String(index)}`,
+    peerUrl: `http://127.0.0.1:${String(ports[index])}`,
+    clientUrl: `http://127.0.0.1:${String(ports[index + 3])}`,
   }));
-  const initial = places.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+  const initial = memberConfigs.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   const folder = tempFolder();
-  const members = places.map(({ kind, name, peerUrl, clientUrl }) => {
-    const own = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initial];
-    const place = join(folder, name);
-    const restore = ["snapshot", "restore", join(saved(), "first"), "--data-dir", join(place, "data"), ...own];
+  const members = memberConfigs.map(({ kind, name, peerUrl, clientUrl }) => {
+    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initial];
+    const memberFolder = join(folder, name);
+    const restore = [
+      "snapshot",
+      "restore",
+      join(snapshotFolder(), "first"),
+      "--data-dir",
+      join(memberFolder, "data"),
+      ...memberFlags,
+    ];
     if (kind === "etcd") run(etcdBinary("etcdutl"), restore);
     else expect(kvorumTool("etcdutl", ...restore).status).toBe(0);
     const urls = [
@@ -126,8 +133,8 @@ test("members that etcd and Kvorum have restored, each its own, make one cluster
       "--advertise-client-urls",
       clientUrl,
     ];
-    const command = [...serverBinary(kind).command, "--data-dir", join(place, "data"), ...own, ...urls];
-    return new ClusterMember({ name, folder: place, clientUrl, peerUrl, listenPeerUrl: peerUrl, command });
+    const command = [...serverBinary(kind).command, "--data-dir", join(memberFolder, "data"), ...memberFlags, ...urls];
+    return new ClusterMember({ name, folder: memberFolder, clientUrl, peerUrl, listenPeerUrl: peerUrl, command });
   });
   onTestFinished(async () => {
     await Promise.all(members.map((member) => member.kill()));
@@ -135,5 +142,5 @@ test("members that etcd and Kvorum have restored, each its own, make one cluster
   });
   for (const member of members) member.start();
   await Promise.all(members.map((member) => member.ready()));
-  expect(new Set(await hashes(members)).size).toBe(1);
+  expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
 });

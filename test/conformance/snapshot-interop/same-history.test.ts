@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { answerOf, contentsOf } from "../../support/compared-answers.ts";
+import { comparableResponse, contentsOf } from "../../support/compared-answers.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
 import { RandomOperations } from "../../support/random-operations.ts";
 import { serverBinary } from "../../support/server-binary.ts";
@@ -14,13 +14,13 @@ const CHECK_EVERY = 500;
 async function hashes(client: Client, operations: RandomOperations): Promise<readonly string[]> {
   const { revision, compactedRevision } = operations;
   const middle = Math.floor((revision + compactedRevision) / 2);
-  const asked = [0, revision, revision - 1, middle, compactedRevision, compactedRevision + 1, revision + 1];
-  const answers: string[] = [];
-  for (const at of asked) {
-    const make = (): Promise<unknown> => client.maintenance.hashKV({ revision: BigInt(Math.max(0, at)) });
-    answers.push(`${at}: ${(await answerOf({ name: "hash", make }, client)).text}`);
+  const revisions = [0, revision, revision - 1, middle, compactedRevision, compactedRevision + 1, revision + 1];
+  const responses: string[] = [];
+  for (const targetRevision of revisions) {
+    const make = (): Promise<unknown> => client.maintenance.hashKV({ revision: BigInt(Math.max(0, targetRevision)) });
+    responses.push(`${targetRevision}: ${(await comparableResponse({ name: "hash", make }, client)).text}`);
   }
-  return answers;
+  return responses;
 }
 
 test.each([
@@ -40,7 +40,7 @@ test.each([
     let refused = 0;
     for (let i = 1; i <= OPERATIONS; i++) {
       const call = operations.next();
-      const [expected, actual] = await Promise.all([answerOf(call, etcd), answerOf(call, kvorum)]);
+      const [expected, actual] = await Promise.all([comparableResponse(call, etcd), comparableResponse(call, kvorum)]);
       expect(actual, `call ${i}: ${call.name}`).toEqual(expected);
       if (expected.revision === undefined) refused++;
       else operations.observe(expected.revision);

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { answerOf, contentsOf } from "../../support/compared-answers.ts";
+import { comparableResponse, contentsOf } from "../../support/compared-answers.ts";
 import { etcdBinary, run, startEtcd, startKvorum, startServer } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { goldenPath } from "../../support/golden.ts";
@@ -19,7 +19,7 @@ async function fillAndSave(
   const client = new Client({ endpoints: [server.endpoint] });
   const operations = new RandomOperations(seed);
   for (let i = 0; i < count; i++) {
-    const { revision } = await answerOf(operations.next(), client);
+    const { revision } = await comparableResponse(operations.next(), client);
     if (revision !== undefined) operations.observe(revision);
   }
   const file = join(tempFolder(), "saved.db");
@@ -29,7 +29,7 @@ async function fillAndSave(
   return { file, contents };
 }
 
-async function served(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
+async function readContents(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
   const client = new Client({ endpoints: [server.endpoint] });
   const contents = await contentsOf(client);
   client.close();
@@ -50,7 +50,7 @@ test("etcd serves what a snapshot of Kvorum holds", async () => {
   const dataDir = join(tempFolder(), "restored");
   run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE]);
   const etcd = await startEtcd(dataDir, ...START);
-  expect(await served(etcd)).toEqual(contents);
+  expect(await readContents(etcd)).toEqual(contents);
 });
 
 test("Kvorum serves what a snapshot of etcd holds, also after a restart", async () => {
@@ -60,7 +60,7 @@ test("Kvorum serves what a snapshot of etcd holds, also after a restart", async 
   expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE).status).toBe(0);
   for (let start = 0; start < 2; start++) {
     const kvorum = await startKvorum(dataDir, ...START);
-    expect(await served(kvorum)).toEqual(contents);
+    expect(await readContents(kvorum)).toEqual(contents);
     await kvorum.stop();
   }
 });
@@ -93,7 +93,7 @@ test("a snapshot of etcd 3.7 is 3.7 again in a member of 3.7, whose own snapshot
   // The etcdutl of 3.6 leaves the version as it is, like that of 3.7.
   expect(run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"])).toContain('"version":"3.7.0"');
   run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", theirs, ...RESTORE]);
-  expect(await served(await start37("etcd-3.7", theirs))).toEqual(contents);
+  expect(await readContents(await start37("etcd-3.7", theirs))).toEqual(contents);
 });
 
 test("a bumped revision is the same after a restore by etcdutl and by ours", async () => {
@@ -104,20 +104,20 @@ test("a bumped revision is the same after a restore by etcdutl and by ours", asy
   run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", theirs, ...RESTORE, ...bump]);
   const restored = kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", ours, ...RESTORE, ...bump);
   expect(restored.status).toBe(0);
-  const theirMember = await startEtcd(theirs, ...START);
-  const expected = await settled(theirMember);
-  await theirMember.stop();
-  expect(await settled(await startKvorum(ours, ...START))).toEqual(expected);
+  const etcdMember = await startEtcd(theirs, ...START);
+  const expected = await contentsAfterCompaction(etcdMember);
+  await etcdMember.stop();
+  expect(await contentsAfterCompaction(await startKvorum(ours, ...START))).toEqual(expected);
 });
 
 /** A restored member compacts in the background when it starts. */
-async function settled(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
+async function contentsAfterCompaction(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
   const client = new Client({ endpoints: [server.endpoint] });
   const read = { key: Buffer.from("key/"), revision: 5n };
   await expect(client.kv.range(read)).rejects.toThrow("required revision has been compacted");
   await expect.poll(async () => (await client.maintenance.hashKV({})).hash === (await pauseAndHash(client))).toBe(true);
   client.close();
-  return served(server);
+  return readContents(server);
 }
 
 async function pauseAndHash(client: Client): Promise<number> {

@@ -13,7 +13,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 const [FE, FF, FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];
 
-async function clusterOf(server: string, flags: readonly string[] = []): Promise<Cluster> {
+async function createCluster(server: string, flags: readonly string[] = []): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
   onTestFinished(() => cluster.destroy());
   return cluster;
@@ -29,9 +29,9 @@ async function send({ clientUrl }: ClusterMember, method: string, hex: string): 
 }
 
 /** etcd 3.6 with a key, the users a, fe and ff, and the role fd, which a has. Whoever joins it needs a snapshot. */
-async function olderEtcd(): Promise<Cluster> {
+async function startEtcd36(): Promise<Cluster> {
   const snapshots = ["--snapshot-count=2", "--snapshot-catchup-entries=1"];
-  const cluster = await clusterOf("etcd", ["--strict-reconfig-check=false", "--bcrypt-cost=4", ...snapshots]);
+  const cluster = await createCluster("etcd", ["--strict-reconfig-check=false", "--bcrypt-cost=4", ...snapshots]);
   await cluster.start();
   const etcd = cluster.member(0);
   for (const name of ["61", "fe", "ff"]) await send(etcd, "UserAdd", `0a01${name}120161`);
@@ -41,7 +41,7 @@ async function olderEtcd(): Promise<Cluster> {
   return cluster;
 }
 
-async function heldBy({ client }: ClusterMember): Promise<object> {
+async function readContents({ client }: ClusterMember): Promise<object> {
   return {
     keys: (await client.range({ key: bytes("k") }, 10_000)).count,
     users: (await client.call(Auth.method.userList, {})).users,
@@ -50,26 +50,30 @@ async function heldBy({ client }: ClusterMember): Promise<object> {
   };
 }
 
-const ALL = { keys: 1n, users: ["a", FE, FF], roles: [FD], granted: [FD] };
+const FULL_CONTENTS = { keys: 1n, users: ["a", FE, FF], roles: [FD], granted: [FD] };
 
-function warningsOf({ logPath }: ClusterMember): unknown[] {
+function readWarnings({ logPath }: ClusterMember): unknown[] {
   const lines = readFileSync(logPath, "utf8").split("\n");
   return lines.filter((line) => line.includes("not valid UTF-8")).map((line): unknown => JSON.parse(line));
 }
 
 const WARNING = { level: "warn", users: [FE, FF], roles: [FD] };
 
-function saved({ clientUrl }: ClusterMember): string {
+function saveSnapshot({ clientUrl }: ClusterMember): string {
   const file = join(tempFolder(), "saved.db");
   run(etcdBinary("etcdctl"), ["--endpoints", clientUrl, "snapshot", "save", file]);
   return file;
 }
 
-async function restored(server: "source-3.7" | "etcd-3.7", file: string): Promise<ClusterMember> {
-  const member = (await clusterOf(server)).member(0);
+async function restoreAndStart(server: "source-3.7" | "etcd-3.7", file: string): Promise<ClusterMember> {
+  const member = (await createCluster(server)).member(0);
   const { name, dataDir, peerUrl } = member;
-  const place = [`--name=${name}`, `--initial-cluster=${name}=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`];
-  const args = ["snapshot", "restore", file, `--data-dir=${dataDir}`, ...place];
+  const memberFlags = [
+    `--name=${name}`,
+    `--initial-cluster=${name}=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+  ];
+  const args = ["snapshot", "restore", file, `--data-dir=${dataDir}`, ...memberFlags];
   if (server === "etcd-3.7") run(etcdBinary("etcdutl"), args);
   else expect(kvorumTool("etcdutl", ...args)).toMatchObject({ status: 0 });
   member.start();
@@ -77,35 +81,35 @@ async function restored(server: "source-3.7" | "etcd-3.7", file: string): Promis
 }
 
 test("a snapshot with names that are not UTF-8, which ends etcd 3.7, is served, and is fit for it once they are deleted", async () => {
-  const file = saved((await olderEtcd()).member(0));
-  const ours = await restored("source-3.7", file);
+  const file = saveSnapshot((await startEtcd36()).member(0));
+  const ours = await restoreAndStart("source-3.7", file);
   await ours.ready();
-  expect(await heldBy(ours)).toEqual(ALL);
-  expect(warningsOf(ours)).toMatchObject([WARNING]);
-  const theirs = await restored("etcd-3.7", file);
+  expect(await readContents(ours)).toEqual(FULL_CONTENTS);
+  expect(readWarnings(ours)).toMatchObject([WARNING]);
+  const theirs = await restoreAndStart("etcd-3.7", file);
   await expect(theirs.ready()).rejects.toThrow("ended");
   expect(readFileSync(theirs.logPath, "utf8")).toContain("failed to unmarshal 'authpb.User'");
 
   for (const name of [FE, FF]) await ours.client.call(Auth.method.userDelete, { name });
   await ours.client.call(Auth.method.roleDelete, { role: FD });
-  const mended = await restored("etcd-3.7", saved(ours));
-  await mended.ready();
-  expect(await heldBy(mended)).toEqual({ keys: 1n, users: ["a"], roles: [], granted: [] });
+  const repaired = await restoreAndStart("etcd-3.7", saveSnapshot(ours));
+  await repaired.ready();
+  expect(await readContents(repaired)).toEqual({ keys: 1n, users: ["a"], roles: [], granted: [] });
 });
 
 test("a member that is sent such a snapshot goes on with etcd 3.6, also after a restart", async () => {
-  const cluster = await olderEtcd();
+  const cluster = await startEtcd36();
   const driver = new MembershipDriver(cluster);
   const ours = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });
   await ours.logged("applied snapshot");
   await driver.promote(ours);
-  expect(await heldBy(ours)).toEqual(ALL);
-  expect(warningsOf(ours)).toMatchObject([WARNING]);
+  expect(await readContents(ours)).toEqual(FULL_CONTENTS);
+  expect(readWarnings(ours)).toMatchObject([WARNING]);
 
   await send(cluster.member(0), "UserGrantRole", "0a01fe1201fd");
   await send(cluster.member(0), "UserDelete", "0a01ff");
   await ours.stop();
   await cluster.start();
-  await expect.poll(() => heldBy(ours)).toEqual({ ...ALL, users: ["a", FE] });
+  await expect.poll(() => readContents(ours)).toEqual({ ...FULL_CONTENTS, users: ["a", FE] });
   expect((await ours.client.call(Auth.method.userGet, { name: FE })).roles).toEqual([FD]);
 });

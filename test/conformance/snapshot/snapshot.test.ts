@@ -73,7 +73,7 @@ test("etcd checks, serves and compacts a snapshot with large leaves and unused p
     putRow(i + 2, `key${i % 7001}`, Buffer.from(`${i}`.padEnd(i % 2000))),
   );
   const slices = () => slicesOf([...rows, ...metaRows()]);
-  const found = [];
+  const results = [];
   for (const path of [await writeSnapshot(slices), await writeSnapshot(slices, layOutByTotals)]) {
     const [theirs, ours] = await statuses(path);
     expect(ours).toEqual(theirs);
@@ -84,10 +84,10 @@ test("etcd checks, serves and compacts a snapshot with large leaves and unused p
     const saved = join(tempFolder(), "saved.db");
     etcd.etcdctl("snapshot", "save", saved);
     expect((await statuses(saved))[0]).toMatchObject({ revision: 20_003, totalKey: 5891 });
-    found.push([etcd.etcdctl("get", "key7"), etcdutl("hashkv", saved)]);
+    results.push([etcd.etcdctl("get", "key7"), etcdutl("hashkv", saved)]);
     await etcd.stop();
   }
-  expect(found[1]).toEqual(found[0]);
+  expect(results[1]).toEqual(results[0]);
 });
 
 test("a snapshot of a live etcd database file is read where pages are out of order", async () => {

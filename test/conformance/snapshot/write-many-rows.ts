@@ -14,24 +14,24 @@ function anonymousMiB(): number {
   return Math.round(Number(match?.[1]) / 1024);
 }
 
-let highest = 0;
+let peakMiB = 0;
 
 async function* slices(): AsyncGenerator<readonly SnapshotRow[]> {
   for (let main = 2; main < Number(count) + 2; main += SLICE_ROWS) {
     yield Array.from({ length: SLICE_ROWS }, (_, i) =>
       putRow(main + i, `key${main + i}`, new Uint8Array(VALUE_BYTES).fill(i)),
     );
-    highest = Math.max(highest, anonymousMiB());
+    peakMiB = Math.max(peakMiB, anonymousMiB());
   }
   yield metaRows();
 }
 
 // The rows themselves make garbage: once through without writing, so that what counts is the writer's memory.
 for await (const _ of slices());
-const before = highest;
-highest = 0;
+const baselineMiB = peakMiB;
+peakMiB = 0;
 const started = performance.now();
 await writeDatabase(nodeDisk, path, ETCD_BUCKETS, slices);
 await appendTrailer(nodeDisk, path);
-highest = Math.max(highest, anonymousMiB());
-writeSync(1, `${highest - before} ${Math.round(performance.now() - started)}`);
+peakMiB = Math.max(peakMiB, anonymousMiB());
+writeSync(1, `${peakMiB - baselineMiB} ${Math.round(performance.now() - started)}`);

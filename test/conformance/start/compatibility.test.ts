@@ -12,9 +12,9 @@ import {
   Maintenance,
   RangeRequest_SortTarget,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { answerOf } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/compared-answers.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
@@ -76,7 +76,7 @@ const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | 
   hasV2StoreMetrics: "etcd_debugging_store_writes_total",
 };
 
-function refusalOf(endpoint: string, method: string, hex: string): Promise<ServiceError | null> {
+function sendRawRequest(endpoint: string, method: string, hex: string): Promise<ServiceError | null> {
   const client = new GrpcClient(new URL(endpoint).host, credentials.createInsecure());
   onTestFinished(() => client.close());
   return new Promise((resolve) => {
@@ -84,42 +84,42 @@ function refusalOf(endpoint: string, method: string, hex: string): Promise<Servi
   });
 }
 
-async function versionsAt(url: string): Promise<unknown> {
+async function fetchVersions(url: string): Promise<unknown> {
   return (await fetch(`${url}/version`)).json();
 }
 
 async function expectVersion(urls: readonly string[], version: string): Promise<void> {
   for (const url of urls)
-    await expect.poll(() => versionsAt(url)).toMatchObject({ etcdcluster: version, storage: version });
+    await expect.poll(() => fetchVersions(url)).toMatchObject({ etcdcluster: version, storage: version });
 }
 
-async function answersOf(server: string, version: string): Promise<readonly string[]> {
+async function collectResponses(server: string, version: string): Promise<readonly string[]> {
   const { endpoint } = await startServer(serverBinary(server).command, tempFolder());
   await expectVersion([endpoint], version);
   const client = new Client({ endpoints: [endpoint] });
   onTestFinished(() => client.close());
-  const answers = [JSON.stringify(await versionsAt(endpoint))];
+  const responses = [JSON.stringify(await fetchVersions(endpoint))];
   for (const [name, make] of Object.entries(CALLS))
-    answers.push(`${name}: ${(await answerOf({ name, make }, client)).text}`);
-  const refusal = await refusalOf(endpoint, "KV/Range", "ffffff");
+    responses.push(`${name}: ${(await comparableResponse({ name, make }, client)).text}`);
+  const error = await sendRawRequest(endpoint, "KV/Range", "ffffff");
   // Some builds of that library write a blank that does not break.
-  answers.push(`no message: ${String(refusal?.details.replace("\u00A0", " "))}`);
+  responses.push(`no message: ${String(error?.details.replace("\u00A0", " "))}`);
   const metrics = await (await fetch(`${endpoint}/metrics`)).text();
   for (const family of [SHOWN_BY.hasLatencyMetrics, SHOWN_BY.hasV2StoreMetrics])
-    answers.push(`${family}: ${String(metrics.includes(`# TYPE ${family} `))}`);
-  return answers;
+    responses.push(`${family}: ${String(metrics.includes(`# TYPE ${family} `))}`);
+  return responses;
 }
 
 test("where etcd 3.6 and 3.7 differ, a member answers as the one that it stands in for", async () => {
   const [older, ourOlder, newer, ourNewer] = await Promise.all([
-    answersOf("etcd", "3.6.0"),
-    answersOf("source", "3.6.0"),
-    answersOf("etcd-3.7", "3.7.0"),
-    answersOf("source-3.7", "3.7.0"),
+    collectResponses("etcd", "3.6.0"),
+    collectResponses("source", "3.6.0"),
+    collectResponses("etcd-3.7", "3.7.0"),
+    collectResponses("source-3.7", "3.7.0"),
   ]);
   expect(ourOlder).toEqual(older);
   expect(ourNewer).toEqual(newer);
-  const changed = newer.filter((answer) => !older.includes(answer)).map((answer) => answer.split(":")[0]);
+  const changed = newer.filter((response) => !older.includes(response)).map((response) => response.split(":")[0]);
   expect(changed).toEqual(expect.arrayContaining(Object.values(SHOWN_BY)));
   expect(changed).toHaveLength(12);
 });
@@ -128,13 +128,13 @@ test.each([
   ["KV/Range", "ffffff", "proto: cannot parse invalid wire-format data"],
   ["Auth/UserAdd", "0a01ff120161", "string field contains invalid UTF-8"],
   ["Cluster/MemberAdd", "0a01ff", "string field contains invalid UTF-8"],
-])("%s refuses the bytes %s in the words of etcd 3.7", async (method, hex, words) => {
+])("%s refuses the bytes %s in the words of etcd 3.7", async (method, hex, message) => {
   const { endpoint } = await startServer(serverBinary("source-3.7").command, tempFolder());
-  const error = await refusalOf(endpoint, method, hex);
-  expect(error).toMatchObject({ code: 13, details: `grpc: error unmarshalling request: ${words}` });
+  const error = await sendRawRequest(endpoint, method, hex);
+  expect(error).toMatchObject({ code: 13, details: `grpc: error unmarshalling request: ${message}` });
 });
 
-async function lead(cluster: Cluster, member: ClusterMember): Promise<void> {
+async function moveLeader(cluster: Cluster, member: ClusterMember): Promise<void> {
   const targetID = await new MembershipDriver(cluster).idOf(member);
   await expect
     .poll(async () => (await cluster.leader()).client.call(Maintenance.method.moveLeader, { targetID }))
@@ -154,7 +154,7 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
   await cluster.start();
   const driver = new MembershipDriver(cluster);
   const join = async (server: string, sender: ClusterMember): Promise<ClusterMember> => {
-    await lead(cluster, sender);
+    await moveLeader(cluster, sender);
     const member = await driver.add({ isLearner: true, binary: serverBinary(server) });
     onTestFinished(() => member.kill());
     await member.logged("applied snapshot");
@@ -172,7 +172,7 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
   const [older, newer] = [await join("etcd", first), await join("etcd-3.7", first)];
   await driver.remove(await join("source", older));
   await restart("3.7");
-  for (const member of cluster.members) await lead(cluster, member);
+  for (const member of cluster.members) await moveLeader(cluster, member);
   expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
   await expectVersion(cluster.endpoints, "3.6.0");
 
@@ -187,13 +187,13 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
   await newer.client.call(Maintenance.method.downgrade, { action: Action.ENABLE, version: "3.6" }, 10_000);
   await expectVersion(cluster.endpoints, "3.6.0");
   await restart("3.6");
-  await lead(cluster, first);
+  await moveLeader(cluster, first);
   expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
 });
 
 async function streamsOfferedWithTls(server: string): Promise<number | undefined> {
-  const authority = await TestAuthority.make(tempFolder(), "streams");
-  const tls = { caFile: authority.caFile, ...(await authority.issue("member", ["127.0.0.1"])) };
+  const testCA = await TestCA.make(tempFolder(), "streams");
+  const tls = { caFile: testCA.caFile, ...(await testCA.issue("member", ["127.0.0.1"])) };
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, tls });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { seekingMember, type SeekingMember } from "../../support/seeking-member.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/seeking-member.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -14,21 +14,38 @@ const TOKEN = "8A591FAB";
 test.each(["source", "etcd"] as const)(
   "%s takes server-name in the configuration file, and asks the discovery service for its host's certificate all the same",
   async (server) => {
-    const authority = await TestAuthority.make(tempFolder(), "authority");
-    const cacert = authority.caFile;
-    const named = await startRegistry(await authority.issue("name", ["registry.test"]));
-    const placed = await startRegistry(await authority.issue("place", ["127.0.0.1"]));
-    for (const registry of [named, placed]) etcdctl(registry, "put", `/_etcd/registry/${TOKEN}/_config/size`, "1");
+    const ca = await TestCA.make(tempFolder(), "authority");
+    const cacert = ca.caFile;
+    const nameOnlyRegistry = await startRegistry(await ca.issue("name", ["registry.test"]));
+    const addressOnlyRegistry = await startRegistry(await ca.issue("place", ["127.0.0.1"]));
+    for (const registry of [nameOnlyRegistry, addressOnlyRegistry])
+      etcdctl(registry, "put", `/_etcd/registry/${TOKEN}/_config/size`, "1");
 
-    const misled = await fromFile({ server, registry: named, cacert, serverName: "registry.test" });
-    misled.start();
-    await misled.logged("retry connecting to discovery service");
-    await misled.kill();
-    const found = await fromFile({ server, registry: placed, cacert, serverName: "registry.test" });
-    found.start();
-    await found.ready();
-    await found.kill();
-    const members = etcdctl(placed, "get", `/_etcd/registry/${TOKEN}/members`, "--prefix", "--print-value-only");
+    const failingMember = await memberFromConfigFile({
+      server,
+      registry: nameOnlyRegistry,
+      cacert,
+      serverName: "registry.test",
+    });
+    failingMember.start();
+    await failingMember.logged("retry connecting to discovery service");
+    await failingMember.kill();
+    const workingMember = await memberFromConfigFile({
+      server,
+      registry: addressOnlyRegistry,
+      cacert,
+      serverName: "registry.test",
+    });
+    workingMember.start();
+    await workingMember.ready();
+    await workingMember.kill();
+    const members = etcdctl(
+      addressOnlyRegistry,
+      "get",
+      `/_etcd/registry/${TOKEN}/members`,
+      "--prefix",
+      "--print-value-only",
+    );
     expect(members.trim()).toMatch(/^found=http:\/\/127\.0\.0\.1:\d+$/);
   },
 );
@@ -49,14 +66,14 @@ async function startRegistry({ certFile, keyFile }: { certFile: string; keyFile:
 }
 
 interface Settings {
-  readonly server: SeekingMember["server"];
+  readonly server: DiscoveryMemberOptions["server"];
   readonly registry: string;
   readonly cacert: string;
   readonly serverName: string;
 }
 
 /** With a configuration file, all other flags are passed over. */
-async function fromFile({ server, registry, cacert, serverName }: Settings) {
+async function memberFromConfigFile({ server, registry, cacert, serverName }: Settings) {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${String(port)}`);
   const file = join(tempFolder(), "etcd.yml");
   writeFileSync(
@@ -79,5 +96,5 @@ discovery-config:
     secure: {cacert: ${cacert}, server-name: ${serverName}}
 `,
   );
-  return seekingMember({ server, name: "found", flags: [`--config-file=${file}`] });
+  return createDiscoveryMember({ server, name: "found", flags: [`--config-file=${file}`] });
 }

@@ -12,14 +12,18 @@ import { waitUntil } from "../../support/wait-until.ts";
 const TOKEN = "8A591FAB";
 
 /** Members that know the registry alone. The cluster's own flags come first: what is given later wins. */
-async function discover(registry: RunningEtcd, server: "source" | "etcd", size: number): Promise<Cluster> {
+async function createDiscoveryCluster(
+  registry: RunningEtcd,
+  server: "source" | "etcd",
+  size: number,
+): Promise<Cluster> {
   const flags = ["--initial-cluster=", `--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.endpoint}`];
   const cluster = await Cluster.create({ binary: serverBinary(server), size, flags });
   onTestFinished(() => cluster.destroy());
   return cluster;
 }
 
-function registered(registry: RunningEtcd): readonly string[] {
+function registeredMembers(registry: RunningEtcd): readonly string[] {
   const lines = registry.etcdctl("get", `/_etcd/registry/${TOKEN}/members`, "--prefix", "--print-value-only");
   return lines.trim().split("\n").toSorted();
 }
@@ -30,21 +34,23 @@ test.each(["source", "etcd"] as const)(
     const folder = tempFolder();
     const registry = await (server === "etcd" ? startKvorum(folder) : startEtcd(folder));
     registry.etcdctl("put", `/_etcd/registry/${TOKEN}/_config/size`, "3");
-    const cluster = await discover(registry, server, 3);
+    const cluster = await createDiscoveryCluster(registry, server, 3);
     await cluster.start();
     const etcdctl = (...args: string[]): string =>
       run(etcdBinary("etcdctl"), ["--endpoints", cluster.endpointsFlag, ...args]);
     expect(etcdctl("member", "list").trim().split("\n")).toHaveLength(3);
     etcdctl("put", "key", "value");
     expect(etcdctl("get", "key", "--print-value-only")).toBe("value\n");
-    expect(registered(registry)).toEqual(cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).toSorted());
+    expect(registeredMembers(registry)).toEqual(
+      cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).toSorted(),
+    );
 
     // There is no place for a fourth, and it says so.
-    const late = (await discover(registry, server, 1)).member(0);
-    late.start();
-    await late.ended();
-    expect(late.exit).toBe(1);
-    expect(late.lastLog()).toContain("discovery: cluster is full");
+    const extraMember = (await createDiscoveryCluster(registry, server, 1)).member(0);
+    extraMember.start();
+    await extraMember.ended();
+    expect(extraMember.exit).toBe(1);
+    expect(extraMember.lastLog()).toContain("discovery: cluster is full");
   },
 );
 
@@ -54,8 +60,12 @@ test("a member of ours and one of etcd's write themselves under the same key", a
     const registry = await startEtcd(tempFolder());
     registry.etcdctl("put", `/_etcd/registry/${TOKEN}/_config/size`, "1");
     const flags = ["--initial-advertise-peer-urls=http://127.0.0.1:4242", "--initial-cluster="];
-    const found = [`--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.endpoint}`];
-    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags: [...flags, ...found] });
+    const discoveryFlags = [`--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.endpoint}`];
+    const cluster = await Cluster.create({
+      binary: serverBinary(server),
+      size: 1,
+      flags: [...flags, ...discoveryFlags],
+    });
     onTestFinished(() => cluster.destroy());
     await cluster.start();
     keys.push(registry.etcdctl("get", `/_etcd/registry/${TOKEN}/members`, "--prefix"));
@@ -68,8 +78,8 @@ test("a configuration file says all about discovery in the same keys to both", a
   for (const server of ["source", "etcd"] as const) {
     const registry = await startEtcd(tempFolder());
     registry.etcdctl("put", `/_etcd/registry/${TOKEN}/_config/size`, "1");
-    for (const words of ["user add root:secret", "role add root", "user grant-role root root", "auth enable"]) {
-      registry.etcdctl(...words.split(" "));
+    for (const command of ["user add root:secret", "role add root", "user grant-role root root", "auth enable"]) {
+      registry.etcdctl(...command.split(" "));
     }
     const [client = 0, peer = 0] = await freePorts(2);
     const file = join(tempFolder(), "etcd.yml");
@@ -78,7 +88,7 @@ test("a configuration file says all about discovery in the same keys to both", a
     const member = spawn(program, [...args, "--config-file", file], { stdio: ["ignore", "ignore", "pipe"] });
     onTestFinished(() => void member.kill("SIGKILL"));
     let log = "";
-    member.stderr.on("data", (piece) => (log += String(piece)));
+    member.stderr.on("data", (chunk) => (log += String(chunk)));
     await waitUntil("the member serves", async () => {
       if (member.exitCode !== null) throw new Error(`it ended: ${log}`);
       return (await fetch(`http://127.0.0.1:${String(client)}/health`)).ok || undefined;
@@ -89,18 +99,22 @@ test("a configuration file says all about discovery in the same keys to both", a
   expect(keys[0]).toBe(keys[1]);
 });
 
-function configurationFile(at: { readonly client: number; readonly peer: number; readonly registry: string }): string {
+function configurationFile(settings: {
+  readonly client: number;
+  readonly peer: number;
+  readonly registry: string;
+}): string {
   return `
 name: found
 data-dir: ${tempFolder()}
-listen-client-urls: http://127.0.0.1:${String(at.client)}
-advertise-client-urls: http://127.0.0.1:${String(at.client)}
-listen-peer-urls: http://127.0.0.1:${String(at.peer)}
+listen-client-urls: http://127.0.0.1:${String(settings.client)}
+advertise-client-urls: http://127.0.0.1:${String(settings.client)}
+listen-peer-urls: http://127.0.0.1:${String(settings.peer)}
 initial-advertise-peer-urls: http://127.0.0.1:4242
 discovery-config:
   token: ${TOKEN}
   client:
-    endpoints: [${at.registry}]
+    endpoints: [${settings.registry}]
     request-timeout: 5000000000
     dial-timeout: 2000000000
     keepalive-time: 2000000000

@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import type { ClusterMember } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { NameServer } from "../../support/name-server.ts";
-import { seekingMember, type SeekingMember } from "../../support/seeking-member.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/seeking-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const DOMAIN = "kvorum.test";
 const SRV = [`--discovery-srv=${DOMAIN}`];
 
-interface Wanted {
-  readonly servers: readonly SeekingMember["server"][];
+interface DnsClusterOptions {
+  readonly servers: readonly DiscoveryMemberOptions["server"][];
   readonly service?: string;
   readonly scheme?: "http" | "https";
   readonly flags?: readonly string[];
@@ -19,21 +19,27 @@ interface Wanted {
 }
 
 /** Members whose peer URLs have names that a name server of the test's own knows, and that know its domain alone. */
-async function named({ servers, service = "etcd-server", scheme = "http", flags = SRV, wrapper = [] }: Wanted) {
+async function createDnsMembers({
+  servers,
+  service = "etcd-server",
+  scheme = "http",
+  flags = SRV,
+  wrapper = [],
+}: DnsClusterOptions) {
   const ports = await freePorts(servers.length);
-  const places = ports.map((port, i) => ({ host: `m${String(i)}.${DOMAIN}`, port }));
+  const targets = ports.map((port, i) => ({ host: `m${String(i)}.${DOMAIN}`, port }));
   const dns = await NameServer.start({
-    srv: { [`_${service}._tcp.${DOMAIN}`]: places },
-    a: Object.fromEntries(places.map(({ host }) => [host, "127.0.0.1"])),
+    srv: { [`_${service}._tcp.${DOMAIN}`]: targets },
+    a: Object.fromEntries(targets.map(({ host }) => [host, "127.0.0.1"])),
   });
   const members: ClusterMember[] = [];
-  for (const [i, { host, port }] of places.entries()) {
+  for (const [i, { host, port }] of targets.entries()) {
     const urls = [
       `--listen-peer-urls=${scheme}://127.0.0.1:${String(port)}`,
       `--initial-advertise-peer-urls=${scheme}://${host}:${String(port)}`,
     ];
     members.push(
-      await seekingMember({
+      await createDiscoveryMember({
         server: servers[i]!,
         name: `m${String(i)}`,
         flags: [...urls, ...flags],
@@ -41,10 +47,10 @@ async function named({ servers, service = "etcd-server", scheme = "http", flags 
       }),
     );
   }
-  return { members, places, dns: dns.server };
+  return { members, places: targets, dns: dns.server };
 }
 
-async function started(members: readonly ClusterMember[]): Promise<void> {
+async function startAll(members: readonly ClusterMember[]): Promise<void> {
   for (const member of members) member.start();
   await Promise.all(members.map((member) => member.ready()));
 }
@@ -73,38 +79,41 @@ test.each([
     service: "etcd-server-blue",
     flags: [...SRV, "--discovery-srv-name=blue"],
   },
-] satisfies readonly Wanted[])("members ($servers) found a cluster with those that DNS names", async (wanted) => {
-  const { members, places, dns } = await named(wanted);
-  await started(members);
-  const urls = places.map(({ host, port }) => `http://${host}:${String(port)}`);
-  expectOneCluster(members, urls);
-  expect(dns.questions).toContain(`33 _${wanted.service ?? "etcd-server"}._tcp.${DOMAIN}`);
+] satisfies readonly DnsClusterOptions[])(
+  "members ($servers) found a cluster with those that DNS names",
+  async (options) => {
+    const { members, places: targets, dns } = await createDnsMembers(options);
+    await startAll(members);
+    const urls = targets.map(({ host, port }) => `http://${host}:${String(port)}`);
+    expectOneCluster(members, urls);
+    expect(dns.questions).toContain(`33 _${options.service ?? "etcd-server"}._tcp.${DOMAIN}`);
 
-  // Later the log says who they are.
-  for (const member of members) await member.stop();
-  const before = dns.questions.length;
-  await started(members);
-  expectOneCluster(members, urls);
-  expect(dns.questions.slice(before).filter((question) => question.startsWith("33 "))).toEqual([]);
-});
+    // Later the log says who they are.
+    for (const member of members) await member.stop();
+    const before = dns.questions.length;
+    await startAll(members);
+    expectOneCluster(members, urls);
+    expect(dns.questions.slice(before).filter((query) => query.startsWith("33 "))).toEqual([]);
+  },
+);
 
 test("members that DNS named over https show the domain's certificate to each other", async () => {
   const folder = tempFolder();
-  const authority = await TestAuthority.make(folder, "machine");
+  const ca = await TestCA.make(folder, "machine");
   // Without the names of the hosts.
-  const { certFile, keyFile } = await authority.issue("peers", [DOMAIN]);
-  const trusted = ["env", `SSL_CERT_FILE=${authority.caFile}`];
-  const { members, places } = await named({
+  const { certFile, keyFile } = await ca.issue("peers", [DOMAIN]);
+  const trustWrapper = ["env", `SSL_CERT_FILE=${ca.caFile}`];
+  const { members, places: targets } = await createDnsMembers({
     servers: ["source", "etcd"],
     service: "etcd-server-ssl",
     scheme: "https",
     flags: [...SRV, `--peer-cert-file=${certFile}`, `--peer-key-file=${keyFile}`],
-    wrapper: trusted,
+    wrapper: trustWrapper,
   });
-  await started(members);
+  await startAll(members);
   expectOneCluster(
     members,
-    places.map(({ host, port }) => `https://${host}:${String(port)}`),
+    targets.map(({ host, port }) => `https://${host}:${String(port)}`),
   );
 });
 
@@ -114,20 +123,20 @@ test.each(["source", "etcd"] as const)("%s whom DNS does not know ends, and says
     a: { [`other.${DOMAIN}`]: "127.0.0.1" },
   });
   const flags = ["--initial-advertise-peer-urls=http://127.0.0.1:4242", ...SRV];
-  const stranger = await seekingMember({ server, name: "stranger", flags, wrapper });
-  stranger.start();
-  await stranger.ended();
-  expect(stranger.exit).toBe(1);
-  expect(stranger.lastLog()).toMatch(/cannot find local etcd member \\"stranger\\" in SRV records/);
+  const unlistedMember = await createDiscoveryMember({ server, name: "stranger", flags, wrapper });
+  unlistedMember.start();
+  await unlistedMember.ended();
+  expect(unlistedMember.exit).toBe(1);
+  expect(unlistedMember.lastLog()).toMatch(/cannot find local etcd member \\"stranger\\" in SRV records/);
 
-  const lost = await seekingMember({
+  const wrongDomainMember = await createDiscoveryMember({
     server,
     name: "lost",
     flags: [flags[0]!, "--discovery-srv=nowhere.test"],
     wrapper,
   });
-  lost.start();
-  await lost.ended();
-  expect(lost.exit).toBe(1);
-  expect(lost.lastLog()).toMatch(/error querying DNS SRV records for _etcd-server/);
+  wrongDomainMember.start();
+  await wrongDomainMember.ended();
+  expect(wrongDomainMember.exit).toBe(1);
+  expect(wrongDomainMember.lastLog()).toMatch(/error querying DNS SRV records for _etcd-server/);
 });

@@ -5,34 +5,34 @@ import { expect, test } from "vitest";
 import { etcd37, etcdWithV2 } from "../../../tools/etcd-binaries.ts";
 import { etcdBinary, startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
-import { ANY_PORTS, folderContents, startToEnd } from "../../support/refused-start.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const GET = ["get", "key", "--print-value-only"];
 
 /** Restores with Kvorum's etcdutl and returns the new data dir. */
-function restored(source: string, ...flags: readonly string[]): string {
+function restoreToNewDir(source: string, ...flags: readonly string[]): string {
   const dataDir = join(tempFolder(), "data");
   expect(kvorumTool("etcdutl", "snapshot", "restore", source, "--data-dir", dataDir, ...flags).status).toBe(0);
   return dataDir;
 }
 
-function everyName(folder: string): readonly string[] {
+function listFiles(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: "utf8" }).toSorted();
 }
 
 test("etcd 3.5, 3.6 and 3.7 refuse a data dir that Kvorum has started on or restored, and change nothing", async () => {
-  const [started, file] = [tempFolder(), join(tempFolder(), "snapshot.db")];
-  const member = await startKvorum(started);
+  const [usedDataDir, file] = [tempFolder(), join(tempFolder(), "snapshot.db")];
+  const member = await startKvorum(usedDataDir);
   member.etcdctl("put", "key", "ours");
   member.etcdctl("snapshot", "save", file);
   await member.stop();
-  for (const dataDir of [started, restored(file)]) {
+  for (const dataDir of [usedDataDir, restoreToNewDir(file)]) {
     const before = folderContents(dataDir);
     for (const etcd of [etcdWithV2(), etcdBinary("etcd"), etcd37("etcd")]) {
-      const ended = spawnSync(etcd, ["--data-dir", dataDir, ...ANY_PORTS], { encoding: "utf8", timeout: 60_000 });
-      expect(ended.stderr).toContain("member/snap/db: is a directory");
-      expect(ended.status).toBeGreaterThan(0);
+      const result = spawnSync(etcd, ["--data-dir", dataDir, ...ANY_PORTS], { encoding: "utf8", timeout: 60_000 });
+      expect(result.stderr).toContain("member/snap/db: is a directory");
+      expect(result.status).toBeGreaterThan(0);
     }
     expect(folderContents(dataDir)).toBe(before);
     expect(statSync(join(dataDir, "member/snap/db")).isFile()).toBe(false);
@@ -43,19 +43,19 @@ test("Kvorum refuses an older data dir of its own that etcd has written to, and 
   const [first, file] = [await startKvorum(tempFolder()), join(tempFolder(), "snapshot.db")];
   first.etcdctl("put", "key", "ours");
   first.etcdctl("snapshot", "save", file);
-  const dataDir = restored(file);
+  const dataDir = restoreToNewDir(file);
   // Older releases made no such directory.
   rmSync(join(dataDir, "member/snap/db"), { recursive: true });
   const etcd = await startEtcd(dataDir);
   etcd.etcdctl("put", "key", "theirs");
   await etcd.stop();
   const before = folderContents(dataDir);
-  const ended = startToEnd(dataDir, ...ANY_PORTS);
-  expect(ended.status).toBe(1);
-  expect(ended.last).toContain("etcd has written to it");
-  expect(ended.last).toContain(`etcdutl snapshot restore ${dataDir} --data-dir NEW`);
+  const result = runUntilExit(dataDir, ...ANY_PORTS);
+  expect(result.status).toBe(1);
+  expect(result.last).toContain("etcd has written to it");
+  expect(result.last).toContain(`etcdutl snapshot restore ${dataDir} --data-dir NEW`);
   expect(folderContents(dataDir)).toBe(before);
-  expect((await startKvorum(restored(dataDir))).etcdctl(...GET)).toBe("ours\n");
+  expect((await startKvorum(restoreToNewDir(dataDir))).etcdctl(...GET)).toBe("ours\n");
 });
 
 test("Kvorum creates nothing in etcd's data dir, and its advice moves the data of a stopped etcd", async () => {
@@ -63,13 +63,13 @@ test("Kvorum creates nothing in etcd's data dir, and its advice moves the data o
   const etcd = await startEtcd(dataDir);
   etcd.etcdctl("put", "key", "theirs");
   await etcd.stop();
-  const [names, contents] = [everyName(dataDir), folderContents(dataDir)];
-  const ended = startToEnd(dataDir, ...ANY_PORTS, "--listen-client-urls=https://127.0.0.1:0", "--auto-tls");
+  const [names, contents] = [listFiles(dataDir), folderContents(dataDir)];
+  const result = runUntilExit(dataDir, ...ANY_PORTS, "--listen-client-urls=https://127.0.0.1:0", "--auto-tls");
   const database = join(dataDir, "member/snap/db");
-  expect(ended.status).toBe(1);
-  expect(ended.last).toContain(`etcdutl snapshot restore ${database} --skip-hash-check`);
-  expect(ended.last).toMatch(/remove that member and add it again.*cleanly stopped etcd.*new cluster/);
-  const moved = restored(database, "--skip-hash-check");
-  expect([everyName(dataDir), folderContents(dataDir)]).toEqual([names, contents]);
-  expect((await startKvorum(moved)).etcdctl(...GET)).toBe("theirs\n");
+  expect(result.status).toBe(1);
+  expect(result.last).toContain(`etcdutl snapshot restore ${database} --skip-hash-check`);
+  expect(result.last).toMatch(/remove that member and add it again.*cleanly stopped etcd.*new cluster/);
+  const migratedDataDir = restoreToNewDir(database, "--skip-hash-check");
+  expect([listFiles(dataDir), folderContents(dataDir)]).toEqual([names, contents]);
+  expect((await startKvorum(migratedDataDir)).etcdctl(...GET)).toBe("theirs\n");
 });

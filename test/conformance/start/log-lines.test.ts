@@ -9,7 +9,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 type Line = Readonly<Record<string, unknown>>;
 
 /** Messages and fields that only one release has; the compiler refuses a difference without any. */
-const BY_ROW: Readonly<Record<LogRow, Readonly<Record<"3.6" | "3.7", readonly string[]>>>> = {
+const RELEASE_SPECIFIC: Readonly<Record<LogRow, Readonly<Record<"3.6" | "3.7", readonly string[]>>>> = {
   localAddressField: { "3.6": ["experimental-local-address"], "3.7": ["local-address"] },
   logsV2Discovery: { "3.6": ["discovery-url", "discovery-proxy"], "3.7": [] },
   logsRestartSnapshot: {
@@ -25,10 +25,13 @@ const IN_BOTH = [
   "request stats",
 ];
 
-const wordsOf = (release: "3.6" | "3.7"): string[] => Object.values(BY_ROW).flatMap((row) => row[release]);
+const textsOfRelease = (release: "3.6" | "3.7"): string[] =>
+  Object.values(RELEASE_SPECIFIC).flatMap((row) => row[release]);
 
 /** The log of a member that takes puts, each of them too slowly, and is started again after a snapshot. */
-async function logOf(server: string): Promise<{ readonly lines: readonly Line[]; readonly id: bigint | undefined }> {
+async function collectLog(
+  server: string,
+): Promise<{ readonly lines: readonly Line[]; readonly id: bigint | undefined }> {
   const flags = [
     "--snapshot-count=2",
     "--bcrypt-cost=4",
@@ -66,7 +69,7 @@ async function sendEachKind({ client, clientUrl }: ClusterMember): Promise<void>
 }
 
 /** Go's text format differs from ours only in spaces. */
-function compact(text: unknown): string {
+function normalizeSpaces(text: unknown): string {
   return String(text).replaceAll(/\s+/g, " ").replaceAll(" >", ">").trim();
 }
 
@@ -76,27 +79,27 @@ function expectSlowRequests(lines: readonly Line[]): void {
   const first = stats.findIndex((line) => String(line["request content"]).includes("prev_kv"));
   const key = String.raw`key:"k\"\377"`;
   const rows = stats.slice(first, first + 6);
-  expect(rows.map((line) => [line["request count"], line["response count"], compact(line["request content"])])).toEqual(
+  expect(
+    rows.map((line) => [line["request count"], line["response count"], normalizeSpaces(line["request content"])]),
+  ).toEqual([
+    [1, 0, `${key} value_size:12 prev_kv:true`],
+    [0, 2, 'key:"a" range_end:"z" limit:5 keys_only:true'],
     [
-      [1, 0, `${key} value_size:12 prev_kv:true`],
-      [0, 2, 'key:"a" range_end:"z" limit:5 keys_only:true'],
-      [
-        1,
-        0,
-        expect.stringContaining(
-          `compare:<target:VALUE ${key} value_size:12> success:<request_put:<${key} value_size:12>>`,
-        ),
-      ],
-      [0, 1, key],
-      [-1, -1, ""],
-      [0, 0, 'key:"json"'],
+      1,
+      0,
+      expect.stringContaining(
+        `compare:<target:VALUE ${key} value_size:12> success:<request_put:<${key} value_size:12>>`,
+      ),
     ],
-  );
+    [0, 1, key],
+    [-1, -1, ""],
+    [0, 0, 'key:"json"'],
+  ]);
   for (const line of rows) expect(line["remote"]).toMatch(/^127\.0\.0\.1:[1-9]\d+$/);
   expect(rows[0]).toMatchObject({ "request size": 21, "response size": expect.toSatisfy((size) => size > 0) });
   const applied = lines
     .filter(({ msg }) => msg === "apply request took too long")
-    .map((line) => compact(line["request"]));
+    .map((line) => normalizeSpaces(line["request"]));
   expect(applied).toContainEqual(expect.stringContaining(`put:<${key} value_size:12 prev_kv:true>`));
   expect(JSON.stringify(lines)).not.toContain(SECRET);
 }
@@ -107,19 +110,19 @@ test.each([
   ["etcd-3.7", "3.7"],
   ["source-3.7", "3.7"],
 ] as const)("%s logs a start and a restart in the words of %s", async (server, release) => {
-  const { lines, id } = await logOf(server);
+  const { lines, id } = await collectLog(server);
   const start = lines.find(({ msg }) => String(msg).startsWith("starting an etcd")) ?? {};
-  const said = new Set([...Object.keys(start), ...lines.map(({ msg }) => msg)]);
-  const known = [...IN_BOTH, ...wordsOf("3.6"), ...wordsOf("3.7")];
-  expect(known.filter((words) => said.has(words))).toEqual([...IN_BOTH, ...wordsOf(release)]);
+  const logged = new Set([...Object.keys(start), ...lines.map(({ msg }) => msg)]);
+  const known = [...IN_BOTH, ...textsOfRelease("3.6"), ...textsOfRelease("3.7")];
+  expect(known.filter((text) => logged.has(text))).toEqual([...IN_BOTH, ...textsOfRelease(release)]);
 
   // etcd 3.7 prints the same requests with another protobuf library.
   if (server !== "etcd-3.7") expectSlowRequests(lines);
 
   if (release === "3.6") return;
-  const at = lines.findIndex(({ msg }) => msg === "constructed a snapshot from WAL record");
-  const index = lines[at]?.["snapshot-index"];
-  const saved = lines.slice(0, at).filter(({ msg }) => String(msg).startsWith("saved snapshot"));
+  const position = lines.findIndex(({ msg }) => msg === "constructed a snapshot from WAL record");
+  const index = lines[position]?.["snapshot-index"];
+  const saved = lines.slice(0, position).filter(({ msg }) => String(msg).startsWith("saved snapshot"));
   expect(saved.map((line) => line["snapshot-index"])).toContain(index);
   expect(lines.find(({ msg }) => msg === "Constructed a new raft snapshot from v3 state")).toMatchObject({
     index,

@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { ANY_PORTS, folderContents, startToEnd } from "../../support/refused-start.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** LevelDB writes its own files anew when it is opened. */
@@ -47,10 +47,10 @@ test.each([
   ],
 ])("%s ends the start with one line that says so", async (_, flags, status, line) => {
   const folder = tempFolder();
-  const ended = startToEnd(join(folder, "data"), ...flags);
-  expect(ended.status).toBe(status);
-  expect(ended.stderr).toMatch(line);
-  expect(ended.stderr).not.toMatch(/^\s+at /m);
+  const result = runUntilExit(join(folder, "data"), ...flags);
+  expect(result.status).toBe(status);
+  expect(result.stderr).toMatch(line);
+  expect(result.stderr).not.toMatch(/^\s+at /m);
 });
 
 test("a used port is named, and no data dir is left behind", async () => {
@@ -62,14 +62,14 @@ test("a used port is named, and no data dir is left behind", async () => {
       resolve(typeof address === "object" && address ? address.port : 0);
     });
   });
-  const ended = startToEnd(
+  const result = runUntilExit(
     join(folder, "data"),
     ...ANY_PORTS.slice(1),
     `--listen-client-urls=http://127.0.0.1:${String(port)}`,
   );
   server.close();
-  expect(ended.status).toBe(1);
-  expect(ended.last).toContain(`127.0.0.1:${String(port)}`);
+  expect(result.status).toBe(1);
+  expect(result.last).toContain(`127.0.0.1:${String(port)}`);
   expect(readdirSync(folder)).toEqual([]);
 });
 
@@ -79,9 +79,9 @@ test("etcd's own data dir is refused with what to do, and stays as it is", async
   mkdirSync(join(folder, "member/wal"), { recursive: true });
   writeFileSync(join(folder, "member/snap/db"), "a bbolt database");
   const before = contents(folder);
-  const ended = startToEnd(folder, ...ANY_PORTS);
-  expect(ended.status).toBe(1);
-  expect(ended.last).toMatch(/written by etcd.*snapshot restore/);
+  const result = runUntilExit(folder, ...ANY_PORTS);
+  expect(result.status).toBe(1);
+  expect(result.last).toMatch(/written by etcd.*snapshot restore/);
   expect(contents(folder)).toBe(before);
 });
 
@@ -91,9 +91,9 @@ test("the log of an etcd that runs is refused, and stays as it is", async () => 
   const before = readdirSync(wal);
   const empty = tempFolder();
   for (const dataDir of [join(folder, "new"), empty]) {
-    const ended = startToEnd(dataDir, ...ANY_PORTS, `--wal-dir=${wal}`);
-    expect(ended.status).toBe(1);
-    expect(ended.last).toContain("belongs to etcd");
+    const result = runUntilExit(dataDir, ...ANY_PORTS, `--wal-dir=${wal}`);
+    expect(result.status).toBe(1);
+    expect(result.last).toContain("belongs to etcd");
   }
   expect(readdirSync(wal)).toEqual(before);
   expect(readdirSync(empty)).toEqual([]);
@@ -103,17 +103,17 @@ test("a data dir of a newer release is refused", async () => {
   const folder = tempFolder();
   mkdirSync(join(folder, "member"), { recursive: true });
   writeFileSync(join(folder, "member/format"), "999\n");
-  const ended = startToEnd(folder, ...ANY_PORTS);
-  expect(ended.status).toBe(1);
-  expect(ended.last).toMatch(/format 999.*newer release/);
+  const result = runUntilExit(folder, ...ANY_PORTS);
+  expect(result.status).toBe(1);
+  expect(result.last).toMatch(/format 999.*newer release/);
 });
 
 test("a data dir that another process has open is refused", async () => {
   const folder = tempFolder();
   await startKvorum(folder);
-  const ended = startToEnd(folder, ...ANY_PORTS);
-  expect(ended.status).toBe(1);
-  expect(ended.last).toContain("held by another process");
+  const result = runUntilExit(folder, ...ANY_PORTS);
+  expect(result.status).toBe(1);
+  expect(result.last).toContain("held by another process");
 });
 
 test("a log that another process writes is refused to a copy of its data dir", async () => {
@@ -125,9 +125,9 @@ test("a log that another process writes is refused to a copy of its data dir", a
   ] as const) {
     const running = await startKvorum(data, ...flags);
     cpSync(data, copy, { recursive: true });
-    const ended = startToEnd(copy, ...ANY_PORTS, `--wal-dir=${log}`);
-    expect(ended.status).toBe(1);
-    expect(ended.last).toContain(`lock ${log}/lock: held by another process`);
+    const result = runUntilExit(copy, ...ANY_PORTS, `--wal-dir=${log}`);
+    expect(result.status).toBe(1);
+    expect(result.last).toContain(`lock ${log}/lock: held by another process`);
     await running.stop();
     for (const path of [data, copy]) rmSync(path, { recursive: true });
   }
@@ -142,13 +142,13 @@ test("a damaged log names its file and offset, and nothing is overwritten", asyn
   const segment = join(wal, readdirSync(wal).find((name) => name.endsWith(".wal")) ?? "");
   const bytes = readFileSync(segment);
   // In the middle of what was written, with more records behind it: no torn tail.
-  const at = bytes.indexOf("valuevalue");
-  bytes.writeUInt8(bytes.readUInt8(at) ^ 0xff, at);
+  const offset = bytes.indexOf("valuevalue");
+  bytes.writeUInt8(bytes.readUInt8(offset) ^ 0xff, offset);
   writeFileSync(segment, bytes);
   const before = contents(folder);
-  const ended = startToEnd(folder, ...ANY_PORTS);
-  expect(ended.status).toBe(1);
-  expect(ended.last).toContain(segment);
-  expect(ended.last).toMatch(/offset \d+/);
+  const result = runUntilExit(folder, ...ANY_PORTS);
+  expect(result.status).toBe(1);
+  expect(result.last).toContain(segment);
+  expect(result.last).toMatch(/offset \d+/);
   expect(contents(folder)).toBe(before);
 });

@@ -9,61 +9,61 @@ import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
 import { message } from "../../support/peer-member.ts";
 import { serverBinary } from "../../support/server-binary.ts";
-import { ours, theirs } from "../etcdutl/both-tools.ts";
+import { runKvorumTool, runEtcdTool } from "../etcdutl/both-tools.ts";
 
 /** A member of nobody's cluster, which a member hears all the same. */
-const STRANGER = 0x4242n;
+const NON_MEMBER_ID = 0x4242n;
 const SNAPSHOT_COUNT = 10;
 
 /** Brings a request that 3.5 does not know into the log, as a member hands on what clients want of the leader. */
-async function logNewerRequest({ client, peerUrl }: ClusterMember): Promise<void> {
+async function proposeNewerRequest({ client, peerUrl }: ClusterMember): Promise<void> {
   const { header } = await client.status();
   const [to, clusterId] = [header!.memberId, header!.clusterId];
   const request = create(InternalRaftRequestSchema, { header: { ID: 7n }, downgradeVersionTest: { ver: "3.6.0" } });
   const data = toBinary(InternalRaftRequestSchema, request);
   const entry = { type: EntryType.Normal, term: 0, index: 0, data };
-  const body = encodeMessage(message({ type: MessageType.Prop, from: STRANGER, to, entries: [entry] }));
-  const headers = raftHeaders({ selfId: STRANGER, clusterId, etcdVersion: "3.6.16", localPeerUrls: [] });
-  const answer = await fetch(`${peerUrl}/raft`, { method: "POST", headers, body: Buffer.from(body) });
-  if (answer.status !== 204) throw new Error(`${String(answer.status)} ${await answer.text()}`);
+  const body = encodeMessage(message({ type: MessageType.Prop, from: NON_MEMBER_ID, to, entries: [entry] }));
+  const headers = raftHeaders({ selfId: NON_MEMBER_ID, clusterId, etcdVersion: "3.6.16", localPeerUrls: [] });
+  const response = await fetch(`${peerUrl}/raft`, { method: "POST", headers, body: Buffer.from(body) });
+  if (response.status !== 204) throw new Error(`${String(response.status)} ${await response.text()}`);
 }
 
 function etcdctl({ clientUrl }: ClusterMember, ...args: string[]): string {
   return run(etcdBinary("etcdctl"), ["--endpoints", clientUrl, ...args]);
 }
 
-function refusals({ logPath }: ClusterMember): number {
+function countRefusedDowngrades({ logPath }: ClusterMember): number {
   return readFileSync(logPath, "utf8").split("WAL contains newer entries").length - 1;
 }
 
 /** The member looks every four seconds. */
-async function untilStorageIs(member: ClusterMember, version: string): Promise<void> {
+async function waitForStorageVersion(member: ClusterMember, version: string): Promise<void> {
   await expect.poll(async () => (await member.client.status()).storageVersion, { timeout: 30_000 }).toBe(version);
 }
 
 test.each([
-  ["source", ours],
-  ["etcd", theirs],
+  ["source", runKvorumTool],
+  ["etcd", runEtcdTool],
 ] as const)("%s keeps a store of 3.6 while its log holds what 3.5 does not know", async (server, etcdutl) => {
   const flags = [`--snapshot-count=${String(SNAPSHOT_COUNT)}`];
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
   onTestFinished(() => cluster.destroy());
   const member = cluster.member(0);
   await cluster.start();
-  await untilStorageIs(member, "3.6.0");
+  await waitForStorageVersion(member, "3.6.0");
 
   // The snapshot that follows a lower version of the cluster's leaves this behind.
-  await logNewerRequest(member);
+  await proposeNewerRequest(member);
   etcdctl(member, "downgrade", "enable", "3.5");
-  await untilStorageIs(member, "3.5.0");
+  await waitForStorageVersion(member, "3.5.0");
 
-  await logNewerRequest(member);
+  await proposeNewerRequest(member);
   await member.stop();
   expect(etcdutl("migrate", "--data-dir", member.dataDir, "--target-version", "3.6").status).toBe(0);
   await cluster.start();
-  await expect.poll(() => refusals(member), { timeout: 30_000 }).toBeGreaterThan(1);
+  await expect.poll(() => countRefusedDowngrades(member), { timeout: 30_000 }).toBeGreaterThan(1);
   expect((await member.client.status()).storageVersion).toBe("3.6.0");
 
   for (let i = 0; i <= SNAPSHOT_COUNT; i++) etcdctl(member, "put", "key", String(i));
-  await untilStorageIs(member, "3.5.0");
+  await waitForStorageVersion(member, "3.5.0");
 });

@@ -4,25 +4,25 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from "n
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import type { ClusterMember } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { seekingMember, type SeekingMember } from "../../support/seeking-member.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/seeking-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { V2Registry } from "../../support/v2-registry.ts";
 
 const SERVERS = ["source", "etcd"] as const;
 /** The id of a member comes from this, and with it its key. */
-const LATE = "--initial-advertise-peer-urls=http://127.0.0.1:4242";
+const FIXED_PEER_URL_FLAG = "--initial-advertise-peer-urls=http://127.0.0.1:4242";
 
 test("members of ours and of etcd's found one cluster through one token of etcd 3.5", async () => {
   const registry = await V2Registry.start();
   const url = await registry.token("mixed", 3);
   const members = [];
   for (const [i, server] of (["source", "etcd", "source"] as const).entries()) {
-    members.push(await seekingMember({ server, name: `m${String(i)}`, flags: [`--discovery=${url}`] }));
+    members.push(await createDiscoveryMember({ server, name: `m${String(i)}`, flags: [`--discovery=${url}`] }));
   }
-  await started(members);
+  await startAll(members);
   const text = members.map(({ peerUrl }, i) => `m${String(i)}=${peerUrl}`);
   expect((await registry.members(url)).map(({ value }) => value).toSorted()).toEqual(text);
   const list = members.map(({ clientUrl }) => etcdctl(clientUrl, "member", "list").trim().split("\n").toSorted());
@@ -35,155 +35,176 @@ test("members of ours and of etcd's found one cluster through one token of etcd 
   // Later the log says who they are, and nobody asks the service.
   await registry.stop();
   for (const member of members) await member.stop();
-  await started(members);
+  await startAll(members);
   expect(etcdctl(members[2]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
 });
 
 test("a member of ours and one of etcd's write themselves under the same key, and have the same ids", async () => {
   let service = "";
   // The whole URL goes into the ids: both have to be told the same one.
-  const front = await answering((incoming, response) => pass(service + String(incoming.url), incoming, response));
-  const seen = [];
+  const frontServer = await startHttpServer((incoming, response) =>
+    forward(service + String(incoming.url), incoming, response),
+  );
+  const results = [];
   for (const server of SERVERS) {
     const registry = await V2Registry.start();
     const url = await registry.token("t", 1);
     service = new URL(url).origin;
     const flags = [
-      `--discovery=${front.url}${new URL(url).pathname}`,
+      `--discovery=${frontServer.url}${new URL(url).pathname}`,
       "--initial-advertise-peer-urls=http://127.0.0.1:4242",
     ];
-    const member = await seekingMember({ server, name: "a", flags });
-    await started([member]);
-    const { header } = JSON.parse(etcdctl(member.clientUrl, "member", "list", "-w", "json")) as Listed;
-    seen.push({ written: await registry.members(url), cluster: header.cluster_id, member: header.member_id });
+    const member = await createDiscoveryMember({ server, name: "a", flags });
+    await startAll([member]);
+    const { header } = JSON.parse(etcdctl(member.clientUrl, "member", "list", "-w", "json")) as MemberListOutput;
+    results.push({ written: await registry.members(url), cluster: header.cluster_id, member: header.member_id });
     await member.stop();
   }
-  expect(seen[0]?.written).toMatchObject([{ value: "a=http://127.0.0.1:4242" }]);
-  expect(seen[0]).toEqual(seen[1]);
+  expect(results[0]?.written).toMatchObject([{ value: "a=http://127.0.0.1:4242" }]);
+  expect(results[0]).toEqual(results[1]);
 });
 
 test.each(SERVERS)("%s that has nothing to hope for ends, and says why", async (server) => {
   const registry = await V2Registry.start();
   const full = await registry.token("full", 1);
   await registry.write(full, "1", "first=http://127.0.0.1:1");
-  expect(await lastWords(server, full)).toContain("discovery: cluster is full");
+  expect(await logOfFailedStart(server, full)).toContain("discovery: cluster is full");
 
-  const once = await registry.token("once", 2);
-  const first = await seekingMember({ server, name: "late", flags: [`--discovery=${once}`, LATE] });
+  const duplicateIdUrl = await registry.token("once", 2);
+  const first = await createDiscoveryMember({
+    server,
+    name: "late",
+    flags: [`--discovery=${duplicateIdUrl}`, FIXED_PEER_URL_FLAG],
+  });
   first.start();
-  await expect.poll(() => registry.members(once), { timeout: 30_000 }).toHaveLength(1);
+  await expect.poll(() => registry.members(duplicateIdUrl), { timeout: 30_000 }).toHaveLength(1);
   await first.kill();
-  expect(await lastWords(server, once)).toContain("discovery: found duplicate id");
+  expect(await logOfFailedStart(server, duplicateIdUrl)).toContain("discovery: found duplicate id");
 
-  const named = await registry.token("named", 2);
-  await registry.write(named, "1", "late=http://127.0.0.1:1");
-  expect(await lastWords(server, named)).toContain("discovery: found duplicate name");
+  const duplicateNameUrl = await registry.token("named", 2);
+  await registry.write(duplicateNameUrl, "1", "late=http://127.0.0.1:1");
+  expect(await logOfFailedStart(server, duplicateNameUrl)).toContain("discovery: found duplicate name");
 
-  expect(await lastWords(server, await registry.token("many", "many"))).toContain("discovery: size key is bad");
+  expect(await logOfFailedStart(server, await registry.token("many", "many"))).toContain("discovery: size key is bad");
   const unset = full.replace("full", "unset");
-  expect(await lastWords(server, unset)).toMatch(/100: Key not found \(\/discovery\/unset(\/_config\/size)?\) \[\d+\]/);
-  expect(await lastWords(server, full.replace("/v2/keys", ""))).toContain("discovery: bad discovery endpoint");
+  expect(await logOfFailedStart(server, unset)).toMatch(
+    /100: Key not found \(\/discovery\/unset(\/_config\/size)?\) \[\d+\]/,
+  );
+  expect(await logOfFailedStart(server, full.replace("/v2/keys", ""))).toContain("discovery: bad discovery endpoint");
   const free = await registry.token("free", 1);
-  expect(await lastWords(server, free, "--initial-cluster-state=existing")).toContain(
+  expect(await logOfFailedStart(server, free, "--initial-cluster-state=existing")).toContain(
     "discovery URL should not be set when joining existing initial cluster",
   );
-  const silent = await answering(() => undefined);
-  expect(await lastWords(server, `${silent.url}/t`)).toContain("context deadline exceeded");
+  const unresponsive = await startHttpServer(() => undefined);
+  expect(await logOfFailedStart(server, `${unresponsive.url}/t`)).toContain("context deadline exceeded");
 });
 
 test.each(SERVERS)("%s asks a service that is away, or has no leader, again and again", async (server) => {
-  let asked = 0;
-  const leaderless = await answering((_, response) => {
-    asked++;
+  let requestCount = 0;
+  const leaderless = await startHttpServer((_, response) => {
+    requestCount++;
     response.writeHead(503).end();
   });
   for (const [url, reason] of [
     ["http://127.0.0.1:1/t", /refused/i],
     [`${leaderless.url}/t`, /has no leader/],
   ] as const) {
-    const member = await seekingMember({ server, name: "a", flags: [`--discovery=${url}`] });
+    const member = await createDiscoveryMember({ server, name: "a", flags: [`--discovery=${url}`] });
     member.start();
     for (const backoff of ["2s", "4s"]) await member.logged(`"backoff":"${backoff}"`);
     expect(member.lastLog()).toContain("retry connecting to discovery service");
     expect(member.lastLog()).toMatch(reason);
     await member.kill();
   }
-  expect(asked).toBe(2);
+  expect(requestCount).toBe(2);
 });
 
 test("a service may send members elsewhere", async () => {
   const registry = await V2Registry.start();
   const url = await registry.token("moved", 2);
-  const asked: string[] = [];
-  const elsewhere = await answering((incoming, response) => {
-    asked.push(`${String(incoming.method)} ${String(incoming.url)}`);
+  const requests: string[] = [];
+  const redirector = await startHttpServer((incoming, response) => {
+    requests.push(`${String(incoming.method)} ${String(incoming.url)}`);
     response.writeHead(307, { location: String(incoming.url).replace("/old", url) }).end();
   });
-  await bothFound(`${elsewhere.url}/old`);
-  expect(asked).toContain("GET /old/_config/size?quorum=false&recursive=false&sorted=false");
-  expect(asked.filter((line) => line.startsWith("PUT"))).toHaveLength(2);
+  await bootstrapMixedCluster(`${redirector.url}/old`);
+  expect(requests).toContain("GET /old/_config/size?quorum=false&recursive=false&sorted=false");
+  expect(requests.filter((line) => line.startsWith("PUT"))).toHaveLength(2);
 });
 
 test("members ask through --discovery-proxy", async () => {
   const registry = await V2Registry.start();
   const url = await registry.token("far", 2);
-  const asked: string[] = [];
-  const proxy = await answering((incoming, response) => {
-    asked.push(`${String(incoming.method)} ${String(incoming.url)}`);
-    pass(String(incoming.url), incoming, response);
+  const requests: string[] = [];
+  const proxy = await startHttpServer((incoming, response) => {
+    requests.push(`${String(incoming.method)} ${String(incoming.url)}`);
+    forward(String(incoming.url), incoming, response);
   });
-  await bothFound(url, [`--discovery-proxy=${proxy.url.replace("http://", "")}`]);
-  expect(asked.filter((line) => line.includes("/_config/size"))).toHaveLength(4);
-  expect(asked.filter((line) => line.startsWith(`PUT ${url}/`))).toHaveLength(2);
+  await bootstrapMixedCluster(url, [`--discovery-proxy=${proxy.url.replace("http://", "")}`]);
+  expect(requests.filter((line) => line.includes("/_config/size"))).toHaveLength(4);
+  expect(requests.filter((line) => line.startsWith(`PUT ${url}/`))).toHaveLength(2);
 });
 
 test("members ask an https service as well, through a tunnel where there is a proxy", async () => {
-  const authority = await TestAuthority.make(tempFolder(), "machine");
-  const { certFile, keyFile } = await authority.issue("service", ["127.0.0.1"]);
+  const ca = await TestCA.make(tempFolder(), "machine");
+  const { certFile, keyFile } = await ca.issue("service", ["127.0.0.1"]);
   const registry = await V2Registry.start();
-  const behind = new URL(await registry.token("secret", 2));
+  const registryUrl = new URL(await registry.token("secret", 2));
   const listener: RequestListener = (incoming, response) =>
-    pass(behind.origin + String(incoming.url), incoming, response);
-  const secure = await listening(
-    createTlsServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, listener),
-  );
+    forward(registryUrl.origin + String(incoming.url), incoming, response);
+  const tlsPort = await listen(createTlsServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, listener));
   const tunnels: string[] = [];
-  const proxy = await answering(() => undefined);
+  const proxy = await startHttpServer(() => undefined);
   proxy.server.on("connect", (incoming, socket) => {
     tunnels.push(String(incoming.url));
-    const far = connect(secure, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"));
-    far.pipe(socket).pipe(far);
-    for (const end of [far, socket]) end.on("error", () => [far, socket].forEach((one) => one.destroy()));
+    const upstream = connect(tlsPort, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"));
+    upstream.pipe(socket).pipe(upstream);
+    for (const end of [upstream, socket])
+      end.on("error", () => [upstream, socket].forEach((connection) => connection.destroy()));
   });
-  const url = `https://127.0.0.1:${String(secure)}${behind.pathname}`;
-  await bothFound(url, [`--discovery-proxy=${proxy.url}`], ["env", `SSL_CERT_FILE=${authority.caFile}`]);
-  expect(new Set(tunnels)).toEqual(new Set([`127.0.0.1:${String(secure)}`]));
+  const url = `https://127.0.0.1:${String(tlsPort)}${registryUrl.pathname}`;
+  await bootstrapMixedCluster(url, [`--discovery-proxy=${proxy.url}`], ["env", `SSL_CERT_FILE=${ca.caFile}`]);
+  expect(new Set(tunnels)).toEqual(new Set([`127.0.0.1:${String(tlsPort)}`]));
 });
 
-interface Listed {
+interface MemberListOutput {
   readonly header: { readonly cluster_id: number; readonly member_id: number };
 }
 
 /** Starts a member of ours and one of etcd's that have to find each other. */
-async function bothFound(url: string, flags: readonly string[] = [], wrapper: readonly string[] = []): Promise<void> {
+async function bootstrapMixedCluster(
+  url: string,
+  flags: readonly string[] = [],
+  wrapper: readonly string[] = [],
+): Promise<void> {
   const members = [];
   for (const server of SERVERS) {
-    members.push(await seekingMember({ server, name: server, flags: [`--discovery=${url}`, ...flags], wrapper }));
+    members.push(
+      await createDiscoveryMember({ server, name: server, flags: [`--discovery=${url}`, ...flags], wrapper }),
+    );
   }
-  await started(members);
+  await startAll(members);
   for (const { clientUrl } of members) {
     expect(etcdctl(clientUrl, "member", "list").trim().split("\n")).toHaveLength(2);
   }
 }
 
-async function started(members: readonly ClusterMember[]): Promise<void> {
+async function startAll(members: readonly ClusterMember[]): Promise<void> {
   for (const member of members) member.start();
   await Promise.all(members.map((member) => member.ready()));
 }
 
 /** What a member says that has to end by itself. */
-async function lastWords(server: SeekingMember["server"], url: string, ...flags: string[]): Promise<string> {
-  const member = await seekingMember({ server, name: "late", flags: [`--discovery=${url}`, LATE, ...flags] });
+async function logOfFailedStart(
+  server: DiscoveryMemberOptions["server"],
+  url: string,
+  ...flags: string[]
+): Promise<string> {
+  const member = await createDiscoveryMember({
+    server,
+    name: "late",
+    flags: [`--discovery=${url}`, FIXED_PEER_URL_FLAG, ...flags],
+  });
   member.start();
   await member.ended();
   expect(member.exit).toBe(1);
@@ -195,12 +216,12 @@ function etcdctl(endpoint: string, ...args: string[]): string {
 }
 
 /** A server of the test's own, until the test ends. */
-async function answering(listener: RequestListener): Promise<{ readonly url: string; readonly server: Server }> {
+async function startHttpServer(listener: RequestListener): Promise<{ readonly url: string; readonly server: Server }> {
   const server = createServer(listener);
-  return { url: `http://127.0.0.1:${String(await listening(server))}`, server };
+  return { url: `http://127.0.0.1:${String(await listen(server))}`, server };
 }
 
-function listening(server: Server | TlsServer): Promise<number> {
+function listen(server: Server | TlsServer): Promise<number> {
   onTestFinished(() => {
     server.closeAllConnections();
     server.close();
@@ -211,15 +232,15 @@ function listening(server: Server | TlsServer): Promise<number> {
 }
 
 /** Lets somebody else answer. */
-function pass(url: string, incoming: IncomingMessage, response: ServerResponse): void {
+function forward(url: string, incoming: IncomingMessage, response: ServerResponse): void {
   const { method = "GET", headers } = incoming;
-  const onward = request(url, { method, headers }, (answer) => {
-    response.writeHead(answer.statusCode ?? 0, answer.headers);
+  const upstreamRequest = request(url, { method, headers }, (upstreamResponse) => {
+    response.writeHead(upstreamResponse.statusCode ?? 0, upstreamResponse.headers);
     // A wait has its headers long before its answer.
     response.flushHeaders();
-    answer.pipe(response);
+    upstreamResponse.pipe(response);
   });
-  onward.on("error", () => response.destroy());
-  response.on("close", () => onward.destroy());
-  incoming.pipe(onward);
+  upstreamRequest.on("error", () => response.destroy());
+  response.on("close", () => upstreamRequest.destroy());
+  incoming.pipe(upstreamRequest);
 }

@@ -16,7 +16,7 @@ beforeAll(() => {
   run("go", ["build", "-C", source, "-o", program, "."]);
 });
 
-function etcdReads(folder: string, index: number, term: number): GoContents {
+function readWithEtcd(folder: string, index: number, term: number): GoContents {
   return JSON.parse(run(program, ["read", folder, `${index}`, `${term}`]));
 }
 
@@ -29,7 +29,7 @@ test.each([
   const folder = join(tempFolder(), "wal");
   await writeSampleLog(nodeDisk, folder, segmentBytes, count);
   const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } });
-  const { snapshots, ...read } = etcdReads(folder, 0, 0);
+  const { snapshots, ...read } = readWithEtcd(folder, 0, 0);
   expect(read).toEqual(asGoContents(contents));
   expect(read.entries).toHaveLength(count);
   expect(snapshots).toHaveLength((await readSnapshotMarkers(nodeDisk, folder)).length);
@@ -48,7 +48,7 @@ test.each([
     { index, term: 1 },
   ]) {
     const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from, segmentBytes });
-    const { snapshots: _, ...expected } = etcdReads(folder, from.index, from.term);
+    const { snapshots: _, ...expected } = readWithEtcd(folder, from.index, from.term);
     expect(asGoContents(contents)).toEqual(expected);
     await wal.close();
   }
@@ -61,8 +61,8 @@ test("etcd's package reads on where we have appended to its log", async () => {
   for (let index = 41; index <= 80; index++)
     await wal.append({ entries: [{ type: 0, term: 3, index, data: new Uint8Array(index * 9) }], sync: true });
   await wal.close();
-  expect(etcdReads(folder, 0, 0).entries).toHaveLength(80);
-  expect(etcdReads(folder, 19, 1).entries).toHaveLength(61);
+  expect(readWithEtcd(folder, 0, 0).entries).toHaveLength(80);
+  expect(readWithEtcd(folder, 19, 1).entries).toHaveLength(61);
 });
 
 test("we read the log of a running etcd", async () => {
@@ -75,7 +75,7 @@ test("we read the log of a running etcd", async () => {
   expect(entries).toBeGreaterThanOrEqual(120);
   await etcd.stop();
   const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } });
-  const { snapshots, ...expected } = etcdReads(folder, 0, 0);
+  const { snapshots, ...expected } = readWithEtcd(folder, 0, 0);
   expect(asGoContents(contents)).toEqual(expected);
   expect(contents.snapshots).toHaveLength(snapshots.length);
   expect(snapshots.length).toBeGreaterThan(2);

@@ -6,16 +6,16 @@ import type { TestCase } from "./test-case.ts";
 const LIMIT_MS = 240_000;
 
 /** Waits until an EtcdBackup is verified. */
-export function verified(test: TestCase, name: string, limitMs = LIMIT_MS): Promise<EtcdBackupStatus> {
-  return reached<EtcdBackupStatus>(test, "etcdbackups", { name, phase: "Verified", limitMs });
+export function waitForVerifiedBackup(test: TestCase, name: string, limitMs = LIMIT_MS): Promise<EtcdBackupStatus> {
+  return waitForPhase<EtcdBackupStatus>(test, "etcdbackups", { name, phase: "Verified", limitMs });
 }
 
 /** Waits until an EtcdRestore is complete. */
-export function completed(test: TestCase, name: string): Promise<EtcdRestoreStatus> {
-  return reached<EtcdRestoreStatus>(test, "etcdrestores", { name, phase: "Completed", limitMs: LIMIT_MS });
+export function waitForCompletedRestore(test: TestCase, name: string): Promise<EtcdRestoreStatus> {
+  return waitForPhase<EtcdRestoreStatus>(test, "etcdrestores", { name, phase: "Completed", limitMs: LIMIT_MS });
 }
 
-function reached<Status extends EtcdBackupStatus | EtcdRestoreStatus>(
+function waitForPhase<Status extends EtcdBackupStatus | EtcdRestoreStatus>(
   test: TestCase,
   plural: string,
   { name, phase, limitMs }: { readonly name: string; readonly phase: Status["phase"]; readonly limitMs: number },

@@ -7,7 +7,7 @@ const MODULE = "github.com/cert-manager/cert-manager@v1.21.3";
 const NAME = "cert-manager";
 
 /** Runs cert-manager's own definitions and controllers beside the throwaway Kubernetes, without its webhook. */
-export async function withCertManager(act: () => Promise<void>): Promise<void> {
+export async function withCertManager(action: () => Promise<void>): Promise<void> {
   const sources = [join(import.meta.dirname, "cert-manager.go")];
   const binary = goBinary(
     [{ name: NAME, require: [MODULE], sources, builds: [{ name: NAME, path: ".", seconds: 200 }] }],
@@ -17,7 +17,7 @@ export async function withCertManager(act: () => Promise<void>): Promise<void> {
   await kubectl("wait", "--for=condition=Established", "crd", "--all");
   const child = spawn(binary, [kubeconfigPath], { stdio: "ignore" });
   try {
-    await act();
+    await action();
   } finally {
     child.kill("SIGKILL");
   }

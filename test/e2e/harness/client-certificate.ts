@@ -7,12 +7,12 @@ import type { NamespaceObjects } from "./namespace-objects.ts";
 
 /** What is in a Secret with a certificate, for calling members by their addresses. */
 export function clientCertificate({ data }: Secret, serverName: string): ClientTls {
-  const part = (name: string): Buffer => secretBytes(data, name) ?? Buffer.alloc(0);
-  return { ca: part("ca.crt"), cert: part("tls.crt"), key: part("tls.key"), serverName };
+  const field = (name: string): Buffer => secretBytes(data, name) ?? Buffer.alloc(0);
+  return { ca: field("ca.crt"), cert: field("tls.crt"), key: field("tls.key"), serverName };
 }
 
 /** What an application of the cluster has, once all members take TLS. */
-export async function connectionOf(
+export async function applicationTls(
   objects: NamespaceObjects,
   { metadata: { name }, status }: EtcdCluster,
 ): Promise<ClientTls | undefined> {

@@ -5,7 +5,7 @@ import type { EtcdClusterStatus } from "../../../operator/types/cluster/etcd-clu
 import { waitUntil } from "../../support/wait-until.ts";
 import type { NamedClient } from "../observer/hash-members.ts";
 import type { Observer } from "../observer/observer.ts";
-import type { End } from "../observer/same-end.ts";
+import type { EndState } from "../observer/same-end.ts";
 import { isReady, type KubeEvent, type Pod } from "./kube-objects.ts";
 import type { TestCase } from "./test-case.ts";
 
@@ -73,12 +73,12 @@ export class ClusterUnderTest {
   /** Deletes pods by name, together; what then happens to them is the scenario's doing. */
   async deletePods(...ordinals: readonly number[]): Promise<void> {
     const pods = await Promise.all(ordinals.map((ordinal) => this.pod(ordinal)));
-    this.observer.blameUs(pods.map(({ metadata }) => metadata.uid));
+    this.observer.markStoppedByScenario(pods.map(({ metadata }) => metadata.uid));
     await this.#test.kubectl("delete", "pod", "--wait=false", ...pods.map(({ metadata }) => metadata.name));
   }
 
   /** Keeps a member away while something is done: its pod goes, and the node takes no new one. */
-  async without(ordinal: number, act: () => Promise<void>): Promise<void> {
+  async withMemberDown(ordinal: number, action: () => Promise<void>): Promise<void> {
     const { uid } = (await this.pod(ordinal)).metadata;
     const node = await this.#test.kubectl("get", "nodes", "--output=jsonpath={.items[0].metadata.name}");
     await this.#test.kubectl("cordon", node);
@@ -86,7 +86,7 @@ export class ClusterUnderTest {
       await this.deletePods(ordinal);
       const isGone = async () => (await this.pods()).every(({ metadata }) => metadata.uid !== uid) || undefined;
       await waitUntil("the member is away", isGone, { timeoutMs: SETTLE_LIMIT_MS, everyMs: POLL_MS });
-      await act();
+      await action();
     } finally {
       await this.#test.kubectl("uncordon", node);
     }
@@ -100,21 +100,28 @@ export class ClusterUnderTest {
   }
 
   /** Waits until the object is as wanted; what it is instead is told when the time is over. */
-  async until(what: string, isSo: (object: EtcdCluster) => boolean, timeoutMs = SETTLE_LIMIT_MS): Promise<EtcdCluster> {
+  async waitFor(
+    description: string,
+    predicate: (object: EtcdCluster) => boolean,
+    timeoutMs = SETTLE_LIMIT_MS,
+  ): Promise<EtcdCluster> {
     let last: EtcdCluster | undefined;
     try {
       return await waitUntil(
-        what,
+        description,
         async () => {
           last = await this.object();
-          return isSo(last) ? last : undefined;
+          return predicate(last) ? last : undefined;
         },
         { timeoutMs, everyMs: POLL_MS },
       );
     } catch (error) {
-      throw new Error(`${this.name}: waited ${String(timeoutMs / 1000)} s until ${what}; it is ${shown(last)}`, {
-        cause: error,
-      });
+      throw new Error(
+        `${this.name}: waited ${String(timeoutMs / 1000)} s until ${description}; it is ${describeStatus(last)}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 
@@ -122,41 +129,41 @@ export class ClusterUnderTest {
    * Waits until that many members vote and serve, nothing is in flight, and all pods are ready; gives the seconds that it
    * took. The status alone may be of a moment before the scenario did something.
    */
-  async settled(replicas: number, timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
+  async waitUntilSettled(replicas: number, timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
     const isReadyNow = async (): Promise<true | undefined> => {
       const pods = await this.pods();
       return pods.length === replicas && pods.every(isServing) ? true : undefined;
     };
     await waitUntil(`${this.name} has ${String(replicas)} ready pods`, isReadyNow, { timeoutMs, everyMs: POLL_MS });
-    await this.until(`it has settled at ${String(replicas)}`, (object) => isSettled(object, replicas), timeoutMs);
+    await this.waitFor(`it has settled at ${String(replicas)}`, (object) => isSettled(object, replicas), timeoutMs);
     await waitUntil(`${this.name} has ${String(replicas)} ready pods`, isReadyNow, { timeoutMs, everyMs: POLL_MS });
     return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
   }
 
   /** Waits until a pod is there anew, ready, with nothing in flight. */
-  async recovered(replicas: number, formerUids: readonly string[], timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
+  async waitUntilRecovered(replicas: number, oldUids: readonly string[], timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
     await waitUntil(
       `the pods of ${this.name} are there anew`,
       async () => {
         const pods = await this.pods();
-        return pods.length >= replicas && !pods.some(({ metadata }) => formerUids.includes(metadata.uid))
+        return pods.length >= replicas && !pods.some(({ metadata }) => oldUids.includes(metadata.uid))
           ? true
           : undefined;
       },
       { timeoutMs, everyMs: POLL_MS },
     );
-    await this.settled(replicas, timeoutMs);
+    await this.waitUntilSettled(replicas, timeoutMs);
     return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
   }
 
   /** The members that serve. */
-  async serving(): Promise<readonly NamedClient[]> {
+  async servingMembers(): Promise<readonly NamedClient[]> {
     return waitUntil(
       `a member of ${this.name} serves`,
       () => {
-        const members = this.observer.serving();
+        const members = this.observer.servingMembers();
         return members.length > 0 ? members : undefined;
       },
       { timeoutMs: 120_000, everyMs: POLL_MS },
@@ -170,7 +177,7 @@ export class ClusterUnderTest {
     await waitUntil(
       `${hexId(target)} leads`,
       async () => {
-        for (const { client } of await this.serving()) {
+        for (const { client } of await this.servingMembers()) {
           const { header, leader } = await client.maintenance.status({});
           if (leader === target) return true;
           if (header?.memberId === leader) await client.maintenance.moveLeader({ targetID: target });
@@ -183,12 +190,12 @@ export class ClusterUnderTest {
 
   /** The raft term that members know of. */
   async raftTerm(): Promise<number> {
-    const [first] = await this.serving();
+    const [first] = await this.servingMembers();
     return Number((await first?.client.maintenance.status({}))?.raftTerm);
   }
 
   /** Where the cluster has come to, for I8. */
-  async end(): Promise<End> {
+  async endState(): Promise<EndState> {
     const object = await this.object();
     const { members = [], clusterID = "", conditions } = object.status ?? {};
     const [pods, claims] = await Promise.all([this.pods(), this.claims()]);
@@ -198,8 +205,8 @@ export class ClusterUnderTest {
       learners: members.flatMap(({ name, role }) => (role === "Learner" ? [name] : [])),
       pods: pods.map(({ metadata }) => metadata.name),
       claims: [...claims.keys()],
-      everMembers: this.observer.everMembers().size,
-      isAvailable: condition(conditions, "Available")?.status === "True",
+      everMembers: this.observer.allMemberIds().size,
+      isAvailable: findCondition(conditions, "Available")?.status === "True",
       isSettled: isSettled(object, object.spec.replicas),
     };
   }
@@ -210,8 +217,8 @@ function isServing(pod: Pod): boolean {
 }
 
 /** A condition by its type. */
-export function condition(conditions: readonly Condition[] | undefined, type: string): Condition | undefined {
-  return conditions?.find((each) => each.type === type);
+export function findCondition(conditions: readonly Condition[] | undefined, type: string): Condition | undefined {
+  return conditions?.find((candidate) => candidate.type === type);
 }
 
 function isSettled({ metadata, spec, status = {} }: EtcdCluster, replicas: number): boolean {
@@ -223,14 +230,16 @@ function isSettled({ metadata, spec, status = {} }: EtcdCluster, replicas: numbe
     status.readyReplicas === replicas &&
     status.voters === replicas &&
     (status.learners ?? 0) === 0 &&
-    condition(status.conditions, "Available")?.status === "True" &&
-    condition(status.conditions, "Progressing")?.reason === "AsWanted"
+    findCondition(status.conditions, "Available")?.status === "True" &&
+    findCondition(status.conditions, "Progressing")?.reason === "AsWanted"
   );
 }
 
-function shown(object: EtcdCluster | undefined): string {
+function describeStatus(object: EtcdCluster | undefined): string {
   if (!object) return "not there";
   const { replicas, readyReplicas, voters, learners, operation, conditions = [] } = object.status ?? {};
-  const said = conditions.map(({ type, status, reason, message }) => `${type}=${status} ${reason}: ${message}`);
-  return `${JSON.stringify({ replicas, readyReplicas, voters, learners, operation })}\n  ${said.join("\n  ")}`;
+  const conditionLines = conditions.map(
+    ({ type, status, reason, message }) => `${type}=${status} ${reason}: ${message}`,
+  );
+  return `${JSON.stringify({ replicas, readyReplicas, voters, learners, operation })}\n  ${conditionLines.join("\n  ")}`;
 }

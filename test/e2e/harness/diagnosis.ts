@@ -4,8 +4,8 @@ import type { OperatorDeployment } from "./operator-deployment.ts";
 const LOG_LINES = 40;
 
 /** Everything that helps to understand why a scenario failed: objects, conditions, events and the operator's log. */
-export async function diagnosis(namespace: string, operator: OperatorDeployment): Promise<string> {
-  const shown: readonly (readonly [title: string, text: Promise<string>])[] = [
+export async function collectDiagnostics(namespace: string, operator: OperatorDeployment): Promise<string> {
+  const sections: readonly (readonly [title: string, text: Promise<string>])[] = [
     [
       "clusters",
       read(
@@ -27,15 +27,17 @@ export async function diagnosis(namespace: string, operator: OperatorDeployment)
     ["events", read(namespace, "get", "events", "--sort-by=.metadata.creationTimestamp")],
     ["operator", operator.logTail(LOG_LINES)],
   ];
-  const parts = await Promise.all(shown.map(async ([title, text]) => `--- ${title}\n${indented(await text)}`));
-  return parts.join("\n");
+  const renderedSections = await Promise.all(
+    sections.map(async ([title, text]) => `--- ${title}\n${indent(await text)}`),
+  );
+  return renderedSections.join("\n");
 }
 
 function read(namespace: string, ...args: readonly string[]): Promise<string> {
   return kubectl(`--namespace=${namespace}`, ...args).catch(String);
 }
 
-function indented(text: string): string {
+function indent(text: string): string {
   return text
     .trimEnd()
     .split("\n")

@@ -8,14 +8,14 @@ export class EtcdClients {
   #tls: ClientTls | undefined;
 
   /** From now on members are called with TLS, or again without it. */
-  callWith(tls: ClientTls | undefined): void {
+  useTls(tls: ClientTls | undefined): void {
     if (isDeepStrictEqual(tls, this.#tls)) return;
     this.close();
     this.#tls = tls;
   }
 
   /** The client of the member at that address. */
-  of(address: string): Client {
+  forAddress(address: string): Client {
     let client = this.#byAddress.get(address);
     if (!client) {
       const tls = this.#tls;

@@ -13,10 +13,10 @@ interface HashKv {
 }
 
 /** A snapshot of each of three members. */
-export async function snapshotsOf({ observer }: ClusterUnderTest): Promise<readonly Buffer[]> {
-  await waitUntil("three members serve", () => observer.serving().length === 3 || undefined);
+export async function takeSnapshots({ observer }: ClusterUnderTest): Promise<readonly Buffer[]> {
+  await waitUntil("three members serve", () => observer.servingMembers().length === 3 || undefined);
   return Promise.all(
-    observer.serving().map(async ({ client }) => {
+    observer.servingMembers().map(async ({ client }) => {
       const blobs: Uint8Array[] = [];
       for await (const { blob } of client.maintenance.snapshot({})) blobs.push(blob);
       return Buffer.concat(blobs);
@@ -26,7 +26,7 @@ export async function snapshotsOf({ observer }: ClusterUnderTest): Promise<reado
 
 /** The HashKV that etcd's own etcdutl finds in each member's snapshot, up to that revision or the newest. */
 export async function etcdutlHashes(cluster: ClusterUnderTest, revision = 0): Promise<readonly number[]> {
-  const hashes = await Promise.all((await snapshotsOf(cluster)).map((snapshot) => hashKv(snapshot, revision)));
+  const hashes = await Promise.all((await takeSnapshots(cluster)).map((snapshot) => hashKv(snapshot, revision)));
   return hashes.map(({ hash }) => hash);
 }
 

@@ -39,7 +39,7 @@ export async function runCommands(
 }
 
 /** Waits until a condition of the cluster `x` has that reason. */
-export async function untilReason(test: TestCase, type: string, reason: string): Promise<void> {
+export async function waitForReason(test: TestCase, type: string, reason: string): Promise<void> {
   const path = `{.status.conditions[?(@.type=="${type}")].reason}`;
   await test.kubectl("wait", "etcdcluster/x", `--for=jsonpath=${path}=${reason}`, "--timeout=110s");
   test.check(true, `${type} says ${reason}`);

@@ -62,5 +62,8 @@ export interface List<T> {
 
 /** Whether the kubelet says that a pod serves. */
 export function isReady({ status }: Pod): boolean {
-  return status?.conditions?.some(({ type, status: is }) => type === "Ready" && is === "True") ?? false;
+  return (
+    status?.conditions?.some(({ type, status: conditionStatus }) => type === "Ready" && conditionStatus === "True") ??
+    false
+  );
 }

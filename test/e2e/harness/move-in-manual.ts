@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubectlWithInput, loadProgram } from "../../../tools/kubernetes/cluster.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { isLetIn } from "../../support/network-policy.ts";
+import { allowsIngress } from "../../support/network-policy.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { ROOT } from "./source-chart.ts";
 
@@ -28,13 +28,18 @@ export async function checkApplications(test) {
   await test.kubectl("create", "namespace", web);
   cleanUp.defer(async () => void (await test.kubectl("delete", "namespace", web)));
   const secretKeyRef = { name: "etcd-root", key: "etcd-root-password" };
-  const own = await put(test, test.namespace, { valueFrom: { secretKeyRef } });
-  test.check(own === "OK", `an application logs in with the copy of the password: ${own}`);
-  const other = await put(test, web, { value: ROOT.password });
-  test.check(other === "OK", `an application in another namespace writes: ${other}`);
+  const sameNamespaceResult = await put(test, test.namespace, { valueFrom: { secretKeyRef } });
+  test.check(
+    sameNamespaceResult === "OK",
+    `an application logs in with the copy of the password: ${sameNamespaceResult}`,
+  );
+  const otherNamespaceResult = await put(test, web, { value: ROOT.password });
+  test.check(otherNamespaceResult === "OK", `an application in another namespace writes: ${otherNamespaceResult}`);
   // The throwaway Kubernetes enforces no NetworkPolicy, so the test evaluates the stored one.
   const policy = JSON.parse(await test.kubectl("get", "networkpolicy", "main-kvorum", "-o=json"));
-  const admitted = [test.namespace, web, "other"].map((namespace) => isLetIn(policy, { namespace, labels: {} }, 2379));
+  const admitted = [test.namespace, web, "other"].map((namespace) =>
+    allowsIngress(policy, { namespace, labels: {} }, 2379),
+  );
   test.check(String(admitted) === "true,true,false", "the NetworkPolicy admits both of their namespaces, and no third");
 }
 
@@ -49,10 +54,16 @@ async function put(test, namespace, password) {
   };
   const securityContext = { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } };
   const spec = { restartPolicy: "OnFailure", securityContext, containers: [container] };
-  const place = `--namespace=${namespace}`;
-  await waitUntil("the namespace admits pods", () => test.kubectl(place, "get", "serviceaccount", "default"));
+  const namespaceFlag = `--namespace=${namespace}`;
+  await waitUntil("the namespace admits pods", () => test.kubectl(namespaceFlag, "get", "serviceaccount", "default"));
   const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "application" }, spec };
-  await kubectlWithInput(JSON.stringify(pod), place, "create", "-f", "-");
-  await test.kubectl(place, "wait", "pod/application", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=90s");
-  return (await test.kubectl(place, "logs", "application")).trim();
+  await kubectlWithInput(JSON.stringify(pod), namespaceFlag, "create", "-f", "-");
+  await test.kubectl(
+    namespaceFlag,
+    "wait",
+    "pod/application",
+    "--for=jsonpath={.status.phase}=Succeeded",
+    "--timeout=90s",
+  );
+  return (await test.kubectl(namespaceFlag, "logs", "application")).trim();
 }

@@ -38,12 +38,12 @@ export class NamespaceObjects {
 
   /** The members' pods, by name. */
   async pods(cluster: string): Promise<readonly Pod[]> {
-    const { items } = await this.#reader.get<List<Pod>>(this.#selected("pods", cluster));
+    const { items } = await this.#reader.get<List<Pod>>(this.#clusterListPath("pods", cluster));
     return items.filter(({ metadata }) => metadata.labels?.["app.kubernetes.io/component"] === "member");
   }
 
   async claims(cluster: string): Promise<readonly Claim[]> {
-    return (await this.#reader.get<List<Claim>>(this.#selected("persistentvolumeclaims", cluster))).items;
+    return (await this.#reader.get<List<Claim>>(this.#clusterListPath("persistentvolumeclaims", cluster))).items;
   }
 
   /** What was told about an object, oldest first. */
@@ -53,15 +53,15 @@ export class NamespaceObjects {
     );
     return items
       .filter((event) => event.regarding?.name === regarding)
-      .toSorted((a, b) => timeOf(a).localeCompare(timeOf(b)));
+      .toSorted((a, b) => eventTimestamp(a).localeCompare(eventTimestamp(b)));
   }
 
-  #selected(plural: string, cluster: string): string {
+  #clusterListPath(plural: string, cluster: string): string {
     const selector = encodeURIComponent(`${LABELS.cluster}=${cluster}`);
     return `/api/v1/namespaces/${this.#namespace}/${plural}?labelSelector=${selector}`;
   }
 }
 
-function timeOf({ eventTime, metadata }: KubeEvent): string {
+function eventTimestamp({ eventTime, metadata }: KubeEvent): string {
   return eventTime ?? metadata.creationTimestamp ?? "";
 }

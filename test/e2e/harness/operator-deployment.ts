@@ -14,7 +14,7 @@ const RELEASE = "kvorum";
 const CHART = join(repositoryRoot, "charts/kvorum");
 const HELM_LIMIT_MS = 240_000;
 /** 128 and the signal 9. */
-const KILLED = 137;
+const SIGKILL_EXIT_CODE = 137;
 const KILL_LIMIT_MS = 180_000;
 
 /** The operator under test, installed once by its chart. */
@@ -38,18 +38,18 @@ export class OperatorDeployment {
   }
 
   /** Restarts the operator so that it kills itself whenever it comes by that failpoint; without one, never. */
-  async arm(failpoint: FailpointName | undefined): Promise<void> {
+  async setFailpoint(failpoint: FailpointName | undefined): Promise<void> {
     const env = failpoint === undefined ? [] : [{ name: "KVORUM_FAILPOINTS", value: failpoint }];
-    await this.#change(`extraEnv=${JSON.stringify(env)}`);
+    await this.#upgradeWithValues(`extraEnv=${JSON.stringify(env)}`);
   }
 
   /** Restarts the operator with rights in these namespaces alone; without a list, in all. */
-  watch(namespaces: readonly string[] | undefined): Promise<void> {
-    const named = namespaces ? `,watchNamespaces=${JSON.stringify(namespaces)}` : "";
-    return this.#change(`watchAllNamespaces=${String(!namespaces)}${named}`);
+  watchNamespaces(namespaces: readonly string[] | undefined): Promise<void> {
+    const namespacesValue = namespaces ? `,watchNamespaces=${JSON.stringify(namespaces)}` : "";
+    return this.#upgradeWithValues(`watchAllNamespaces=${String(!namespaces)}${namespacesValue}`);
   }
 
-  async #change(values: string): Promise<void> {
+  async #upgradeWithValues(values: string): Promise<void> {
     await helm("--reuse-values", `--set-json=${values}`);
     await waitUntil("one operator is left", async () => (await this.#pods()).length === 1 || undefined, {
       timeoutMs: HELM_LIMIT_MS,
@@ -58,12 +58,12 @@ export class OperatorDeployment {
   }
 
   /** Resolves when an operator has died of kill -9; tells how often. */
-  untilKilled(): Promise<number> {
+  waitUntilKilled(): Promise<number> {
     return waitUntil(
       "the operator is killed at its failpoint",
       async () => {
         const containers = (await this.#pods()).flatMap(({ status }) => status?.containerStatuses ?? []);
-        return containers.find(({ lastState }) => lastState?.terminated?.exitCode === KILLED)?.restartCount;
+        return containers.find(({ lastState }) => lastState?.terminated?.exitCode === SIGKILL_EXIT_CODE)?.restartCount;
       },
       { timeoutMs: KILL_LIMIT_MS, everyMs: 300 },
     );
@@ -81,11 +81,11 @@ export class OperatorDeployment {
   /** The end of its log, of the process before too if there was one. */
   async logTail(lines: number): Promise<string> {
     const args = [`--namespace=${NAMESPACE}`, "logs", `deployment/${RELEASE}`, `--tail=${String(lines)}`];
-    const [before, now] = await Promise.all([
+    const [previous, current] = await Promise.all([
       kubectl(...args, "--previous").catch(() => ""),
       kubectl(...args).catch(String),
     ]);
-    return [before, now].filter((text) => text !== "").join("--- restarted ---\n");
+    return [previous, current].filter((text) => text !== "").join("--- restarted ---\n");
   }
 
   async #pods(): Promise<readonly Pod[]> {

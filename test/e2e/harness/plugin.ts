@@ -7,10 +7,10 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 /** Runs `kubectl kvorum` from the build, in the scenario's namespace. The PATH has kubectl, so it may have etcdctl too. */
 export function plugin(test, [command, ...args], { input = "", env = {} } = {}) {
   const PATH = [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":");
-  const all = ["kvorum", command, `--kubeconfig=${kubeconfigPath}`, "-n", test.namespace, ...args];
+  const kubectlArgs = ["kvorum", command, `--kubeconfig=${kubeconfigPath}`, "-n", test.namespace, ...args];
   return new Promise((resolve) => {
     const options = { env: { ...process.env, PATH, ...env }, timeout: 480_000 };
-    const child = execFile(kubectlPath, all, options, (error, stdout, stderr) => {
+    const child = execFile(kubectlPath, kubectlArgs, options, (error, stdout, stderr) => {
       resolve({
         code: error ? (error.code ?? error.signal) : 0,
         stdout,

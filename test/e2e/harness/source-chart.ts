@@ -48,19 +48,19 @@ export function sourceChart(source) {
         serviceName: "etcd-headless",
         podManagementPolicy: "Parallel",
         selector,
-        template: { metadata: { labels }, spec: podOf(source) },
+        template: { metadata: { labels }, spec: podSpec(source) },
         volumeClaimTemplates: [{ metadata: { name: "data" }, spec: claim }],
       },
     }),
   ];
 }
 
-function podOf(source) {
+function podSpec(source) {
   const container = {
     name: "etcd",
     image: source.image,
     imagePullPolicy: "Never",
-    args: flagsOf(source),
+    args: etcdFlags(source),
     env: [{ name: "POD", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } }],
     readinessProbe: { httpGet: { path: "/readyz", port: 2379 }, periodSeconds: 1 },
     volumeMounts: ["data", "tls", "jwt"].map((name) => ({ name, mountPath: `/${name}` })),
@@ -88,7 +88,7 @@ const TLS_FLAGS = {
   ],
 };
 
-function flagsOf({ namespace, replicas, release, tls, tokens }) {
+function etcdFlags({ namespace, replicas, release, tls, tokens }) {
   const url = (pod, port) => `http://${pod}.etcd-headless.${namespace}.svc.cluster.local:${port}`;
   const pods = Array.from({ length: replicas }, (_, ordinal) => `etcd-${ordinal}`);
   return [

@@ -26,7 +26,7 @@ export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "
   using chart = mkdtempDisposableSync(join(tmpdir(), "kvorum-source-chart-"));
   mkdirSync(join(chart.path, "templates"));
   writeFileSync(join(chart.path, "Chart.yaml"), "apiVersion: v2\nname: etcd\nversion: 1.0.0\n");
-  for (const [at, object] of sourceChart({
+  for (const [index, object] of sourceChart({
     namespace: test.namespace,
     image,
     replicas,
@@ -34,7 +34,7 @@ export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "
     tls,
     tokens,
   }).entries())
-    writeFileSync(join(chart.path, `templates/${at}.yaml`), stringify(object));
+    writeFileSync(join(chart.path, `templates/${index}.yaml`), stringify(object));
   await helm(test, "install", "etcd", chart.path);
   await test.kubectl(
     "wait",

@@ -4,7 +4,7 @@ import { kubectl, kubectlWithInput, loadS3Gateway } from "../../../tools/kuberne
 import { s3Server } from "./s3-server.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { Observer, type Finding, type JudgeOptions } from "../observer/observer.ts";
+import { Observer, type Finding, type InvariantOptions } from "../observer/observer.ts";
 import { clientCertificate } from "./client-certificate.ts";
 import { ClusterUnderTest } from "./cluster-under-test.ts";
 import type { KubeReader } from "./kube-reader.ts";
@@ -15,7 +15,7 @@ const CREATE_LIMIT_MS = 120_000;
 const DEFAULT_WRITES_PER_SECOND = 40;
 
 /** What all scenarios of a run share. */
-export interface Stage {
+export interface TestEnvironment {
   readonly reader: KubeReader;
   readonly operator: OperatorDeployment;
   readonly verdicts: Verdicts;
@@ -23,7 +23,7 @@ export interface Stage {
   /** Whether clusters are without TLS and authentication where the scenario does not say how they are. */
   readonly isPlain: boolean;
   /** Whether a missed bound on real time fails the scenario. That needs a quiet machine. */
-  readonly judgesTime?: boolean;
+  readonly enforcesTimeLimits?: boolean;
 }
 
 /** One run of one scenario, in a namespace of its own. */
@@ -31,34 +31,34 @@ export class TestCase {
   readonly namespace: string;
   readonly objects: NamespaceObjects;
   readonly operator: OperatorDeployment;
-  readonly #stage: Stage;
+  readonly #environment: TestEnvironment;
   readonly #observed = new Map<ClusterUnderTest, Observer>();
   #failures = 0;
 
-  constructor(stage: Stage, namespace: string) {
+  constructor(environment: TestEnvironment, namespace: string) {
     this.namespace = namespace;
-    this.#stage = stage;
-    this.operator = stage.operator;
-    this.objects = new NamespaceObjects(stage.reader, namespace);
+    this.#environment = environment;
+    this.operator = environment.operator;
+    this.objects = new NamespaceObjects(environment.reader, namespace);
   }
 
   get isPlain(): boolean {
-    return this.#stage.isPlain;
+    return this.#environment.isPlain;
   }
 
   get hasFailed(): boolean {
     return this.#failures > 0;
   }
 
-  check(isPassed: boolean, sentence: string): boolean {
+  check(isPassed: boolean, message: string): boolean {
     if (!isPassed) this.#failures++;
-    return this.#stage.verdicts.check(isPassed, `  ${sentence}`);
+    return this.#environment.verdicts.check(isPassed, `  ${message}`);
   }
 
   /** Checks a bound on real time with `--judge-time`, and otherwise only reports it. */
-  checkTime(isMet: boolean, sentence: string): void {
-    if (isMet || this.#stage.judgesTime === true) this.check(isMet, sentence);
-    else console.log(`slow   ${sentence} (fails only with --judge-time)`);
+  checkTime(isMet: boolean, message: string): void {
+    if (isMet || this.#environment.enforcesTimeLimits === true) this.check(isMet, message);
+    else console.log(`slow   ${message} (fails only with --judge-time)`);
   }
 
   /** Runs kubectl in the scenario's namespace, as a user would. */
@@ -81,15 +81,15 @@ export class TestCase {
 
   /** Applies an object of ours. */
   async applyKvorum(kind: string, name: string, spec: object): Promise<void> {
-    const whole = kind === "EtcdCluster" ? await this.inForm(name, spec) : spec;
-    await this.apply({ apiVersion: "kvorum.io/v1alpha1", kind, metadata: { name }, spec: whole });
+    const fullSpec = kind === "EtcdCluster" ? await this.withSecurityDefaults(name, spec) : spec;
+    await this.apply({ apiVersion: "kvorum.io/v1alpha1", kind, metadata: { name }, spec: fullSpec });
   }
 
   /**
    * A cluster's spec in the form of this run, unless it speaks of TLS itself: plain, or with TLS and authentication. In the latter
    * the observer gets an EtcdUser for the connection Secret.
    */
-  async inForm(cluster: string, spec: object): Promise<object> {
+  async withSecurityDefaults(cluster: string, spec: object): Promise<object> {
     if ("tls" in spec) return spec;
     if (this.isPlain) return { tls: { mode: "Disabled" }, ...spec };
     const user = { clusterRef: { name: cluster }, name: `client of ${cluster}`, roles: ["root"] };
@@ -140,31 +140,31 @@ export class TestCase {
   /** An S3 server in a pod, and the EtcdBackupStore `s3` that points to it. */
   async startS3(): Promise<void> {
     const image = await loadS3Gateway();
-    await this.apply(s3Server({ image, helper: this.#stage.image }));
+    await this.apply(s3Server({ image, helper: this.#environment.image }));
     await this.kubectl("wait", "--for=condition=Ready", "pod/s3", "--timeout=90s");
   }
 
   /** Judges what was observed of a cluster, now rather than at the end of the scenario. */
-  async judge(cluster: ClusterUnderTest, options: JudgeOptions = {}): Promise<void> {
+  async checkInvariants(cluster: ClusterUnderTest, options: InvariantOptions = {}): Promise<void> {
     const observer = this.#observed.get(cluster);
     this.#observed.delete(cluster);
     const findings: readonly Finding[] = (await observer?.finish(options)) ?? [];
-    for (const { isKept, sentence, isTimed } of findings) {
-      if (isTimed === true) this.checkTime(isKept, sentence);
-      else this.check(isKept, sentence);
+    for (const { isSatisfied, message, isTimed } of findings) {
+      if (isTimed === true) this.checkTime(isSatisfied, message);
+      else this.check(isSatisfied, message);
     }
   }
 
   /** Judges all clusters that are still observed. */
-  async judgeAll(): Promise<void> {
-    for (const cluster of this.#observed.keys()) await this.judge(cluster);
+  async checkAllInvariants(): Promise<void> {
+    for (const cluster of this.#observed.keys()) await this.checkInvariants(cluster);
   }
 
   /** Ends what still runs. */
   async close(): Promise<void> {
-    const left = [...this.#observed.values()];
+    const observers = [...this.#observed.values()];
     this.#observed.clear();
-    await Promise.all(left.map((observer) => observer.stop()));
+    await Promise.all(observers.map((observer) => observer.stop()));
   }
 
   /** Removes the namespace and all that is in it. */

@@ -2,18 +2,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../../server/client/client.ts";
 import { AwakeClock } from "../../support/awake-clock.ts";
 import { longestGap } from "./longest-gap.ts";
-import type { AcknowledgedWrite, FoundKey } from "./no-write-lost.ts";
+import type { AcknowledgedWrite, StoredKey } from "./no-write-lost.ts";
 
 const ATTEMPT_TIMEOUT_MS = 1000;
 const FAILURE_PAUSE_MS = 20;
-const MADE_UP_MS = 1000;
+const MAX_CATCH_UP_MS = 1000;
 const PAGE_KEYS = 1000;
 const VALUE_BYTES = 64;
 /** Few, so that the rate is kept while answers take long. */
-const WRITES_PER_SECOND_AND_LANE = 2;
+const WRITES_PER_SECOND_PER_LANE = 2;
 
 /** Where its keys are. */
-export const APPENDED = "appended/";
+export const APPEND_PREFIX = "appended/";
 
 /** How it writes, and to whom. */
 export interface AppendOptions {
@@ -43,9 +43,9 @@ export class AppendingClient {
 
   start(): void {
     this.#clock.start();
-    const count = Math.ceil(this.#options.perSecond / WRITES_PER_SECOND_AND_LANE);
-    const everyMs = (1000 * count) / this.#options.perSecond;
-    for (let lane = 0; lane < count; lane++) this.#lanes.push(this.#append(lane, everyMs));
+    const count = Math.ceil(this.#options.perSecond / WRITES_PER_SECOND_PER_LANE);
+    const intervalMs = (1000 * count) / this.#options.perSecond;
+    for (let lane = 0; lane < count; lane++) this.#lanes.push(this.#append(lane, intervalMs));
   }
 
   /** In their order of acknowledgement. */
@@ -71,8 +71,8 @@ export class AppendingClient {
       0,
       this.#acknowledged.findLastIndex(({ atMs }) => atMs < sinceMs),
     );
-    const moments = this.#acknowledged.slice(from).map(({ awakeMs }) => awakeMs);
-    return longestGap(this.#isStopped ? moments : [...moments, this.#clock.nowMs()]);
+    const timestamps = this.#acknowledged.slice(from).map(({ awakeMs }) => awakeMs);
+    return longestGap(this.#isStopped ? timestamps : [...timestamps, this.#clock.nowMs()]);
   }
 
   async stop(): Promise<void> {
@@ -81,12 +81,12 @@ export class AppendingClient {
     this.#clock.stop();
   }
 
-  async #append(lane: number, everyMs: number): Promise<void> {
-    let [endpoint, dueMs] = [lane, performance.now() + (lane * everyMs) / 7];
+  async #append(lane: number, intervalMs: number): Promise<void> {
+    let [endpoint, dueMs] = [lane, performance.now() + (lane * intervalMs) / 7];
     for (let n = 0; !this.#isStopped; n++) {
       await sleep(Math.max(0, dueMs - performance.now()));
       // What slow answers cost is made up for, an outage is not.
-      dueMs = Math.max(dueMs + everyMs, performance.now() - MADE_UP_MS);
+      dueMs = Math.max(dueMs + intervalMs, performance.now() - MAX_CATCH_UP_MS);
       const clients = this.#options.endpoints();
       const client = clients[endpoint % Math.max(1, clients.length)];
       if (client && (await this.#write(client, lane, n))) continue;
@@ -96,7 +96,7 @@ export class AppendingClient {
   }
 
   async #write({ kv }: Client, lane: number, n: number): Promise<boolean> {
-    const key = `${APPENDED}${String(lane)}/${String(n).padStart(7, "0")}`;
+    const key = `${APPEND_PREFIX}${String(lane)}/${String(n).padStart(7, "0")}`;
     const value = key.padEnd(VALUE_BYTES, ".");
     try {
       const request = { key: Buffer.from(key), value: Buffer.from(value) };
@@ -112,11 +112,11 @@ export class AppendingClient {
 }
 
 /** All of its keys, as a linearizable read gives them. */
-export async function readAppended({ kv }: Client): Promise<ReadonlyMap<string, FoundKey>> {
-  const found = new Map<string, FoundKey>();
-  const rangeEnd = Buffer.from(`${APPENDED.slice(0, -1)}0`);
+export async function readAppendedKeys({ kv }: Client): Promise<ReadonlyMap<string, StoredKey>> {
+  const found = new Map<string, StoredKey>();
+  const rangeEnd = Buffer.from(`${APPEND_PREFIX.slice(0, -1)}0`);
   let revision = 0n;
-  for (let from = Buffer.from(APPENDED); ;) {
+  for (let from = Buffer.from(APPEND_PREFIX); ;) {
     const page = await kv.range({ key: from, rangeEnd, limit: BigInt(PAGE_KEYS), revision }, { timeoutMs: 10_000 });
     // All pages are of one moment.
     if (revision === 0n) revision = page.header?.revision ?? 0n;

@@ -10,8 +10,10 @@ export interface MemberHash {
 /** I6: at the end, the data are equal over all members at one revision. */
 export function equalData(hashes: readonly MemberHash[]): readonly string[] {
   if (hashes.length === 0) return ["no member gave a hash of its data"];
-  const kinds = new Set(hashes.map(({ revision, hash, compactRevision }) => `${revision}/${hash}/${compactRevision}`));
-  if (kinds.size === 1) return [];
+  const distinctHashes = new Set(
+    hashes.map(({ revision, hash, compactRevision }) => `${revision}/${hash}/${compactRevision}`),
+  );
+  if (distinctHashes.size === 1) return [];
   const rows = hashes.map(
     ({ member, hash, revision, compactRevision }) =>
       `${member} has ${String(hash)} at ${String(revision)} (compacted at ${String(compactRevision)})`,

@@ -16,8 +16,8 @@ export async function hashMembers(members: readonly NamedClient[]): Promise<read
     "a linearizable read gives the newest revision",
     async () => {
       const request = { key: Buffer.of(0), countOnly: true };
-      const answers = members.map(({ client }) => client.kv.range(request, { timeoutMs: 5000 }));
-      return (await Promise.any(answers)).header?.revision;
+      const responses = members.map(({ client }) => client.kv.range(request, { timeoutMs: 5000 }));
+      return (await Promise.any(responses)).header?.revision;
     },
     { timeoutMs: HASH_TIMEOUT_MS, everyMs: 200 },
   );
@@ -28,8 +28,8 @@ function hashMember({ name, client }: NamedClient, revision: bigint): Promise<Me
   return waitUntil(
     `${name} hashes its data at revision ${String(revision)}`,
     async () => {
-      const answer = await client.maintenance.hashKV({ revision }, { timeoutMs: HASH_TIMEOUT_MS });
-      const { hash, compactRevision } = answer;
+      const response = await client.maintenance.hashKV({ revision }, { timeoutMs: HASH_TIMEOUT_MS });
+      const { hash, compactRevision } = response;
       return { member: name, revision: Number(revision), hash, compactRevision: Number(compactRevision) };
     },
     { timeoutMs: HASH_TIMEOUT_MS, everyMs: 200 },

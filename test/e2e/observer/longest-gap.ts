@@ -1,6 +1,7 @@
 /** The longest time without an acknowledged write, from the first to the last of these moments. */
-export function longestGap(momentsMs: readonly number[]): number {
+export function longestGap(timestampsMs: readonly number[]): number {
   let longest = 0;
-  for (const [at, moment] of momentsMs.entries()) longest = Math.max(longest, moment - (momentsMs[at - 1] ?? moment));
+  for (const [index, timestamp] of timestampsMs.entries())
+    longest = Math.max(longest, timestamp - (timestampsMs[index - 1] ?? timestamp));
   return longest;
 }

@@ -7,7 +7,7 @@ export interface ListedMember {
 }
 
 /** What a process said about itself. */
-export interface AnsweredStatus {
+export interface ProcessStatus {
   readonly memberId: string;
   readonly clusterId: string;
   readonly isLeader: boolean;
@@ -17,28 +17,28 @@ export interface AnsweredStatus {
 }
 
 /** One pod at a moment. */
-export interface SeenPod {
+export interface ObservedPod {
   readonly name: string;
   readonly uid: string;
   readonly isReady: boolean;
   readonly isTerminating: boolean;
   /** Whether the scenario itself deletes or breaks this very pod. */
-  readonly isOurDoing: boolean;
+  readonly isStoppedByScenario: boolean;
   /** Undefined when the process gave no answer. */
-  readonly process?: AnsweredStatus;
+  readonly process?: ProcessStatus;
 }
 
 /** Everything about one cluster at one moment; what the invariants are judged by. */
-export interface Look {
+export interface Observation {
   readonly atMs: number;
-  readonly wanted: number;
+  readonly desiredReplicas: number;
   readonly isDeleting: boolean;
   readonly generation: number;
   readonly observedGeneration?: number;
   /** What status says. */
   readonly isAvailable: boolean;
-  readonly latchedClusterId?: string;
-  readonly pods: readonly SeenPod[];
+  readonly recordedClusterId?: string;
+  readonly pods: readonly ObservedPod[];
   /** A linearizable list; undefined when no member gave one. */
   readonly members?: readonly ListedMember[];
   /** The cluster's id in the header of that answer. */
@@ -48,11 +48,14 @@ export interface Look {
 }
 
 /** The members that vote. */
-export function votersOf({ members = [] }: Look): readonly ListedMember[] {
+export function votingMembers({ members = [] }: Observation): readonly ListedMember[] {
   return members.filter(({ isLearner }) => !isLearner);
 }
 
 /** A moment in words, seconds after the first look. */
-export function momentOf(look: Pick<Look, "atMs">, first: Pick<Look, "atMs"> | undefined): string {
-  return `${((look.atMs - (first ?? look).atMs) / 1000).toFixed(1)} s`;
+export function formatElapsed(
+  observation: Pick<Observation, "atMs">,
+  first: Pick<Observation, "atMs"> | undefined,
+): string {
+  return `${((observation.atMs - (first ?? observation).atMs) / 1000).toFixed(1)} s`;
 }

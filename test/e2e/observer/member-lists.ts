@@ -4,51 +4,51 @@ import type { Client } from "../../../server/client/client.ts";
 import type { ListedMember } from "./look.ts";
 
 /** A member learns for as long as its server needs to start, which is some tenths of a second. */
-const ASK_EVERY_MS = 100;
-const ANSWER_TIMEOUT_MS = 1000;
+const POLL_INTERVAL_MS = 100;
+const RESPONSE_TIMEOUT_MS = 1000;
 
 /** A linearizable member list, and when it was answered. */
-export interface MemberListAt {
+export interface TimedMemberList {
   readonly atMs: number;
   readonly members: readonly ListedMember[];
 }
 
 /** Asks for the member list many times a second, beside everything else that is looked at. */
-export class MemberLists {
+export class MemberListPoller {
   readonly #endpoints: () => readonly Client[];
-  readonly #lists: MemberListAt[] = [];
+  readonly #lists: TimedMemberList[] = [];
   #isStopped = false;
-  #asking: Promise<void> = Promise.resolve();
+  #polling: Promise<void> = Promise.resolve();
 
   constructor(endpoints: () => readonly Client[]) {
     this.#endpoints = endpoints;
   }
 
   /** All of them, in the order of their answers. */
-  get all(): readonly MemberListAt[] {
+  get all(): readonly TimedMemberList[] {
     return this.#lists;
   }
 
   start(): void {
-    this.#asking = this.#ask();
+    this.#polling = this.#poll();
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#asking;
+    await this.#polling;
   }
 
-  async #ask(): Promise<void> {
+  async #poll(): Promise<void> {
     while (!this.#isStopped) {
-      const members = await memberList(this.#endpoints(), ANSWER_TIMEOUT_MS).catch(() => undefined);
+      const members = await fetchMemberList(this.#endpoints(), RESPONSE_TIMEOUT_MS).catch(() => undefined);
       if (members) this.#lists.push({ atMs: performance.now(), members: members.members });
-      await sleep(ASK_EVERY_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 }
 
 /** The first answer of any member; rejects when there is none. */
-export async function memberList(
+export async function fetchMemberList(
   clients: readonly Client[],
   timeoutMs: number,
 ): Promise<{ readonly members: readonly ListedMember[]; readonly clusterId: string | undefined }> {

@@ -8,7 +8,7 @@ export interface AcknowledgedWrite {
 }
 
 /** A key as it is read at the end. */
-export interface FoundKey {
+export interface StoredKey {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -21,22 +21,26 @@ export interface FoundKey {
  */
 export function noWriteLost(
   writes: readonly AcknowledgedWrite[],
-  found: ReadonlyMap<string, FoundKey>,
+  storedKeys: ReadonlyMap<string, StoredKey>,
 ): readonly string[] {
   const violations: string[] = [];
-  const newest = new Map<number, AcknowledgedWrite>();
+  const lastWriteByLane = new Map<number, AcknowledgedWrite>();
   for (const write of writes) {
     const { key, lane, revision } = write;
-    const at = found.get(key);
-    const said = `${key}, acknowledged at revision ${String(revision)}`;
-    if (!at) violations.push(`${said}, is lost`);
-    else if (at.modRevision !== revision || at.createRevision !== revision)
-      violations.push(`${said}, is found at ${String(at.modRevision)}, made at ${String(at.createRevision)}`);
-    else if (at.value !== write.value) violations.push(`${said}, has another value: ${at.value}`);
-    const before = newest.get(lane);
-    if (before && before.revision >= revision)
-      violations.push(`${said}, was begun after ${before.key} was acknowledged at ${String(before.revision)}`);
-    newest.set(lane, write);
+    const stored = storedKeys.get(key);
+    const description = `${key}, acknowledged at revision ${String(revision)}`;
+    if (!stored) violations.push(`${description}, is lost`);
+    else if (stored.modRevision !== revision || stored.createRevision !== revision)
+      violations.push(
+        `${description}, is found at ${String(stored.modRevision)}, made at ${String(stored.createRevision)}`,
+      );
+    else if (stored.value !== write.value) violations.push(`${description}, has another value: ${stored.value}`);
+    const previous = lastWriteByLane.get(lane);
+    if (previous && previous.revision >= revision)
+      violations.push(
+        `${description}, was begun after ${previous.key} was acknowledged at ${String(previous.revision)}`,
+      );
+    lastWriteByLane.set(lane, write);
   }
   return violations;
 }

@@ -1,27 +1,27 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { connectionOf } from "../harness/client-certificate.ts";
+import { applicationTls } from "../harness/client-certificate.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
 import type { NamespaceObjects } from "../harness/namespace-objects.ts";
-import { AppendingClient, readAppended } from "./appending-client.ts";
+import { AppendingClient, readAppendedKeys } from "./appending-client.ts";
 import { equalData } from "./equal-data.ts";
 import { hashMembers, type NamedClient } from "./hash-members.ts";
-import { honestStatus } from "./honest-status.ts";
-import { lookAround } from "./look-around.ts";
-import { votersOf, type Look } from "./look.ts";
-import { MemberLists } from "./member-lists.ts";
+import { accurateStatus } from "./honest-status.ts";
+import { observeCluster } from "./look-around.ts";
+import { votingMembers, type Observation } from "./look.ts";
+import { MemberListPoller } from "./member-lists.ts";
 import { noEventMissed } from "./no-event-missed.ts";
 import { noWriteLost } from "./no-write-lost.ts";
 import { oneChangeAtATime } from "./one-change-at-a-time.ts";
 import { oneClusterId } from "./one-cluster-id.ts";
-import { quorumKept } from "./quorum-kept.ts";
+import { quorumPreserved } from "./quorum-kept.ts";
 import { RevisionWatcher } from "./revision-watcher.ts";
-import { watcherNeverGoesBack } from "./watcher-never-goes-back.ts";
+import { increasingRevisions } from "./watcher-never-goes-back.ts";
 
-const LOOK_EVERY_MS = 300;
+const POLL_INTERVAL_MS = 300;
 /** At least one violation of each kind is shown, not a thousand. */
-const SHOWN = 3;
+const MAX_VIOLATIONS_SHOWN = 3;
 
 /** What is observed, and how much is written meanwhile. */
 export interface ObserverOptions {
@@ -30,7 +30,7 @@ export interface ObserverOptions {
   readonly writesPerSecond: number;
 }
 
-export interface JudgeOptions {
+export interface InvariantOptions {
   /** Whether the cluster still has to answer. */
   readonly isAlive?: boolean;
   /** Invariants that the scenario breaks on purpose, such as I3. */
@@ -39,10 +39,10 @@ export interface JudgeOptions {
 
 /** One invariant, judged. */
 export interface Finding {
-  readonly isKept: boolean;
+  readonly isSatisfied: boolean;
   /** Whether the invariant is a bound on real time. */
   readonly isTimed?: boolean;
-  readonly sentence: string;
+  readonly message: string;
 }
 
 /**
@@ -54,31 +54,31 @@ export class Observer {
   readonly #clients = new EtcdClients();
   readonly #writer: AppendingClient;
   readonly #watcher: RevisionWatcher;
-  readonly #lists: MemberLists;
-  readonly #looks: Look[] = [];
-  readonly #ourDoing = new Set<string>();
+  readonly #memberListPoller: MemberListPoller;
+  readonly #observations: Observation[] = [];
+  readonly #stoppedByScenario = new Set<string>();
   readonly #addresses = new Map<string, string>();
-  #isToldHow = false;
+  #hasExplicitTls = false;
   #isStopped = false;
-  #looking: Promise<void> = Promise.resolve();
+  #polling: Promise<void> = Promise.resolve();
 
   constructor(options: ObserverOptions) {
     this.#options = options;
-    const endpoints = (): readonly Client[] => this.#serving().map(({ client }) => client);
+    const endpoints = (): readonly Client[] => this.#servingMembers().map(({ client }) => client);
     this.#writer = new AppendingClient({ perSecond: options.writesPerSecond, endpoints });
     this.#watcher = new RevisionWatcher(endpoints);
-    this.#lists = new MemberLists(() => this.#answering());
+    this.#memberListPoller = new MemberListPoller(() => this.#responsiveClients());
   }
 
   start(): void {
-    this.#looking = this.#look();
-    this.#lists.start();
+    this.#polling = this.#poll();
+    this.#memberListPoller.start();
     this.#writer.start();
     this.#watcher.start();
   }
 
-  get looks(): readonly Look[] {
-    return this.#looks;
+  get observations(): readonly Observation[] {
+    return this.#observations;
   }
 
   get watcher(): RevisionWatcher {
@@ -90,49 +90,49 @@ export class Observer {
   }
 
   /** The scenario itself is about to stop these pods: that is no step of the operator. */
-  blameUs(podUids: readonly string[]): void {
-    for (const uid of podUids) this.#ourDoing.add(uid);
+  markStoppedByScenario(podUids: readonly string[]): void {
+    for (const uid of podUids) this.#stoppedByScenario.add(uid);
   }
 
   /** How members are called from now on, with TLS or without it; before that it is as an application would call them. */
-  callWith(tls: ClientTls | undefined): void {
-    this.#isToldHow = true;
-    this.#clients.callWith(tls);
+  useTls(tls: ClientTls | undefined): void {
+    this.#hasExplicitTls = true;
+    this.#clients.useTls(tls);
   }
 
   /** The members that vote and answer, by the newest look. */
-  serving(): readonly NamedClient[] {
-    return this.#serving();
+  servingMembers(): readonly NamedClient[] {
+    return this.#servingMembers();
   }
 
   /** Every member id that any list has had. */
-  everMembers(): ReadonlySet<string> {
-    return new Set(this.#looks.flatMap(({ members = [] }) => members.map(({ id }) => id)));
+  allMemberIds(): ReadonlySet<string> {
+    return new Set(this.#observations.flatMap(({ members = [] }) => members.map(({ id }) => id)));
   }
 
   /** Ends the writes and the looks, and judges. */
-  async finish({ isAlive = true, except = [] }: JudgeOptions = {}): Promise<readonly Finding[]> {
+  async finish({ isAlive = true, except = [] }: InvariantOptions = {}): Promise<readonly Finding[]> {
     await this.#writer.stop();
-    const members = isAlive ? this.#serving() : [];
-    const findings = [...(isAlive ? await this.#judgeData(members) : []), ...this.#judgeLooks()];
+    const members = isAlive ? this.#servingMembers() : [];
+    const findings = [...(isAlive ? await this.#checkData(members) : []), ...this.#checkObservations()];
     await this.stop();
-    return findings.filter(({ sentence }) => !except.some((invariant) => sentence.startsWith(invariant)));
+    return findings.filter(({ message }) => !except.some((invariant) => message.startsWith(invariant)));
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#writer.stop();
-    await Promise.all([this.#watcher.stop(), this.#lists.stop(), this.#looking]);
+    await Promise.all([this.#watcher.stop(), this.#memberListPoller.stop(), this.#polling]);
     this.#clients.close();
   }
 
-  async #judgeData(members: readonly NamedClient[]): Promise<readonly Finding[]> {
+  async #checkData(members: readonly NamedClient[]): Promise<readonly Finding[]> {
     const { writes, failures, perSecond } = this.#writer;
     const [first] = members;
     if (!first) return [finding("I1 nothing acknowledged is lost", ["no member serves at the end"], "")];
-    const found = await readAppended(first.client);
+    const found = await readAppendedKeys(first.client);
     const hashes = await hashMembers(members);
-    await this.#untilWatched(writes.reduce((last, { revision }) => Math.max(last, revision), 0));
+    await this.#waitForWatcher(writes.reduce((last, { revision }) => Math.max(last, revision), 0));
     const gap = `longest gap ${String(Math.round(this.#writer.longestGapMs()))} ms`;
     const rate = `${perSecond.toFixed(0)}/s, ${String(failures)} attempts failed, ${gap}`;
     return [
@@ -143,7 +143,7 @@ export class Observer {
       ),
       finding(
         "I5 the watcher misses nothing and never goes back",
-        [...watcherNeverGoesBack(this.#watcher.revisions), ...noEventMissed(writes, this.#watcher.revisions)],
+        [...increasingRevisions(this.#watcher.revisions), ...noEventMissed(writes, this.#watcher.revisions)],
         `${this.#watcher.revisions.length} events`,
       ),
       finding(
@@ -154,68 +154,85 @@ export class Observer {
     ];
   }
 
-  #judgeLooks(): readonly Finding[] {
-    const looks = this.#looks.map((look) => ({
-      ...look,
-      pods: look.pods.map((pod) => ({ ...pod, isOurDoing: this.#ourDoing.has(pod.uid) })),
+  #checkObservations(): readonly Finding[] {
+    const observations = this.#observations.map((observation) => ({
+      ...observation,
+      pods: observation.pods.map((pod) => ({ ...pod, isStoppedByScenario: this.#stoppedByScenario.has(pod.uid) })),
     }));
-    const seen = `${String(looks.length)} looks`;
-    const lists = this.#lists.all;
+    const observationCount = `${String(observations.length)} looks`;
+    const lists = this.#memberListPoller.all;
     return [
       finding("I2 at most one change of members is in flight", oneChangeAtATime(lists), `${lists.length} lists`),
-      finding("I3 a quorum is healthy after every step of the operator", quorumKept(looks), seen),
-      finding("I4 there is one cluster id", oneClusterId(looks), looks.at(-1)?.latchedClusterId ?? "none"),
-      finding("I7 the status tells the truth", honestStatus(looks, Infinity), seen),
-      { ...finding("I7 the status reports an outage in time", honestStatus(looks), seen), isTimed: true },
+      finding(
+        "I3 a quorum is healthy after every step of the operator",
+        quorumPreserved(observations),
+        observationCount,
+      ),
+      finding(
+        "I4 there is one cluster id",
+        oneClusterId(observations),
+        observations.at(-1)?.recordedClusterId ?? "none",
+      ),
+      finding("I7 the status tells the truth", accurateStatus(observations, Infinity), observationCount),
+      {
+        ...finding("I7 the status reports an outage in time", accurateStatus(observations), observationCount),
+        isTimed: true,
+      },
     ];
   }
 
   /** Longer than a watch lasts: it may hang on a pod that is gone. */
-  async #untilWatched(revision: number): Promise<void> {
+  async #waitForWatcher(revision: number): Promise<void> {
     for (let n = 0; n < 400 && (this.#watcher.revisions.at(-1) ?? 0) < revision; n++) await sleep(100);
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { objects, cluster } = this.#options;
     while (!this.#isStopped) {
-      const look = await lookAround({
+      const observation = await observeCluster({
         objects,
         clients: this.#clients,
         cluster,
         nowMs: () => performance.now(),
-        sawCluster: async (object) => {
-          const tls = await connectionOf(objects, object);
-          if (!this.#isToldHow) this.#clients.callWith(tls);
+        onCluster: async (object) => {
+          const tls = await applicationTls(objects, object);
+          if (!this.#hasExplicitTls) this.#clients.useTls(tls);
         },
-        sawAddress: (uid, address) => this.#addresses.set(uid, address),
+        onPodAddress: (uid, address) => this.#addresses.set(uid, address),
       }).catch(() => undefined);
-      if (look) this.#looks.push(look);
-      await sleep(LOOK_EVERY_MS);
+      if (observation) this.#observations.push(observation);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 
   /** Whoever answered when we looked last. */
-  #answering(): readonly Client[] {
-    return (this.#looks.at(-1)?.pods ?? []).flatMap(({ uid, process }) => {
+  #responsiveClients(): readonly Client[] {
+    return (this.#observations.at(-1)?.pods ?? []).flatMap(({ uid, process }) => {
       const address = this.#addresses.get(uid);
-      return address === undefined || !process ? [] : [this.#clients.of(address)];
+      return address === undefined || !process ? [] : [this.#clients.forAddress(address)];
     });
   }
 
-  #serving(): readonly NamedClient[] {
-    const look = this.#looks.at(-1);
-    if (!look) return [];
-    const voters = new Set(votersOf(look).map(({ id }) => id));
-    return look.pods.flatMap(({ uid, name, process, isTerminating }) => {
+  #servingMembers(): readonly NamedClient[] {
+    const observation = this.#observations.at(-1);
+    if (!observation) return [];
+    const voters = new Set(votingMembers(observation).map(({ id }) => id));
+    return observation.pods.flatMap(({ uid, name, process, isTerminating }) => {
       const address = this.#addresses.get(uid);
       if (address === undefined || !process || isTerminating) return [];
-      return look.members && !voters.has(process.memberId) ? [] : [{ name, client: this.#clients.of(address) }];
+      return observation.members && !voters.has(process.memberId)
+        ? []
+        : [{ name, client: this.#clients.forAddress(address) }];
     });
   }
 }
 
-function finding(what: string, violations: readonly string[], figures: string): Finding {
-  const isKept = violations.length === 0;
-  const more = violations.length > SHOWN ? ` and ${String(violations.length - SHOWN)} more` : "";
-  return { isKept, sentence: `${what}: ${isKept ? figures : `${violations.slice(0, SHOWN).join("; ")}${more}`}` };
+function finding(invariantName: string, violations: readonly string[], summary: string): Finding {
+  const isSatisfied = violations.length === 0;
+  const more =
+    violations.length > MAX_VIOLATIONS_SHOWN ? ` and ${String(violations.length - MAX_VIOLATIONS_SHOWN)} more` : "";
+  return {
+    isSatisfied,
+    message: `${invariantName}: ${isSatisfied ? summary : `${violations.slice(0, MAX_VIOLATIONS_SHOWN).join("; ")}${more}`}`,
+  };
 }

@@ -1,16 +1,18 @@
-import { momentOf, type Look } from "./look.ts";
+import { formatElapsed, type Observation } from "./look.ts";
 
 /** I4: there is one cluster id, ever: in what members answer, in the member list and in the status. */
-export function oneClusterId(looks: readonly Look[]): readonly string[] {
-  const first = new Map<string, string>();
-  for (const look of looks) {
-    const at = momentOf(look, looks[0]);
-    const seen = (id: string | undefined, where: string): void => {
-      if (id !== undefined && !first.has(id)) first.set(id, `${id} (${where} at ${at})`);
+export function oneClusterId(observations: readonly Observation[]): readonly string[] {
+  const firstSeen = new Map<string, string>();
+  for (const observation of observations) {
+    const elapsed = formatElapsed(observation, observations[0]);
+    const record = (id: string | undefined, source: string): void => {
+      if (id !== undefined && !firstSeen.has(id)) firstSeen.set(id, `${id} (${source} at ${elapsed})`);
     };
-    for (const { name, process } of look.pods) seen(process?.clusterId, name);
-    seen(look.listedClusterId, "the member list");
-    seen(look.latchedClusterId, "status.clusterID");
+    for (const { name, process } of observation.pods) record(process?.clusterId, name);
+    record(observation.listedClusterId, "the member list");
+    record(observation.recordedClusterId, "status.clusterID");
   }
-  return first.size > 1 ? [`there are ${String(first.size)} cluster ids: ${[...first.values()].join(", ")}`] : [];
+  return firstSeen.size > 1
+    ? [`there are ${String(firstSeen.size)} cluster ids: ${[...firstSeen.values()].join(", ")}`]
+    : [];
 }

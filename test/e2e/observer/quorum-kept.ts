@@ -1,23 +1,24 @@
-import { momentOf, votersOf, type Look } from "./look.ts";
+import { formatElapsed, votingMembers, type Observation } from "./look.ts";
 
 /** A cluster with fewer voters has nobody to spare: its restart is an outage that cannot be avoided. */
-const FEWEST_VOTERS = 3;
+const MIN_FAULT_TOLERANT_VOTERS = 3;
 
 /**
  * I3: after every step that the operator itself takes, the healthy voters are a quorum. Steps are seen as a voter that
  * comes or goes, and as a pod that stops without the scenario having stopped it. Hibernation and deletion stop them all
  * on purpose.
  */
-export function quorumKept(looks: readonly Look[]): readonly string[] {
+export function quorumPreserved(observations: readonly Observation[]): readonly string[] {
   const violations: string[] = [];
-  let before: Look | undefined;
-  for (const [at, look] of looks.entries()) {
-    if (before && look.wanted > 0 && !look.isDeleting) {
-      const step = stepBetween(before, look);
-      const lack = step && lackOfQuorum(before, look, step, looks[at + 1]);
-      if (step && lack !== undefined) violations.push(`${momentOf(look, looks[0])}: ${step.text}, and ${lack}`);
+  let before: Observation | undefined;
+  for (const [index, observation] of observations.entries()) {
+    if (before && observation.desiredReplicas > 0 && !observation.isDeleting) {
+      const step = stepBetween(before, observation);
+      const problem = step && quorumProblem(before, observation, step, observations[index + 1]);
+      if (step && problem !== undefined)
+        violations.push(`${formatElapsed(observation, observations[0])}: ${step.text}, and ${problem}`);
     }
-    before = look.members ? look : before && { ...look, members: before.members ?? [] };
+    before = observation.members ? observation : before && { ...observation, members: before.members ?? [] };
   }
   return violations;
 }
@@ -27,37 +28,43 @@ interface OperatorStep {
   readonly isStop: boolean;
 }
 
-function stepBetween(before: Look, after: Look): OperatorStep | undefined {
-  const current = votersOf(after.members ? after : before);
-  const stopped = before.pods.find(({ uid, name, isTerminating, isOurDoing, isReady, process }) => {
+function stepBetween(before: Observation, after: Observation): OperatorStep | undefined {
+  const current = votingMembers(after.members ? after : before);
+  const stopped = before.pods.find(({ uid, name, isTerminating, isStoppedByScenario, isReady, process }) => {
     // Nothing is lost with a pod that neither answers nor is called ready by its kubelet.
     if (!isReady && !process) return false;
-    if (isTerminating || isOurDoing || !current.some(({ peerUrl }) => isOf(peerUrl, name))) return false;
+    if (isTerminating || isStoppedByScenario || !current.some(({ peerUrl }) => isPeerUrlOfPod(peerUrl, name)))
+      return false;
     return after.pods.find((pod) => pod.uid === uid)?.isTerminating ?? true;
   });
   if (stopped) return { text: `the operator stopped ${stopped.name}`, isStop: true };
-  const was = new Set(votersOf(before).map(({ id }) => id));
-  const is = new Set(current.map(({ id }) => id));
-  const come = [...is].filter((id) => !was.has(id)).map((id) => `+${id}`);
-  const gone = [...was].filter((id) => !is.has(id)).map((id) => `-${id}`);
-  if (come.length + gone.length === 0 || was.size === 0) return undefined;
-  return { text: `the operator changed the voters (${[...come, ...gone].join(" ")})`, isStop: false };
+  const previousIds = new Set(votingMembers(before).map(({ id }) => id));
+  const currentIds = new Set(current.map(({ id }) => id));
+  const added = [...currentIds].filter((id) => !previousIds.has(id)).map((id) => `+${id}`);
+  const removed = [...previousIds].filter((id) => !currentIds.has(id)).map((id) => `-${id}`);
+  if (added.length + removed.length === 0 || previousIds.size === 0) return undefined;
+  return { text: `the operator changed the voters (${[...added, ...removed].join(" ")})`, isStop: false };
 }
 
 /**
  * A voter counts as healthy if its pod stays and its process has answered with a leader just before or just after.
  * A new one has until the next look: it can be promoted before the observer has connected to it.
  */
-function lackOfQuorum(before: Look, after: Look, { isStop }: OperatorStep, next = after): string | undefined {
-  const voters = votersOf(after.members ? after : before);
-  if (isStop && voters.length < FEWEST_VOTERS) return undefined;
+function quorumProblem(
+  before: Observation,
+  after: Observation,
+  { isStop }: OperatorStep,
+  next = after,
+): string | undefined {
+  const voters = votingMembers(after.members ? after : before);
+  if (isStop && voters.length < MIN_FAULT_TOLERANT_VOTERS) return undefined;
   const healthy = voters.filter(({ id }) => {
-    const isNew = !votersOf(before).some((voter) => voter.id === id);
-    const pods = [before, after, isNew ? next : after].flatMap((look) =>
-      look.pods.filter(({ process }) => process?.memberId === id),
+    const isNew = !votingMembers(before).some((voter) => voter.id === id);
+    const pods = [before, after, isNew ? next : after].flatMap((observation) =>
+      observation.pods.filter(({ process }) => process?.memberId === id),
     );
-    const now = after.pods.find(({ uid }) => pods.some((pod) => pod.uid === uid));
-    return now !== undefined && !now.isTerminating && pods.some(({ process }) => process?.hasLeader);
+    const currentPod = after.pods.find(({ uid }) => pods.some((pod) => pod.uid === uid));
+    return currentPod !== undefined && !currentPod.isTerminating && pods.some(({ process }) => process?.hasLeader);
   });
   const needed = Math.floor(voters.length / 2) + 1;
   return healthy.length >= needed
@@ -66,6 +73,6 @@ function lackOfQuorum(before: Look, after: Look, { isStop }: OperatorStep, next 
 }
 
 /** Whether a peer URL is that of a pod. */
-function isOf(peerUrl: string, pod: string): boolean {
+function isPeerUrlOfPod(peerUrl: string, pod: string): boolean {
   return peerUrl.startsWith(`http://${pod}.`);
 }

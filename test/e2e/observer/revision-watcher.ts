@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../../server/client/client.ts";
-import { APPENDED } from "./appending-client.ts";
+import { APPEND_PREFIX } from "./appending-client.ts";
 
 const RECONNECT_PAUSE_MS = 200;
 /** After this time a watch is opened anew, at another member: also one that still works. */
@@ -53,8 +53,8 @@ export class RevisionWatcher {
     const stream = watch.watch({ timeoutMs: WATCH_TIMEOUT_MS });
     this.#cancel = () => stream.cancel();
     const value = {
-      key: Buffer.from(APPENDED),
-      rangeEnd: Buffer.from(`${APPENDED.slice(0, -1)}0`),
+      key: Buffer.from(APPEND_PREFIX),
+      rangeEnd: Buffer.from(`${APPEND_PREFIX.slice(0, -1)}0`),
       startRevision: BigInt(Math.max(this.#revisions.at(-1) ?? 0, ...this.#compactions) + 1),
     };
     void stream.send({ requestUnion: { case: "createRequest", value } });

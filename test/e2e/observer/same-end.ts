@@ -1,5 +1,5 @@
 /** What an operation has to end with, whether or not the operator was killed meanwhile. */
-export interface End {
+export interface EndState {
   readonly clusterId: string;
   /** Pods that vote, by name. */
   readonly voters: readonly string[];
@@ -14,14 +14,14 @@ export interface End {
 }
 
 /** I8: an operator that is killed and resumes comes to the same end. */
-export function sameEnd(expected: End, found: End): readonly string[] {
-  return (Object.keys(expected) as (keyof End)[]).flatMap((field) => {
-    const [want, have] = [text(expected[field]), text(found[field])];
-    return want === have ? [] : [`${field} is ${have} instead of ${want}`];
+export function sameEndState(expected: EndState, actual: EndState): readonly string[] {
+  return (Object.keys(expected) as (keyof EndState)[]).flatMap((field) => {
+    const [expectedText, actualText] = [formatValue(expected[field]), formatValue(actual[field])];
+    return expectedText === actualText ? [] : [`${field} is ${actualText} instead of ${expectedText}`];
   });
 }
 
-function text(value: End[keyof End]): string {
+function formatValue(value: EndState[keyof EndState]): string {
   if (typeof value !== "object") return String(value);
   return `[${value.toSorted((a, b) => a.localeCompare(b)).join(" ")}]`;
 }

@@ -24,24 +24,24 @@ export const applications: Scenario = {
     etcdctlBinary();
     buildGoExample();
     const [etcdctl, go] = [await loadProgram("etcdctl"), await loadProgram(GO_EXAMPLE)];
-    const tryWith = async (secret: string): Promise<void> => {
+    const checkWithSecret = async (secret: string): Promise<void> => {
       await runPod(test, { name: `go-${secret}`, secret, image: go, args: [] });
       const args = ["get", "shop/open", "--print-value-only"];
-      const read = await runPod(test, { name: `etcdctl-${secret}`, secret, image: etcdctl, args });
-      test.check(read === "yes", `with the Secret ${secret} etcdctl reads what the Go example has written: ${read}`);
+      const value = await runPod(test, { name: `etcdctl-${secret}`, secret, image: etcdctl, args });
+      test.check(value === "yes", `with the Secret ${secret} etcdctl reads what the Go example has written: ${value}`);
       await runPod(test, { name: `delete-${secret}`, secret, image: etcdctl, args: ["del", "shop/open"] });
     };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
-    await cluster.settled(3);
-    await tryWith("x-connection");
+    await cluster.waitUntilSettled(3);
+    await checkWithSecret("x-connection");
 
-    cluster.observer.callWith(await test.certificate("x-kvorum-operator", "x-client"));
+    cluster.observer.useTls(await test.certificate("x-kvorum-operator", "x-client"));
     const permissions = [{ access: "ReadWrite", prefix: "shop/" }];
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
     await cluster.patch({ auth: { enabled: true } });
-    await cluster.until("authentication is on", ({ status }) => status?.auth?.enabled === true);
+    await cluster.waitFor("authentication is on", ({ status }) => status?.auth?.enabled === true);
     await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "--timeout=60s");
-    await tryWith("shop");
+    await checkWithSecret("shop");
   },
 };
 
@@ -51,7 +51,7 @@ function buildGoExample(): void {
   goBinary([{ name: GO_EXAMPLE, require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`], sources, builds }], GO_EXAMPLE);
 }
 
-interface Client {
+interface ClientPod {
   readonly name: string;
   readonly secret: string;
   readonly image: string;
@@ -59,7 +59,7 @@ interface Client {
 }
 
 /** Runs the pod of the example `cluster-with-tls.yaml` with another program and Secret, and gives what it prints. */
-async function runPod(test: TestCase, { name, secret, image, args }: Client): Promise<string> {
+async function runPod(test: TestCase, { name, secret, image, args }: ClientPod): Promise<string> {
   const [, document] = parseAllDocuments(
     readChartExample("cluster-with-tls.yaml").replaceAll("secure-connection", secret),
   );

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "../../../server/client/client.ts";
 import { KVORUM_IMAGE } from "../../../tools/kubernetes/image.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** An example of the chart, for the cluster x and the image under test. */
@@ -18,18 +18,18 @@ export const autoscale: Scenario = {
   title: "a HorizontalPodAutoscaler scales from 3 to 5 and back under writes, and the proxy example serves",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await test.apply(example("autoscaler"));
     for (const size of [5, 3]) {
       const patch = JSON.stringify({ spec: { minReplicas: size, maxReplicas: size } });
       await test.kubectl("patch", "hpa", "x", "--type=merge", `--patch=${patch}`);
-      test.check(true, `${String(size)} members after ${await cluster.settled(size)}`);
+      test.check(true, `${String(size)} members after ${await cluster.waitUntilSettled(size)}`);
     }
-    test.check(cluster.observer.everMembers().size === 5, "five members ever joined");
+    test.check(cluster.observer.allMemberIds().size === 5, "five members ever joined");
 
     using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-proxy-"));
-    const authority = await TestAuthority.make(folder.path, "ca");
-    const { certFile, keyFile } = await authority.issue("proxy", ["x-proxy"]);
+    const ca = await TestCA.make(folder.path, "ca");
+    const { certFile, keyFile } = await ca.issue("proxy", ["x-proxy"]);
     await test.kubectl("create", "secret", "tls", "x-proxy-tls", `--cert=${certFile}`, `--key=${keyFile}`);
     await test.apply(example("grpc-proxy"));
     await test.kubectl("wait", "deployment/x-proxy", "--for=jsonpath={.spec.replicas}=2", "--timeout=100s");
@@ -40,7 +40,7 @@ export const autoscale: Scenario = {
       "--selector=app=x-proxy",
       "--output=jsonpath={.items[0].status.podIP}",
     );
-    const tls = { ...(await test.certificate("x-connection", "x-proxy")), ca: readFileSync(authority.caFile) };
+    const tls = { ...(await test.certificate("x-connection", "x-proxy")), ca: readFileSync(ca.caFile) };
     const client = new Client({ endpoints: [`https://${address}:2379`], tls });
     try {
       const { count } = await client.kv.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true });

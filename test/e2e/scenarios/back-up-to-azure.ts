@@ -18,8 +18,8 @@ export const backUpToAzure: Scenario = {
     const azurite = await startAzurite(folder, { host: addresses.host });
     const createStore = async (name: string, { accountKey = AZURE_KEY, container = AZURE_CONTAINER } = {}) => {
       await test.apply({ apiVersion: "v1", kind: "Secret", metadata: { name }, stringData: { accountKey } });
-      const place = { account: AZURE_ACCOUNT, container, endpoint: azurite.endpoint };
-      await test.applyKvorum("EtcdBackupStore", name, { azure: { ...place, credentialsSecretRef: { name } } });
+      const location = { account: AZURE_ACCOUNT, container, endpoint: azurite.endpoint };
+      await test.applyKvorum("EtcdBackupStore", name, { azure: { ...location, credentialsSecretRef: { name } } });
     };
     try {
       await createStore("azure");

@@ -1,4 +1,4 @@
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
@@ -8,25 +8,25 @@ export const badImage: Scenario = {
   title: "roll out an image that does not exist, and take it back",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     await cluster.patch({ image: { repository: "localhost/there-is-none" } });
-    const { status } = await cluster.until(
+    const { status } = await cluster.waitFor(
       "the rollout is stalled",
-      (object) => condition(object.status?.conditions, "Progressing")?.reason === "RolloutStalled",
+      (object) => findCondition(object.status?.conditions, "Progressing")?.reason === "RolloutStalled",
       300_000,
     );
-    const progressing = condition(status?.conditions, "Progressing");
+    const progressing = findCondition(status?.conditions, "Progressing");
     test.check(progressing?.status === "False", `Progressing=False, RolloutStalled: ${progressing?.message ?? ""}`);
     test.check(/ErrImageNeverPull/.test(progressing?.message ?? ""), "it says what the kubelet says");
-    const kept = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
-    test.check(kept === 2, `one pod was touched, ${String(kept)} were not`);
-    test.check(condition(status?.conditions, "Available")?.status === "True", "the cluster is Available");
-    test.check(condition(status?.conditions, "QuorumHealthy")?.status === "True", "its quorum is healthy");
+    const unchangedCount = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
+    test.check(unchangedCount === 2, `one pod was touched, ${String(unchangedCount)} were not`);
+    test.check(findCondition(status?.conditions, "Available")?.status === "True", "the cluster is Available");
+    test.check(findCondition(status?.conditions, "QuorumHealthy")?.status === "True", "its quorum is healthy");
     await waitUntil("RolloutStalled is told", async () => (await cluster.events("RolloutStalled"))[0]);
     await cluster.patch({ image: { repository: null } });
-    const time = await cluster.settled(3);
+    const time = await cluster.waitUntilSettled(3);
     test.check(true, `the former image heals it in ${time}`);
-    test.check(cluster.observer.everMembers().size === 3, "the members are the same");
+    test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

@@ -21,85 +21,87 @@ const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
  * and the former authority leaves, each while a member is away: nobody is cut off, and no other pod restarts. That is what
  * happens by itself in the course of years, so the test sets dates in the Secrets back.
  */
-export const changeAuthority: Scenario = {
+export const rotateCA: Scenario = {
   id: "authority",
   title: "another authority, and certificates of it",
   run: async (test) => {
     const spec = { replicas: 3, tls: { mode: "Required" }, auth: { enabled: true } } as const;
     const cluster = await test.createCluster("x", spec, { writesPerSecond: WRITES_PER_SECOND });
-    const certificate = (secret: string, authorities: number): Promise<ClientTls> =>
+    const waitForCertificate = (secret: string, caCount: number): Promise<ClientTls> =>
       waitUntil(
-        `${secret} trusts ${String(authorities)} authorities`,
+        `${secret} trusts ${String(caCount)} authorities`,
         async () => {
           const tls = await test.certificate(secret, "x-client").catch(() => undefined);
-          return tls && authoritiesIn(tls) === authorities ? tls : undefined;
+          return tls && countCAs(tls) === caCount ? tls : undefined;
         },
         WAIT,
       );
-    const before = await certificate("x-kvorum-operator", 1);
-    cluster.observer.callWith(before);
-    await cluster.settled(3);
-    const [fromMs, stayers] = [performance.now(), await staying(cluster)];
-    const former = await issuerAt((await cluster.pod(0)).status?.podIP ?? "", before);
+    const originalTls = await waitForCertificate("x-kvorum-operator", 1);
+    cluster.observer.useTls(originalTls);
+    await cluster.waitUntilSettled(3);
+    const [fromMs, originalUids] = [performance.now(), await firstTwoPodUids(cluster)];
+    const oldIssuer = await fetchIssuer((await cluster.pod(0)).status?.podIP ?? "", originalTls);
 
-    await cluster.without(2, async () => {
+    await cluster.withMemberDown(2, async () => {
       await test.kubectl("delete", "secret", "x-kvorum-authority");
-      cluster.observer.callWith(await certificate("x-kvorum-operator", 2));
+      cluster.observer.useTls(await waitForCertificate("x-kvorum-operator", 2));
       await test.kubectl("delete", "secret", "x-connection");
-      const tls = await certificate("x-connection", 2);
-      await untilMembers(test, cluster, "trust the new authority", (host) => isLetIn(host, tls));
+      const tls = await waitForCertificate("x-connection", 2);
+      await waitForMembers(test, cluster, "trust the new authority", (host) => isAccepted(host, tls));
     });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
 
-    await cluster.without(2, async () => {
+    await cluster.withMemberDown(2, async () => {
       await test.kubectl(
         "delete",
         "secret",
         ...[0, 1, 2].map((ordinal) => memberSecretName("x", ordinal)),
         "x-kvorum-operator",
       );
-      const tls = await certificate("x-kvorum-operator", 2);
-      cluster.observer.callWith(tls);
-      await untilMembers(test, cluster, "show a certificate of it", async (host) => {
-        return ![former, undefined].includes(await issuerAt(host, tls));
+      const tls = await waitForCertificate("x-kvorum-operator", 2);
+      cluster.observer.useTls(tls);
+      await waitForMembers(test, cluster, "show a certificate of it", async (host) => {
+        return ![oldIssuer, undefined].includes(await fetchIssuer(host, tls));
       });
     });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
 
-    await cluster.without(2, async () => {
-      await passAYear(test, cluster);
-      await cluster.until("the change is over", ({ status }) => status?.tls?.authorityChange === undefined);
-      const tls = await certificate("x-kvorum-operator", 1);
-      cluster.observer.callWith(tls);
-      await untilMembers(test, cluster, "have renewed, and refuse the former authority", async (host) => {
+    await cluster.withMemberDown(2, async () => {
+      await simulateOneYear(test, cluster);
+      await cluster.waitFor("the change is over", ({ status }) => status?.tls?.authorityChange === undefined);
+      const tls = await waitForCertificate("x-kvorum-operator", 1);
+      cluster.observer.useTls(tls);
+      await waitForMembers(test, cluster, "have renewed, and refuse the former authority", async (host) => {
         const isRenewed =
-          Number((await certificateAt(host, tls))?.validToDate) > Date.now() + CERTIFICATE_LIFETIME_MS - DAY_MS;
+          Number((await fetchCertificate(host, tls))?.validToDate) > Date.now() + CERTIFICATE_LIFETIME_MS - DAY_MS;
         return (
-          isRenewed && (await isLetIn(host, tls)) && !(await isLetIn(host, { ...before, ca: tls.ca } as ClientTls))
+          isRenewed &&
+          (await isAccepted(host, tls)) &&
+          !(await isAccepted(host, { ...originalTls, ca: tls.ca } as ClientTls))
         );
       });
     });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     test.check(true, "certificates are renewed for their age, and the former authority has left");
     cluster.checkRate(WRITES_PER_SECOND);
-    await checkOwnCertificates(test, cluster, await certificate("x-kvorum-operator", 1));
+    await checkOwnCertificates(test, cluster, await waitForCertificate("x-kvorum-operator", 1));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(gapMs <= GAP_MAX_MS, `the longest write gap was ${gapMs.toFixed(0)} ms`);
-    test.check((await staying(cluster)) === stayers, "the two other pods are the same");
+    test.check((await firstTwoPodUids(cluster)) === originalUids, "the two other pods are the same");
   },
 };
 
 /** The authority has been in office for a year, and each certificate has three quarters of its life behind it. */
-async function passAYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+async function simulateOneYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const since = new Date(Date.now() - CERTIFICATE_LIFETIME_MS - DAY_MS).toISOString();
   await writeSecret(test, "x-kvorum-authority", secretData({ [ACTIVE_SINCE_KEY]: since }));
   const caSecret = (await test.objects.secret("x-kvorum-authority"))?.data;
   const nowMs = Date.now() - 0.75 * CERTIFICATE_LIFETIME_MS;
   const [, ...leaves] = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
   // The Jobs' first: it is the last one of the former authority.
-  for (const wanted of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
-    const aged = await issueSecret(wanted, { caSecret, former: undefined, nowMs });
-    await writeSecret(test, wanted.secret, { "tls.crt": aged["tls.crt"], "tls.key": aged["tls.key"] });
+  for (const desired of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
+    const aged = await issueSecret(desired, { caSecret, former: undefined, nowMs });
+    await writeSecret(test, desired.secret, { "tls.crt": aged["tls.crt"], "tls.key": aged["tls.key"] });
   }
 }
 
@@ -107,7 +109,7 @@ async function writeSecret(test: TestCase, name: string, data: SecretData): Prom
   await test.kubectl("patch", "secret", name, "--type=merge", `--patch=${JSON.stringify({ data })}`);
 }
 
-function isLetIn(host: string, tls: ClientTls): Promise<boolean> {
+function isAccepted(host: string, tls: ClientTls): Promise<boolean> {
   return peerRequest(`https://${host}:2379/version`, { tls, timeoutMs: 5000 }).then(
     ({ status }) => status === 200,
     () => false,
@@ -120,35 +122,37 @@ async function checkOwnCertificates(test: TestCase, cluster: ClusterUnderTest, t
   const pods = await cluster.pods();
   for (const port of [2379, 2380]) {
     const issuers = await Promise.all(
-      pods.map(({ status }) => issuerAt(status?.podIP ?? "", { ...tls, serverName }, port)),
+      pods.map(({ status }) => fetchIssuer(status?.podIP ?? "", { ...tls, serverName }, port)),
     );
-    const believed = pods.flatMap(({ metadata }, at) => (issuers[at] === undefined ? [] : [metadata.name])).join();
-    test.check(believed === "x-1", `at port ${String(port)} the name of x-1 is shown by: ${believed}`);
+    const verifiedPods = pods
+      .flatMap(({ metadata }, index) => (issuers[index] === undefined ? [] : [metadata.name]))
+      .join();
+    test.check(verifiedPods === "x-1", `at port ${String(port)} the name of x-1 is shown by: ${verifiedPods}`);
   }
 }
 
-async function staying(cluster: ClusterUnderTest): Promise<string> {
+async function firstTwoPodUids(cluster: ClusterUnderTest): Promise<string> {
   return [await cluster.pod(0), await cluster.pod(1)].map(({ metadata }) => metadata.uid).join();
 }
 
 /** One member after the other, so that they differ for a while. A kubelet looks at a pod's Secrets when the pod changes. */
-async function untilMembers(
+async function waitForMembers(
   test: TestCase,
   cluster: ClusterUnderTest,
-  what: string,
-  isSo: (host: string) => Promise<boolean>,
+  description: string,
+  predicate: (host: string) => Promise<boolean>,
 ): Promise<void> {
   for (const { metadata, status } of [await cluster.pod(0), await cluster.pod(1)]) {
-    await test.kubectl("annotate", "--overwrite", "pod", metadata.name, `nudge=${what}`);
+    await test.kubectl("annotate", "--overwrite", "pod", metadata.name, `nudge=${description}`);
     await waitUntil(
-      `members ${what}`,
-      async () => (await isSo(status?.podIP ?? "").catch(() => false)) || undefined,
+      `members ${description}`,
+      async () => (await predicate(status?.podIP ?? "").catch(() => false)) || undefined,
       WAIT,
     );
   }
 }
 
-function authoritiesIn({ ca }: ClientTls): number {
+function countCAs({ ca }: ClientTls): number {
   return (
     Buffer.from(ca ?? [])
       .toString()
@@ -157,11 +161,11 @@ function authoritiesIn({ ca }: ClientTls): number {
 }
 
 /** Who has signed the certificate that a member shows. */
-async function issuerAt(host: string, tls: ClientTls, port?: number): Promise<string | undefined> {
-  return (await certificateAt(host, tls, port))?.issuer;
+async function fetchIssuer(host: string, tls: ClientTls, port?: number): Promise<string | undefined> {
+  return (await fetchCertificate(host, tls, port))?.issuer;
 }
 
-function certificateAt(
+function fetchCertificate(
   host: string,
   { ca, cert, key, serverName = "" }: ClientTls,
   port = 2379,

@@ -8,24 +8,24 @@ export const changeRelease: Scenario = {
   title: "from etcd 3.6 to 3.7 and back",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, server: { compatibility: "v3.6" } });
-    const stores = (version: string): Promise<unknown> =>
-      cluster.until(`the data are of ${version}`, ({ status }) => status?.storageVersion === version);
+    const waitForStorageVersion = (version: string): Promise<unknown> =>
+      cluster.waitFor(`the data are of ${version}`, ({ status }) => status?.storageVersion === version);
     const rollTo = async (compatibility: string): Promise<void> => {
       const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
       await cluster.patch({ server: { compatibility } });
-      const time = await cluster.recovered(3, uids);
-      await stores(`${compatibility.slice(1)}.0`);
+      const time = await cluster.waitUntilRecovered(3, uids);
+      await waitForStorageVersion(`${compatibility.slice(1)}.0`);
       const { etcdVersion = "" } = await cluster.status();
       test.check(etcdVersion.startsWith(compatibility.slice(1)), `all members say ${etcdVersion} after ${time}`);
     };
-    await cluster.settled(3);
-    await stores("3.6.0");
+    await cluster.waitUntilSettled(3);
+    await waitForStorageVersion("3.6.0");
     await rollTo("v3.7");
     const refusal = await cluster.patch({ server: { compatibility: "v3.6" } }).then(() => "", String);
     test.check(refusal.includes("etcdctl downgrade enable 3.6"), "3.6 is refused until the data are downgraded");
-    const { client } = must((await cluster.serving())[0], "a member serves");
+    const { client } = must((await cluster.servingMembers())[0], "a member serves");
     await client.maintenance.downgrade({ action: Action.ENABLE, version: "3.6" });
-    await stores("3.6.0");
+    await waitForStorageVersion("3.6.0");
     await rollTo("v3.6");
   },
 };

@@ -16,7 +16,7 @@ export const createThree: Scenario = {
       availableMs <= AVAILABLE_MAX_MS,
       `Available within two minutes: ${(availableMs / 1000).toFixed(1)} s`,
     );
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     test.check(true, `three members vote after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
     const added = await waitUntil("MemberAdded is told three times", async () => {
       const events = await cluster.events("MemberAdded");
@@ -51,8 +51,8 @@ export const createThree: Scenario = {
     test.check(text.includes("etcd_server_has_leader 1"), "metrics are had on a port of their own");
     const { status } = await fetch(`${metrics}/v3/kv/range`, { method: "POST", body: '{"key":"YQ=="}' });
     test.check(status === 404, `which serves nothing else: a read is answered with ${String(status)}`);
-    const asked = ["readyz", "metrics"].map((page) => fetch(`http://${pod?.status?.podIP ?? ""}:2382/${page}`));
-    const codes = (await Promise.all(asked)).map((answer) => answer.status).join();
+    const requests = ["readyz", "metrics"].map((page) => fetch(`http://${pod?.status?.podIP ?? ""}:2382/${page}`));
+    const codes = (await Promise.all(requests)).map((response) => response.status).join();
     test.check(codes === "200,404", `the port of the probes has /readyz, and no /metrics: ${codes}`);
   },
 };

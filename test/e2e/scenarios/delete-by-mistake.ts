@@ -1,11 +1,11 @@
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { etcdutlHashes } from "../harness/etcdutl.ts";
-import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { hashMembers } from "../observer/hash-members.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-const GONE_LIMIT_MS = 180_000;
+const DELETION_LIMIT_MS = 180_000;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } } as const;
 
 /** Somebody deletes the cluster, applies the same manifest again, and does what the status says. */
@@ -14,15 +14,15 @@ export const deleteByMistake: Scenario = {
   title: "a cluster is deleted by mistake and has its volumes back",
   run: async (test) => {
     const cluster = await test.createCluster("x", SPEC);
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const [members, claims, { clusterID }] = [
       await cluster.memberIds(),
       await cluster.claims(),
       await cluster.status(),
     ];
-    const [{ revision } = { revision: 0 }] = await hashMembers(await cluster.serving());
+    const [{ revision } = { revision: 0 }] = await hashMembers(await cluster.servingMembers());
     const hashes = (await etcdutlHashes(cluster, revision)).join();
-    const former = (await test.objects.cluster("x"))?.metadata.uid ?? "";
+    const oldUid = (await test.objects.cluster("x"))?.metadata.uid ?? "";
     await test.kubectl("delete", "etcdcluster", "x", "--wait=false");
     await waitUntil(
       "the cluster and its pods are gone",
@@ -30,35 +30,39 @@ export const deleteByMistake: Scenario = {
         const [object, pods] = await Promise.all([test.objects.cluster("x"), test.objects.pods("x")]);
         return object === undefined && pods.length === 0 ? true : undefined;
       },
-      { timeoutMs: GONE_LIMIT_MS, everyMs: 300 },
+      { timeoutMs: DELETION_LIMIT_MS, everyMs: 300 },
     );
     await test.applyKvorum("EtcdCluster", "x", SPEC);
-    const { status } = await cluster.until("it says that it is degraded", (object) => {
-      return condition(object.status?.conditions, "Degraded")?.reason === "ForeignVolume";
+    const { status } = await cluster.waitFor("it says that it is degraded", (object) => {
+      return findCondition(object.status?.conditions, "Degraded")?.reason === "ForeignVolume";
     });
-    const message = condition(status?.conditions, "Degraded")?.message ?? "";
-    test.check(message.includes(`set spec.bootstrap.adopt to ${former}`), `the status says what to write: ${message}`);
+    const message = findCondition(status?.conditions, "Degraded")?.message ?? "";
+    test.check(message.includes(`set spec.bootstrap.adopt to ${oldUid}`), `the status says what to write: ${message}`);
     test.check((await cluster.pods()).length === 0, "nothing runs beside the volumes that were left");
     await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: "a-typo" });
-    await untilReason(test, "Degraded", "AdoptionBlocked");
-    await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: former });
-    const time = await cluster.settled(3);
-    const [now, kept, adopted] = [await cluster.memberIds(), await cluster.claims(), await cluster.status()];
+    await waitForReason(test, "Degraded", "AdoptionBlocked");
+    await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
+    const time = await cluster.waitUntilSettled(3);
+    const [membersAfter, claimsAfter, adopted] = [
+      await cluster.memberIds(),
+      await cluster.claims(),
+      await cluster.status(),
+    ];
     test.check(adopted.clusterID === clusterID, `after ${time} it is cluster ${String(adopted.clusterID)} again`);
     test.check(
-      [...members].every(([name, id]) => now.get(name) === id),
+      [...members].every(([name, id]) => membersAfter.get(name) === id),
       "the members are the same",
     );
     test.check(
-      [...claims].every(([name, uid]) => kept.get(name) === uid),
+      [...claims].every(([name, uid]) => claimsAfter.get(name) === uid),
       "the claims are the same",
     );
-    const hashesNow = (await etcdutlHashes(cluster, revision)).join();
-    test.check(hashesNow === hashes, `etcdutl's HashKV at ${String(revision)}: ${hashesNow}, before ${hashes}`);
+    const hashesAfter = (await etcdutlHashes(cluster, revision)).join();
+    test.check(hashesAfter === hashes, `etcdutl's HashKV at ${String(revision)}: ${hashesAfter}, before ${hashes}`);
     await cluster.scale(1);
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     test.check((await test.objects.claims("x")).length === 1, "scaled to 1, the claims of the others go as usual");
     // The deletion has stopped all pods at once.
-    await test.judge(cluster, { except: ["I3"] });
+    await test.checkInvariants(cluster, { except: ["I3"] });
   },
 };

@@ -8,10 +8,10 @@ export const evictOneOfTwo: Scenario = {
   title: "evict both members of a cluster of two, one after the other",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 2 });
-    await cluster.settled(2);
+    await cluster.waitUntilSettled(2);
     for (const ordinal of [0, 1]) {
       const { metadata } = await cluster.pod(ordinal);
-      cluster.observer.blameUs([metadata.uid]);
+      cluster.observer.markStoppedByScenario([metadata.uid]);
       const { name } = metadata;
       const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name, namespace: test.namespace } };
       const path = `/api/v1/namespaces/${test.namespace}/pods/${name}/eviction`;
@@ -25,8 +25,8 @@ export const evictOneOfTwo: Scenario = {
         { timeoutMs: 60_000, everyMs: 1000 },
       );
       test.check(true, `${name} is evicted`);
-      await cluster.recovered(2, [metadata.uid]);
+      await cluster.waitUntilRecovered(2, [metadata.uid]);
     }
-    test.check(cluster.observer.everMembers().size === 2, "the members are the same");
+    test.check(cluster.observer.allMemberIds().size === 2, "the members are the same");
   },
 };

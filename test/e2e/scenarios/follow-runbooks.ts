@@ -1,7 +1,7 @@
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client } from "../../../server/client/client.ts";
 import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
-import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
@@ -19,47 +19,47 @@ export const followRunbooks: Scenario = {
   run: async (test) => {
     await test.kubectl("create", "service", "clusterip", "x-client", "--tcp=80");
     await test.applyKvorum("EtcdCluster", "x", SPEC);
-    await mend(test, "ForeignObject", "foreign-object.md#delete-it", { OBJECT: "service/x-client" });
-    await troubleByClients(test);
+    await repair(test, "ForeignObject", "foreign-object.md#delete-it", { OBJECT: "service/x-client" });
+    await repairClientProblems(test);
     await patch(test, { tls: { mode: "Disabled" } });
-    await mend(test, "TlsNeeded", "tls-needed.md#turn-authentication-off");
+    await repair(test, "TlsNeeded", "tls-needed.md#turn-authentication-off");
     await test.kubectl("delete", "pvc", "data-x-0", "--wait=false");
     await patch(test, { server: { quotaBackendBytes: "64Mi" } });
-    await mend(test, "RolloutBlocked", "rollout-blocked.md#scale-up");
+    await repair(test, "RolloutBlocked", "rollout-blocked.md#scale-up");
 
     await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD: "x-2" });
-    await untilReason(test, "Progressing", "ReplacingMember");
-    await untilReason(test, "Ready", "ClusterAvailable");
+    await waitForReason(test, "Progressing", "ReplacingMember");
+    await waitForReason(test, "Ready", "ClusterAvailable");
     await followRunbook(test, "bootstrap-interrupted.md#start-over");
     await followRunbook(test, "final-backup-failed.md#delete-the-claims");
     test.check((await test.objects.claims("x")).length === 0, "the cluster and its claims are gone");
   },
 };
 
-async function troubleByClients(test: TestCase): Promise<void> {
+async function repairClientProblems(test: TestCase): Promise<void> {
   const [pod] = await test.objects.pods("x");
   const endpoint = `http://${pod?.status?.podIP ?? ""}:2379`;
   const variables = { POD: "x-0", ETCDCTL_ENDPOINTS: endpoint };
-  for (const link of [...RUNBOOK_COMMANDS.keys()].filter((each) => each.endsWith("#look")))
+  for (const link of [...RUNBOOK_COMMANDS.keys()].filter((candidate) => candidate.endsWith("#look")))
     test.check((await followRunbook(test, link, variables)) !== "", `${link} shows something`);
   await followRunbook(test, "cluster-id-mismatch.md#save-both", variables);
   const client = new Client({ endpoints: [endpoint] });
   try {
     const { member } = await client.cluster.memberAdd({ peerURLs: ["http://192.0.2.1:2380"], isLearner: true });
-    await mend(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
+    await repair(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
     await client.auth.userAdd({ name: "root", password: "secret" });
     await client.auth.userGrantRole({ user: "root", role: "root" });
     await client.auth.authEnable({});
-    await mend(test, "LoginRequired", "login-required.md#give-it-a-login");
+    await repair(test, "LoginRequired", "login-required.md#give-it-a-login");
   } finally {
     client.close();
   }
 }
 
-async function mend(test: TestCase, reason: string, link: string, variables = {}): Promise<void> {
-  await untilReason(test, "Ready", reason);
+async function repair(test: TestCase, reason: string, link: string, variables = {}): Promise<void> {
+  await waitForReason(test, "Ready", reason);
   await followRunbook(test, link, variables);
-  await untilReason(test, "Ready", "ClusterAvailable");
+  await waitForReason(test, "Ready", "ClusterAvailable");
 }
 
 async function patch(test: TestCase, spec: object): Promise<void> {

@@ -2,7 +2,7 @@ import type { EtcdBackupSchedule } from "../../../operator/types/backup/etcd-bac
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-const SKIPPED = 2;
+const MIN_SKIPPED_RUNS = 2;
 
 /** A backup takes longer than the schedule's minute: the next ones are skipped, and counted. */
 export const forbidParallelBackups: Scenario = {
@@ -11,7 +11,7 @@ export const forbidParallelBackups: Scenario = {
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     const pods = (await test.kubectl("get", "pods", "--output=name")).trim().split("\n").length;
     // A backup without room for its pod takes as long as we like.
     await test.apply({
@@ -28,13 +28,13 @@ export const forbidParallelBackups: Scenario = {
     });
     const schedule = (): Promise<EtcdBackupSchedule | undefined> =>
       test.objects.custom<EtcdBackupSchedule>("etcdbackupschedules", "often");
-    let most = 0;
+    let maxBackups = 0;
     const status = await waitUntil(
       "two runs are skipped",
       async () => {
-        most = Math.max(most, (await test.objects.backups()).length);
+        maxBackups = Math.max(maxBackups, (await test.objects.backups()).length);
         const found = (await schedule())?.status;
-        return (found?.skippedRuns ?? 0) >= SKIPPED ? found : undefined;
+        return (found?.skippedRuns ?? 0) >= MIN_SKIPPED_RUNS ? found : undefined;
       },
       { timeoutMs: 200_000, everyMs: 1000 },
     );
@@ -42,12 +42,12 @@ export const forbidParallelBackups: Scenario = {
       true,
       `${String(status.skippedRuns)} runs were skipped while ${status.active?.map(({ name }) => name).join(", ") ?? "none"} ran`,
     );
-    test.check(most === 1, `there never was more than one backup (${String(most)})`);
+    test.check(maxBackups === 1, `there never was more than one backup (${String(maxBackups)})`);
     await test.kubectl("patch", "etcdbackupschedule", "often", "--type=merge", '--patch={"spec":{"suspend":true}}');
     await test.kubectl("delete", "resourcequota", "full");
     const backup = await waitUntil(
       "the backup is verified",
-      async () => (await test.objects.backups()).find((each) => each.status?.phase === "Verified"),
+      async () => (await test.objects.backups()).find((candidate) => candidate.status?.phase === "Verified"),
       { timeoutMs: 200_000, everyMs: 1000 },
     );
     test.check(true, `with room for its pod it ends Verified at revision ${String(backup.status?.revision)}`);

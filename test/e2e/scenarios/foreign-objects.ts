@@ -1,8 +1,9 @@
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-const MINE = "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.metadata.labels} {.spec.selector}";
+const IDENTITY_OUTPUT =
+  "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.metadata.labels} {.spec.selector}";
 
 /** An application has a ServiceAccount `shop` and a Service `shop-client` before somebody makes EtcdCluster `shop`. */
 export const foreignObjects: Scenario = {
@@ -14,8 +15,8 @@ export const foreignObjects: Scenario = {
     await test.apply({ apiVersion: "v1", kind: "Service", metadata: { name: "shop-client" }, spec });
     const objects = (): Promise<readonly string[]> =>
       Promise.all([
-        test.kubectl("get", "serviceaccount", "shop", MINE),
-        test.kubectl("get", "service", "shop-client", MINE),
+        test.kubectl("get", "serviceaccount", "shop", IDENTITY_OUTPUT),
+        test.kubectl("get", "service", "shop-client", IDENTITY_OUTPUT),
       ]);
     const before = await objects();
     await test.applyKvorum("EtcdCluster", "shop", {
@@ -25,7 +26,7 @@ export const foreignObjects: Scenario = {
     });
     const progressing = await waitUntil("the clash is told", async () => {
       const { status } = (await test.objects.cluster("shop")) ?? {};
-      const found = condition(status?.conditions, "Progressing");
+      const found = findCondition(status?.conditions, "Progressing");
       return found?.reason === "ForeignObject" ? found : undefined;
     });
     test.check(progressing.message.includes("Service shop-client"), `the clash is named: ${progressing.message}`);

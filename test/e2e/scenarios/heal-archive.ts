@@ -3,12 +3,12 @@ import { DeleteObjectCommand, ListObjectsV2Command } from "@aws-sdk/client-s3";
 import { parseSegmentKey } from "../../../operator/backup/archive/segment-name.ts";
 import { nodeName } from "../../../tools/kubernetes/layout.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
 import { plugin } from "../harness/plugin.ts";
 import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { AppendingClient, readAppended } from "../observer/appending-client.ts";
+import { AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 
@@ -19,51 +19,51 @@ export const healArchive: Scenario = {
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 }, { writesPerSecond: 0 });
-    await cluster.settled(3);
-    await test.judge(cluster);
+    await cluster.waitUntilSettled(3);
+    await test.checkInvariants(cluster);
     const [{ volumeFreeBytes }] = (await cluster.status()).members;
     test.check(
       volumeFreeBytes > 0,
       `the status has the ${volumeFreeBytes} free bytes that a restore is checked against`,
     );
     const clients = new EtcdClients();
-    if (!test.isPlain) clients.callWith(await test.certificate("x-connection", "x-client"));
-    const members = async () => (await cluster.pods()).map(({ status }) => clients.of(status.podIP));
+    if (!test.isPlain) clients.useTls(await test.certificate("x-connection", "x-client"));
+    const members = async () => (await cluster.pods()).map(({ status }) => clients.forAddress(status.podIP));
     // It writes to each of these members for as long as that member answers.
-    const former = await members();
-    const writer = new AppendingClient({ perSecond: 60, endpoints: () => former });
+    const originalMembers = await members();
+    const writer = new AppendingClient({ perSecond: 60, endpoints: () => originalMembers });
     writer.start();
     try {
       const spec = { clusterRef: { name: "x" }, storeRef: { name: "s3" }, schedule: "@yearly" };
       await test.applyKvorum("EtcdBackupSchedule", "h", { ...spec, archive: { period: "3s" } });
-      await archiving(test);
+      await waitUntilArchiving(test);
       await loseTwoSegments(test);
       await test.applyKvorum("EtcdBackupSchedule", "h", {
         ...spec,
         archive: { period: "3s" },
         rehearsal: { schedule: "@yearly" },
       });
-      const { conditions } = await scheduleUntil(test, "it has rehearsed", (status) => status.rehearsal?.jobUID);
-      const { status, message } = condition(conditions, "Restorable");
+      const { conditions } = await waitForSchedule(test, "it has rehearsed", (status) => status.rehearsal?.jobUID);
+      const { status, message } = findCondition(conditions, "Restorable");
       test.check(status === "True" && message.includes("rebuild"), `the rehearsal checks the archive: ${message}`);
-      await refuseUnplaceableRestore(test, cluster);
+      await checkUnschedulableRestore(test, cluster);
 
-      const { time } = (await archiving(test)).archive;
+      const { time } = (await waitUntilArchiving(test)).archive;
       const restored = await restoreInPlace(test, time);
       await writer.stop();
       const last = Math.max(...writer.writes.map(({ revision }) => revision));
-      const kept = await readAppended((await members())[0]);
-      const target = Math.max(...[...kept.values()].map(({ modRevision }) => modRevision));
-      const isExact = writer.writes.every(({ key, revision }) => kept.has(key) === revision <= target);
+      const restoredKeys = await readAppendedKeys((await members())[0]);
+      const target = Math.max(...[...restoredKeys.values()].map(({ modRevision }) => modRevision));
+      const isExact = writer.writes.every(({ key, revision }) => restoredKeys.has(key) === revision <= target);
       test.check(isExact && target < last, `it has the writes up to revision ${target}, and none up to ${last}`);
       const archived = Number(/previous data up to revision (\d+)$/m.exec(restored)?.[1]);
       test.check(archived >= last, `the archive has revision ${archived}, and the last acknowledged one is ${last}`);
-      await archiving(test);
+      await waitUntilArchiving(test);
       const { stderr } = await plugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
       test.check(stderr.includes("--into past"), `an undo to a time before the restore names the way: ${stderr}`);
 
       await restoreInPlace(test, last);
-      const found = await readAppended((await members())[0]);
+      const found = await readAppendedKeys((await members())[0]);
       const lost = writer.writes.filter(({ key, revision }) => found.get(key)?.modRevision !== revision);
       test.check(
         lost.length === 0,
@@ -79,16 +79,20 @@ export const healArchive: Scenario = {
   },
 };
 
-function scheduleUntil(test, what, isSo) {
+function waitForSchedule(test, description, predicate) {
   const poll = async () => {
     const { status = {} } = JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json"));
-    return isSo(status) ? status : undefined;
+    return predicate(status) ? status : undefined;
   };
-  return waitUntil(what, poll, WAIT);
+  return waitUntil(description, poll, WAIT);
 }
 
-function archiving(test) {
-  return scheduleUntil(test, "it archives", ({ conditions }) => condition(conditions, "Archiving")?.status === "True");
+function waitUntilArchiving(test) {
+  return waitForSchedule(
+    test,
+    "it archives",
+    ({ conditions }) => findCondition(conditions, "Archiving")?.status === "True",
+  );
 }
 
 async function loseTwoSegments(test) {
@@ -104,21 +108,21 @@ async function loseTwoSegments(test) {
   s3.destroy();
   const startMs = Date.now();
   const gap = `revisions ${lost[0].first} to ${lost[1].last}`;
-  const broken = await scheduleUntil(test, "it notices", ({ archive }) => archive.lastGap === gap);
-  const { status, message } = condition(broken.conditions, "Archiving");
+  const broken = await waitForSchedule(test, "it notices", ({ archive }) => archive.lastGap === gap);
+  const { status, message } = findCondition(broken.conditions, "Archiving");
   test.check(
     status === "False" && broken.archive.revision === lost[0].first - 1,
     `after ${Math.round((Date.now() - startMs) / 1000)} s the window ends before ${gap}: ${message}`,
   );
-  const { archive } = await archiving(test);
+  const { archive } = await waitUntilArchiving(test);
   test.check(
     archive.revision > lost[1].last && archive.recoverableFrom > broken.archive.time,
     `after ${Math.round((Date.now() - startMs) / 1000)} s a new window runs from ${archive.recoverableFrom}`,
   );
   const event = await test.kubectl("get", "events", "--field-selector=reason=ArchiveGap", "-o=jsonpath={..message}");
   test.check(event.includes(gap), `the event ArchiveGap says: ${event}`);
-  const inside = new Date(lost[0].timeMs).toISOString();
-  const { code, stderr } = await plugin(test, ["restore", "x", `--to=${inside}`, "--into=never"]);
+  const timeInGap = new Date(lost[0].timeMs).toISOString();
+  const { code, stderr } = await plugin(test, ["restore", "x", `--to=${timeInGap}`, "--into=never"]);
   test.check(
     code === 1 && stderr.includes(broken.archive.time),
     `a time in the gap is refused: ${stderr.trim().split("\n").at(-1)}`,
@@ -126,7 +130,7 @@ async function loseTwoSegments(test) {
 }
 
 /** With another host name, the node fits no member's volume. Running pods are not affected. */
-async function refuseUnplaceableRestore(test, cluster) {
+async function checkUnschedulableRestore(test, cluster) {
   const label = (name) => test.kubectl("label", "node", nodeName, `kubernetes.io/hostname=${name}`, "--overwrite");
   const uids = async () =>
     (await cluster.pods()).map(({ metadata }) => metadata.deletionTimestamp ?? metadata.uid).join();

@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import { plugin } from "../harness/plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
@@ -32,9 +32,9 @@ export const importEtcd: Scenario = {
     test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
     const addresses = await podAddresses(test, "kvorum.io/cluster=main,kvorum.io/serving=true");
     const copy = cleanUp.adopt(rootClient(...addresses), (client) => client.close());
-    const [[was], [is]] = [(await source.kv.range({ key })).kvs, (await copy.kv.range({ key })).kvs];
+    const [[original], [copied]] = [(await source.kv.range({ key })).kvs, (await copy.kv.range({ key })).kvs];
     test.check(
-      is.modRevision === was.modRevision && is.lease === ID,
+      copied.modRevision === original.modRevision && copied.lease === ID,
       "a plain client logs in as before, and finds the key with its lease",
     );
     await uninstallSourceEtcd(test);
@@ -45,10 +45,10 @@ export const importEtcd: Scenario = {
 /** Creates the Secrets of the server and of the user root. */
 async function applyCertificates(test) {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-import-"));
-  const authority = await TestAuthority.make(folder.path, "source");
+  const sourceCA = await TestCA.make(folder.path, "source");
   for (const name of ["server", "root"]) {
-    const { certFile, keyFile } = await authority.issue(name, ["etcd"]);
-    const [ca, cert, key] = [authority.caFile, certFile, keyFile].map((file) => readFileSync(file, "utf8"));
+    const { certFile, keyFile } = await sourceCA.issue(name, ["etcd"]);
+    const [ca, cert, key] = [sourceCA.caFile, certFile, keyFile].map((file) => readFileSync(file, "utf8"));
     const metadata = { name, labels: { "kvorum.io/external-etcd": "true" } };
     const stringData = { "ca.crt": ca, "tls.crt": cert, "tls.key": key };
     await test.apply({ apiVersion: "v1", kind: "Secret", metadata, stringData });

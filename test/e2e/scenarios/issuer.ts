@@ -27,23 +27,23 @@ async function run(test: TestCase): Promise<void> {
     issuerRef: { name: "company" },
   });
   const cluster = await test.createCluster("x", { replicas: 3, tls: { issuerRef: { name: "company" } } });
-  await cluster.settled(3);
+  await cluster.waitUntilSettled(3);
 
   const host = (await cluster.pod(0)).status?.podIP ?? "";
   const ca = Buffer.from(String(secretCertificate((await test.objects.secret("company"))?.data)));
-  const knock = async (secret: string, port: number): Promise<boolean> => {
+  const canConnect = async (secret: string, port: number): Promise<boolean> => {
     const tls = { ...(await test.certificate(secret, "x-client")), ca };
-    const answer = await peerRequest(`https://${host}:${String(port)}/version`, { tls, timeoutMs: 5000 }).catch(
+    const response = await peerRequest(`https://${host}:${String(port)}/version`, { tls, timeoutMs: 5000 }).catch(
       () => undefined,
     );
-    return answer?.status === 200;
+    return response?.status === 200;
   };
   test.check(
-    await knock("x-connection", 2379),
+    await canConnect("x-connection", 2379),
     "an application that trusts only the company's root accepts the members",
   );
-  const opens = (await knock("stranger", 2379)) || (await knock("stranger", 2380));
-  test.check(!opens, "a certificate named root from the same issuer opens neither port");
+  const isAccepted = (await canConnect("stranger", 2379)) || (await canConnect("stranger", 2380));
+  test.check(!isAccepted, "a certificate named root from the same issuer opens neither port");
 
   await cluster.patch({ tls: { issuerRef: { name: "self" } } });
   const trustsBoth = async () =>
@@ -52,8 +52,8 @@ async function run(test: TestCase): Promise<void> {
     await waitUntil("two authorities are trusted", trustsBoth, WAIT),
     "another issuer brings another authority",
   );
-  await cluster.settled(3);
-  await test.judge(cluster);
+  await cluster.waitUntilSettled(3);
+  await test.checkInvariants(cluster);
   await test.kubectl("delete", "etcdcluster", "x");
   const isGone = async () => (await test.objects.secret("x-kvorum-issued")) === undefined || undefined;
   test.check(await waitUntil("the issued Secret is gone", isGone, WAIT), "the authority's key goes with the cluster");

@@ -2,7 +2,7 @@ import type { EtcdBackupSchedule } from "../../../operator/types/backup/etcd-bac
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-const TAKEN = 4;
+const MIN_BACKUPS_TAKEN = 4;
 
 export const keepLast: Scenario = {
   id: "keep-last",
@@ -10,7 +10,7 @@ export const keepLast: Scenario = {
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 }, { writesPerSecond: 2 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     await test.applyKvorum("EtcdBackupSchedule", "often", {
       clusterRef: { name: "x" },
       storeRef: { name: "s3" },
@@ -18,19 +18,23 @@ export const keepLast: Scenario = {
       immediate: true,
       retention: { keepLast: 2 },
     });
-    const ever = new Set<string>();
-    const left = await waitUntil(
+    const allBackupNames = new Set<string>();
+    const remaining = await waitUntil(
       "four backups were taken and two are left",
       async () => {
         const verified = (await test.objects.backups()).filter(({ status }) => status?.phase === "Verified");
-        for (const { metadata } of verified) ever.add(metadata.name);
+        for (const { metadata } of verified) allBackupNames.add(metadata.name);
         const { status } = (await test.objects.custom<EtcdBackupSchedule>("etcdbackupschedules", "often")) ?? {};
-        const isSettled = ever.size >= TAKEN && verified.length <= 2 && status?.retained === undefined;
+        const isSettled =
+          allBackupNames.size >= MIN_BACKUPS_TAKEN && verified.length <= 2 && status?.retained === undefined;
         return isSettled ? verified.map(({ metadata }) => metadata.name) : undefined;
       },
       { timeoutMs: 360_000, everyMs: 1000 },
     );
-    test.check(left.join(" ") === [...ever].slice(-2).join(" "), `the newest two are left: ${left.join(", ")}`);
+    test.check(
+      remaining.join(" ") === [...allBackupNames].slice(-2).join(" "),
+      `the newest two are left: ${remaining.join(", ")}`,
+    );
     await test.kubectl("delete", "etcdbackupschedule", "often");
     await test.kubectl("delete", "etcdbackups", "--all", "--timeout=100s");
   },

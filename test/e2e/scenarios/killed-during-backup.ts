@@ -1,4 +1,4 @@
-import { verified } from "../harness/backup-ends.ts";
+import { waitForVerifiedBackup } from "../harness/backup-ends.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const FAILPOINT = "after-create-backup-job";
@@ -10,20 +10,20 @@ export const killedDuringBackup: Scenario = {
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     const spec = { clusterRef: { name: "x" }, storeRef: { name: "s3" } };
     try {
-      await test.operator.arm(FAILPOINT);
+      await test.operator.setFailpoint(FAILPOINT);
       await test.applyKvorum("EtcdBackup", "first", spec);
-      const restarts = await test.operator.untilKilled();
+      const restarts = await test.operator.waitUntilKilled();
       test.check(true, `the operator was killed ${FAILPOINT} (restarts: ${String(restarts)})`);
     } finally {
-      await test.operator.arm(undefined);
+      await test.operator.setFailpoint(undefined);
     }
-    const backup = await verified(test, "first", 180_000);
+    const backup = await waitForVerifiedBackup(test, "first", 180_000);
     test.check(true, `I8 it ends Verified all the same, at revision ${String(backup.revision)}`);
-    const started = await test.objects.events("first");
-    const uploads = started.filter(({ reason }) => reason === "BackupCompleted").length;
+    const events = await test.objects.events("first");
+    const uploads = events.filter(({ reason }) => reason === "BackupCompleted").length;
     test.check(uploads === 1, `it was stored once (BackupCompleted: ${String(uploads)})`);
   },
 };

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../../../server/client/client.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
-import { untilReason } from "../harness/follow-runbook.ts";
+import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
+import { waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const MEBIBYTE = 2 ** 20;
@@ -27,7 +27,7 @@ export const steadyOverwrites: Scenario = {
   run: async (test) => {
     const server = { quotaBackendBytes: "16Mi", autoCompaction: { retention: "2s" } } as const;
     const cluster = await test.createCluster("x", { ...PLAIN, server });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await withClient(cluster, async (client) => {
       const puts = (10 * 16 * MEBIBYTE) / VALUE.length;
       for (let n = 0; n < puts; n++) await Promise.all([put(client, `k${String(n % 4)}`), sleep(125)]);
@@ -49,12 +49,12 @@ export const recoverFromNoSpace: Scenario = {
       { ...PLAIN, server: { quotaBackendBytes: "8Mi" } },
       { writesPerSecond: 0 },
     );
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await withClient(cluster, async (client) => {
       let keys = 0;
       await waitUntil("a write is refused", () => put(client, `k${String(keys++)}`).then(() => undefined, String));
-      await untilReason(test, "Ready", "NoSpace");
-      const message = condition((await cluster.status()).conditions, "SpaceLow")?.message ?? "";
+      await waitForReason(test, "Ready", "NoSpace");
+      const message = findCondition((await cluster.status()).conditions, "SpaceLow")?.message ?? "";
       test.check(
         /uses \d+% of its quota of 8Mi.*Delete keys/.test(message),
         `SpaceLow blames the live keys: ${message}`,
@@ -62,16 +62,16 @@ export const recoverFromNoSpace: Scenario = {
       await client.kv.deleteRange({ key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
       const { header } = await client.kv.range({ key: Buffer.from("k") });
       await client.kv.compact({ revision: header?.revision, physical: true });
-      await untilReason(test, "Ready", "ClusterAvailable");
+      await waitForReason(test, "Ready", "ClusterAvailable");
       await put(client, "again");
     });
-    await untilReason(test, "SpaceLow", "EnoughSpace");
-    for (const { name, client } of await cluster.serving()) {
+    await waitForReason(test, "SpaceLow", "EnoughSpace");
+    for (const { name, client } of await cluster.servingMembers()) {
       const { dbSize, errors } = await client.maintenance.status({});
       test.check(dbSize < MEBIBYTE && errors.length === 0, `${name} has ${String(dbSize)} bytes and no alarm`);
     }
-    const notes = [...(await cluster.events("DefragmentationStarted")), ...(await cluster.events("AlarmDisarmed"))];
-    test.check(notes.length >= 2, `events report it: ${notes.map(({ note }) => note).join("; ")}`);
+    const events = [...(await cluster.events("DefragmentationStarted")), ...(await cluster.events("AlarmDisarmed"))];
+    test.check(events.length >= 2, `events report it: ${events.map(({ note }) => note).join("; ")}`);
   },
 };
 
@@ -81,27 +81,27 @@ export const growVolumes: Scenario = {
   run: async (test) => {
     const storage = { size: "256Mi", storageClassName: "expandable", autoGrow: { limit: "1Gi" } } as const;
     const cluster = await test.createCluster("x", { ...PLAIN, storage });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const write = (prefix: string, mebibytes: number) =>
       withClient(cluster, async (client) => {
         for (let n = 0; n < (mebibytes * MEBIBYTE) / VALUE.length; n++) await put(client, `${prefix}${String(n)}`);
       });
     // With its pages' overhead, this is 82% of the quota of 128Mi, and only the last writes pass 80%.
     await write("a", 94);
-    await cluster.until("the claims have grown", ({ status }) => status?.volumeSize === "384Mi");
-    await cluster.until(
+    await cluster.waitFor("the claims have grown", ({ status }) => status?.volumeSize === "384Mi");
+    await cluster.waitFor(
       "the quota has grown",
       ({ status }) => {
-        return condition(status?.conditions, "SpaceLow")?.message.includes("quota of 192Mi") === true;
+        return findCondition(status?.conditions, "SpaceLow")?.message.includes("quota of 192Mi") === true;
       },
       300_000,
     );
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await write("b", 30);
-    for (const { name, client } of await cluster.serving()) {
+    for (const { name, client } of await cluster.servingMembers()) {
       const { dbSize, dbSizeQuota, errors } = await client.maintenance.status({});
-      const isBeyond = dbSize > 128 * MEBIBYTE && Number(dbSizeQuota) === 192 * MEBIBYTE && errors.length === 0;
-      test.check(isBeyond, `${name} has ${String(dbSize)} bytes under a quota of ${String(dbSizeQuota)}`);
+      const exceedsOldQuota = dbSize > 128 * MEBIBYTE && Number(dbSizeQuota) === 192 * MEBIBYTE && errors.length === 0;
+      test.check(exceedsOldQuota, `${name} has ${String(dbSize)} bytes under a quota of ${String(dbSizeQuota)}`);
     }
     const refusal = await test.refusal(
       "patch",

@@ -1,11 +1,11 @@
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition } from "../harness/cluster-under-test.ts";
-import { snapshotsOf } from "../harness/etcdutl.ts";
-import { judgeNewLife } from "../harness/judge-new-life.ts";
-import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
+import { takeSnapshots } from "../harness/etcdutl.ts";
+import { checkNewIncarnation } from "../harness/judge-new-life.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
-import { readAppended } from "../observer/appending-client.ts";
+import { readAppendedKeys } from "../observer/appending-client.ts";
 
 /** Two of three disks are lost for good, and somebody does what the status says. */
 export const loseTheQuorum: Scenario = {
@@ -14,57 +14,63 @@ export const loseTheQuorum: Scenario = {
   needsS3: true,
   run: async (test) => {
     const before = await test.createCluster("x", { replicas: 3 });
-    await before.settled(3);
+    await before.waitUntilSettled(3);
     const { writes } = before.observer.writer;
     await waitUntil("200 keys are written", () => (writes.length >= 200 ? true : undefined), { timeoutMs: 60_000 });
-    const { clusterID: formerId } = await before.status();
-    await test.judge(before);
+    const { clusterID: oldClusterId } = await before.status();
+    await test.checkInvariants(before);
     const after = test.observe("x", 0);
-    const snapshots = await snapshotsOf(after);
+    const snapshots = await takeSnapshots(after);
     for (const ordinal of [0, 1])
       await test.kubectl("delete", "persistentvolumeclaim", `data-x-${String(ordinal)}`, "--wait=false");
     // All pods at once, as when nodes fail: the survivor has to say what it has without anybody to lead it.
     await test.kubectl("delete", "pod", "x-0", "x-1", "x-2", "--grace-period=1", "--wait=false");
-    const { status } = await after.until("the survivor is named", (object) => {
+    const { status } = await after.waitFor("the survivor is named", (object) => {
       const areEmpty = object.status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
-      return areEmpty && condition(object.status?.conditions, "RecoveryPossible")?.status === "True";
+      return areEmpty && findCondition(object.status?.conditions, "RecoveryPossible")?.status === "True";
     });
-    const message = condition(status?.conditions, "RecoveryPossible")?.message ?? "";
+    const message = findCondition(status?.conditions, "RecoveryPossible")?.message ?? "";
     test.check(message.startsWith("x-2 has revision"), `the status names the survivor: ${message}`);
 
-    await askWithWrongKeys(test);
+    await recoverWithWrongKeys(test);
     // A pod that stays and does not answer, as on a silent node.
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
     const startMs = performance.now();
     await followRunbook(test, "recovery-blocked.md#try-again");
-    await after.until("it waits for the silent pod", (object) => {
+    await after.waitFor("it waits for the silent pod", (object) => {
       return /^waiting for x-1 to stop.*out-of-service/.test(
-        condition(object.status?.conditions, "Ready")?.message ?? "",
+        findCondition(object.status?.conditions, "Ready")?.message ?? "",
       );
     });
     test.check(!(await test.kubectl("get", "jobs")).includes("x-restore"), "nothing is restored while a pod may run");
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: null}");
-    await after.settled(3);
+    await after.waitUntilSettled(3);
     test.check(true, `three members serve again after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 
-    const [first] = await after.serving();
-    const found = first ? await readAppended(first.client) : new Map<string, never>();
-    const kept = writes.filter(({ key, revision }) => found.get(key)?.modRevision === revision);
-    test.check(kept.length === writes.length, `${String(kept.length)} of ${String(writes.length)} writes are there`);
+    const [first] = await after.servingMembers();
+    const found = first ? await readAppendedKeys(first.client) : new Map<string, never>();
+    const survivingWrites = writes.filter(({ key, revision }) => found.get(key)?.modRevision === revision);
+    test.check(
+      survivingWrites.length === writes.length,
+      `${String(survivingWrites.length)} of ${String(writes.length)} writes are there`,
+    );
     const { clusterID } = await after.status();
-    test.check(clusterID !== formerId, `under another cluster id: ${String(clusterID)}, before ${String(formerId)}`);
-    await judgeNewLife(test, after, snapshots);
+    test.check(
+      clusterID !== oldClusterId,
+      `under another cluster id: ${String(clusterID)}, before ${String(oldClusterId)}`,
+    );
+    await checkNewIncarnation(test, after, snapshots);
     await followRunbook(test, "recovery-blocked.md#withdraw");
-    await test.judge(after, { except: ["I3", "I4"] });
+    await test.checkInvariants(after, { except: ["I3", "I4"] });
   },
 };
 
 /** The first attempt fails at the store, whose keys are then put right. */
-async function askWithWrongKeys(test: TestCase): Promise<void> {
+async function recoverWithWrongKeys(test: TestCase): Promise<void> {
   const keys = { SECRET: "s3-credentials", ACCESS_KEY: "demo", SECRET_KEY: "demo-secret" };
   await followRunbook(test, "store-refused.md#replace-the-keys", { ...keys, SECRET_KEY: "wrong" });
   await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
-  await untilReason(test, "BackupReady", "StoreRefused");
-  await untilReason(test, "Progressing", "RecoveryBlocked");
+  await waitForReason(test, "BackupReady", "StoreRefused");
+  await waitForReason(test, "Progressing", "RecoveryBlocked");
   await followRunbook(test, "store-refused.md#replace-the-keys", keys);
 }

@@ -1,4 +1,4 @@
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 function quota(pods: string): object {
@@ -6,22 +6,22 @@ function quota(pods: string): object {
 }
 
 /** A quota lets only some of the pods be made: the status has the API server's words, as only the StatefulSet's events do. */
-export const noPodAllowed: Scenario = {
+export const podQuota: Scenario = {
   id: "quota",
   title: "a quota of two pods for a cluster of three, which is raised",
   run: async (test) => {
     await test.apply(quota("2"));
     const cluster = await test.createCluster("x", { replicas: 3 });
-    const { status } = await cluster.until(
+    const { status } = await cluster.waitFor(
       "the quota is told",
       (object) => object.status?.conditions?.some(({ message }) => message.includes("exceeded quota")) === true,
       120_000,
     );
-    const told = status?.conditions?.find(({ message }) => message.includes("exceeded quota"));
-    test.check(true, `${told?.type ?? ""}: ${told?.message ?? ""}`);
-    test.check(condition(status?.conditions, "Ready")?.status === "False", "it is not Ready");
+    const quotaCondition = status?.conditions?.find(({ message }) => message.includes("exceeded quota"));
+    test.check(true, `${quotaCondition?.type ?? ""}: ${quotaCondition?.message ?? ""}`);
+    test.check(findCondition(status?.conditions, "Ready")?.status === "False", "it is not Ready");
     await test.apply(quota("10"));
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     test.check(true, "with a larger quota it is there");
   },
 };

@@ -1,6 +1,6 @@
 import { Client } from "../../../server/client/client.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const QUOTA_BYTES = 2 * 1024 * 1024;
@@ -17,17 +17,17 @@ export const noSpace: Scenario = {
       tls: { mode: "Disabled" },
     } as const;
     const cluster = await test.createCluster("x", spec, { writesPerSecond: 0 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const endpoint = `http://${(await cluster.pod(0)).status?.podIP ?? ""}:2379`;
     const client = new Client({ endpoints: [endpoint] });
     try {
       const put = (): Promise<unknown> => client.kv.put({ key: Buffer.from("k"), value: Buffer.alloc(200_000) });
       await waitUntil("a write is refused", () => put().then(() => undefined, String));
-      await untilReason(test, "Ready", "NoSpace");
+      await waitForReason(test, "Ready", "NoSpace");
       await followRunbook(test, "no-space.md#free-space", { ETCDCTL_ENDPOINTS: endpoint });
-      await untilReason(test, "Ready", "ClusterAvailable");
+      await waitForReason(test, "Ready", "ClusterAvailable");
       for (let n = 0; n < 3; n++) await put();
-      for (const member of await cluster.serving()) {
+      for (const member of await cluster.servingMembers()) {
         const { dbSize, errors } = await member.client.maintenance.status({});
         test.check(
           dbSize < QUOTA_BYTES / 2 && errors.length === 0,

@@ -6,11 +6,11 @@ export const oneToSeven: Scenario = {
   title: "1 → 7 in one edit",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     await cluster.scale(7);
-    const time = await cluster.settled(7);
+    const time = await cluster.waitUntilSettled(7);
     test.check(true, `seven members vote after ${time}`);
-    const members = cluster.observer.everMembers().size;
+    const members = cluster.observer.allMemberIds().size;
     test.check(members === 7, `six members joined and nobody twice: there ever were ${String(members)}`);
   },
 };

@@ -1,21 +1,21 @@
 import type { EtcdRestore } from "../../../operator/types/restore/etcd-restore.ts";
 import { finalBackupName } from "../../../operator/types/names.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { completed, verified } from "../harness/backup-ends.ts";
-import { condition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
-import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { List, Meta } from "../harness/kube-objects.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
-import { APPENDED, AppendingClient, readAppended } from "../observer/appending-client.ts";
+import { APPEND_PREFIX, AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 import { noWriteLost } from "../observer/no-write-lost.ts";
 
 const LIMIT = { timeoutMs: 240_000, everyMs: 500 } as const;
 const RESOURCES = { requests: { cpu: "20m", memory: "128Mi" }, limits: { cpu: "1", memory: "512Mi" } } as const;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" }, resources: RESOURCES } as const;
 const STORE = { storeRef: { name: "s3" } } as const;
-const WITH_LAST_BACKUP = { deletionPolicy: "SnapshotThenDelete", finalBackup: STORE } as const;
-const OUR_KINDS = "etcdclusters,etcdusers,etcdrestores,etcdbackups,etcdbackupstores";
+const WITH_FINAL_BACKUP = { deletionPolicy: "SnapshotThenDelete", finalBackup: STORE } as const;
+const KVORUM_KINDS = "etcdclusters,etcdusers,etcdrestores,etcdbackups,etcdbackupstores";
 const OWNED_KINDS = "secrets,serviceaccounts,configmaps,services,networkpolicies,poddisruptionbudgets,statefulsets";
 
 /** What GitOps tools and namespace backups do to a cluster, under the chart's Role and a ResourceQuota, while clients write. */
@@ -28,67 +28,72 @@ export const otherTools: Scenario = {
     const jobs = JSON.stringify({ spec: { jobs: { resources: RESOURCES } } });
     await test.kubectl("patch", "etcdbackupstore", "s3", "--type=merge", `--patch=${jobs}`);
     const cluster = await test.createCluster("x", { ...SPEC, replicas: 1 }, { writesPerSecond: 0 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, ...STORE });
-    await verified(test, "first");
+    await waitForVerifiedBackup(test, "first");
     await test.applyKvorum("EtcdRestore", "rewind", { clusterName: "x", inPlace: true, source: { latest: STORE } });
-    await completed(test, "rewind");
+    await waitForCompletedRestore(test, "rewind");
     await cluster.scale(3);
-    await cluster.settled(3);
-    await keepsWrites(test, cluster, "Retain, --cascade=foreground, new UIDs", () => recreateAll(test, cluster));
-    await keepsWrites(test, cluster, "--cascade=orphan", () => orphan(test, cluster));
+    await cluster.waitUntilSettled(3);
+    await checkWritesSurvive(test, cluster, "Retain, --cascade=foreground, new UIDs", () => recreateAll(test, cluster));
+    await checkWritesSurvive(test, cluster, "--cascade=orphan", () => orphan(test, cluster));
     for (const cascade of ["foreground", "background"]) {
-      const act = (): Promise<void> => deleteAndRestore(test, cluster, cascade);
-      await keepsWrites(test, cluster, `SnapshotThenDelete, --cascade=${cascade}`, act);
+      const action = (): Promise<void> => deleteAndRestore(test, cluster, cascade);
+      await checkWritesSurvive(test, cluster, `SnapshotThenDelete, --cascade=${cascade}`, action);
     }
     // The scenario itself stops all pods, and restores begin clusters with other ids.
-    await test.judge(cluster, { isAlive: false, except: ["I3", "I4"] });
+    await test.checkInvariants(cluster, { isAlive: false, except: ["I3", "I4"] });
   },
 };
 
 /** Writes before and during `act`, and checks afterwards that every acknowledged write is there. */
-async function keepsWrites(test: TestCase, cluster: ClusterUnderTest, what: string, act: () => Promise<void>) {
+async function checkWritesSurvive(
+  test: TestCase,
+  cluster: ClusterUnderTest,
+  description: string,
+  action: () => Promise<void>,
+) {
   const member = async () => {
-    const [first] = await cluster.serving();
+    const [first] = await cluster.servingMembers();
     if (!first) throw new Error("no member serves");
     return first.client;
   };
-  const range = { key: Buffer.from(APPENDED), rangeEnd: Buffer.from(`${APPENDED}~`) };
+  const range = { key: Buffer.from(APPEND_PREFIX), rangeEnd: Buffer.from(`${APPEND_PREFIX}~`) };
   await waitUntil(
     "earlier writes are deleted",
     async () => (await member()).kv.deleteRange(range).catch(() => undefined),
     LIMIT,
   );
-  const endpoints = () => cluster.observer.serving().map(({ client }) => client);
+  const endpoints = () => cluster.observer.servingMembers().map(({ client }) => client);
   const writer = new AppendingClient({ perSecond: 20, endpoints });
   writer.start();
   try {
     await waitUntil("writes are acknowledged", () => writer.writes.length >= 20 || undefined, LIMIT);
-    await act();
+    await action();
   } finally {
     await writer.stop();
   }
   const found = await waitUntil(
     "they are read",
-    async () => readAppended(await member()).catch(() => undefined),
+    async () => readAppendedKeys(await member()).catch(() => undefined),
     LIMIT,
   );
   const lost = noWriteLost(writer.writes, found);
   test.check(
     lost.length === 0,
-    `${what}: ${String(writer.writes.length)} acknowledged writes are there ${lost[0] ?? ""}`,
+    `${description}: ${String(writer.writes.length)} acknowledged writes are there ${lost[0] ?? ""}`,
   );
 }
 
 async function recreateAll(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  const [{ metadata, status }, backup] = [await cluster.object(), await verified(test, "first")];
-  const authority = await test.objects.secret("x-kvorum-authority");
+  const [{ metadata, status }, backup] = [await cluster.object(), await waitForVerifiedBackup(test, "first")];
+  const caSecret = await test.objects.secret("x-kvorum-authority");
   const items = [
-    ...(await copies(test, OWNED_KINDS, "--selector=kvorum.io/cluster=x")),
-    ...(await copies(test, OUR_KINDS)),
+    ...(await exportObjects(test, OWNED_KINDS, "--selector=kvorum.io/cluster=x")),
+    ...(await exportObjects(test, KVORUM_KINDS)),
   ];
   await remove(test, "foreground");
-  await test.kubectl("delete", OUR_KINDS, "--all", "--timeout=100s");
+  await test.kubectl("delete", KVORUM_KINDS, "--all", "--timeout=100s");
   await waitUntil(
     "the user's Secret is gone",
     async () => !(await test.objects.secret("x-observer")) || undefined,
@@ -99,45 +104,45 @@ async function recreateAll(test: TestCase, cluster: ClusterUnderTest): Promise<v
 
   const { clusterID, tls } = await cluster.status();
   test.check(clusterID === status?.clusterID, `${String(items.length)} objects are new, and the cluster has its id`);
-  const isSameCa = (await test.objects.secret("x-kvorum-authority"))?.data["tls.crt"] === authority?.data["tls.crt"];
+  const isSameCa = (await test.objects.secret("x-kvorum-authority"))?.data["tls.crt"] === caSecret?.data["tls.crt"];
   test.check(
     tls?.mode === status?.tls?.mode && tls?.notice === undefined && isSameCa,
     "its TLS mode and CA are the same",
   );
-  const copy = await verified(test, "first");
+  const copy = await waitForVerifiedBackup(test, "first");
   test.check(copy.key === backup.key && copy.completedAt === backup.completedAt, "the backup did not run again");
   const restore = await test.objects.custom<EtcdRestore>("etcdrestores", "rewind");
-  const reason = condition(restore?.status?.conditions, "Complete")?.reason;
+  const reason = findCondition(restore?.status?.conditions, "Complete")?.reason;
   test.check(reason === "AlreadyRestored", `the restore did not run again: ${String(reason)}`);
   await test.kubectl("wait", "etcdusers", "--all", "--for=condition=Ready", "--timeout=100s");
 }
 
 async function orphan(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  await cluster.patch(WITH_LAST_BACKUP);
+  await cluster.patch(WITH_FINAL_BACKUP);
   const { metadata } = await cluster.object();
   const uids = async (): Promise<string> => {
     const objects = [...(await cluster.pods()), ...(await test.objects.claims("x"))];
-    return objects.map((each) => each.metadata.deletionTimestamp ?? each.metadata.uid).join();
+    return objects.map((object) => object.metadata.deletionTimestamp ?? object.metadata.uid).join();
   };
   const before = await uids();
   await remove(test, "orphan");
   await test.applyKvorum("EtcdCluster", "x", SPEC);
-  await untilReason(test, "Degraded", "ForeignVolume");
+  await waitForReason(test, "Degraded", "ForeignVolume");
   test.check((await uids()) === before, "no pod and no claim is deleted");
   await adopt(test, cluster, metadata.uid);
 }
 
 async function deleteAndRestore(test: TestCase, cluster: ClusterUnderTest, cascade: string): Promise<void> {
-  await cluster.patch(WITH_LAST_BACKUP);
+  await cluster.patch(WITH_FINAL_BACKUP);
   const { metadata } = await cluster.object();
   await remove(test, cascade);
-  const last = await verified(test, finalBackupName("x", metadata.uid), 1000);
+  const finalBackup = await waitForVerifiedBackup(test, finalBackupName("x", metadata.uid), 1000);
   await waitUntil("the claims are gone", async () => (await cluster.claims()).size === 0 || undefined, LIMIT);
-  const template = await test.inForm("x", { ...SPEC, replicas: 1 });
+  const template = await test.withSecurityDefaults("x", { ...SPEC, replicas: 1 });
   await test.applyKvorum("EtcdRestore", cascade, { clusterName: "x", source: { latest: STORE }, template });
-  const { snapshot } = await completed(test, cascade);
-  test.check(snapshot?.key === last.key, `latest finds the last backup: ${String(snapshot?.key)}`);
-  await cluster.settled(1);
+  const { snapshot } = await waitForCompletedRestore(test, cascade);
+  test.check(snapshot?.key === finalBackup.key, `latest finds the last backup: ${String(snapshot?.key)}`);
+  await cluster.waitUntilSettled(1);
 }
 
 async function remove(test: TestCase, cascade: string): Promise<void> {
@@ -147,13 +152,13 @@ async function remove(test: TestCase, cascade: string): Promise<void> {
   test.check(true, `--cascade=${cascade} ends after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 }
 
-async function adopt(test: TestCase, cluster: ClusterUnderTest, formerUid: string): Promise<void> {
-  await untilReason(test, "Degraded", "ForeignVolume");
-  await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: formerUid });
-  test.check(true, `adopted after ${await cluster.settled(3)}`);
+async function adopt(test: TestCase, cluster: ClusterUnderTest, oldUid: string): Promise<void> {
+  await waitForReason(test, "Degraded", "ForeignVolume");
+  await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
+  test.check(true, `adopted after ${await cluster.waitUntilSettled(3)}`);
 }
 
-interface Exported {
+interface ExportedObject {
   readonly kind: string;
   readonly metadata: Meta;
   readonly spec?: object;
@@ -161,8 +166,8 @@ interface Exported {
 }
 
 /** The objects as Velero restores them: without UID, owners, status and cluster IP. */
-async function copies(test: TestCase, ...selection: readonly string[]): Promise<readonly object[]> {
-  const { items } = JSON.parse(await test.kubectl("get", ...selection, "--output=json")) as List<Exported>;
+async function exportObjects(test: TestCase, ...selection: readonly string[]): Promise<readonly object[]> {
+  const { items } = JSON.parse(await test.kubectl("get", ...selection, "--output=json")) as List<ExportedObject>;
   return items.map(({ metadata: { name, labels, annotations }, status: _status, ...content }) => {
     const hasAddress = content.kind === "Service" && name.endsWith("-client");
     const spec = hasAddress ? { ...content.spec, clusterIP: undefined, clusterIPs: undefined } : content.spec;

@@ -1,4 +1,4 @@
-import { verified } from "../harness/backup-ends.ts";
+import { waitForVerifiedBackup } from "../harness/backup-ends.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
@@ -10,45 +10,51 @@ export const ownNamespaces: Scenario = {
   title: "an operator with rights in one namespace alone",
   needsS3: true,
   run: async (test) => {
-    await test.operator.watch([test.namespace]);
+    await test.operator.watchNamespaces([test.namespace]);
     try {
-      await checkRights(test);
+      await checkPermissions(test);
       const cluster = await test.createCluster("x", { replicas: 3 });
-      await cluster.settled(3);
+      await cluster.waitUntilSettled(3);
       await test.applyKvorum("EtcdBackup", "b", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
-      test.check(true, `it makes a cluster, and a backup of revision ${String((await verified(test, "b")).revision)}`);
+      test.check(
+        true,
+        `it makes a cluster, and a backup of revision ${String((await waitForVerifiedBackup(test, "b")).revision)}`,
+      );
       await cluster.scale(2);
-      test.check(true, `it takes a member away in ${await cluster.settled(2)}`);
-      await test.judgeAll();
-      await giveUpNamespace(test);
+      test.check(true, `it takes a member away in ${await cluster.waitUntilSettled(2)}`);
+      await test.checkAllInvariants();
+      await stopWatchingNamespace(test);
     } finally {
-      await test.operator.watch(undefined);
+      await test.operator.watchNamespaces(undefined);
     }
   },
 };
 
 /** As docs/operator/install.md says, after both shorter ways have been refused. */
-async function giveUpNamespace(test: TestCase): Promise<void> {
+async function stopWatchingNamespace(test: TestCase): Promise<void> {
   const deletion = (...flags: readonly string[]) => test.refusal("delete", "namespace", test.namespace, ...flags);
-  const isKept = (await deletion("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
-  test.check(isKept, "the namespace cannot be deleted while it is in the list");
-  const upgrade = await test.operator.watch(["default"]).then(() => "done", String);
+  const isProtected = (await deletion("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
+  test.check(isProtected, "the namespace cannot be deleted while it is in the list");
+  const upgrade = await test.operator.watchNamespaces(["default"]).then(() => "done", String);
   test.check(upgrade.includes(`EtcdCluster ${test.namespace}/x`), "nor can it leave the list while it has a cluster");
   for (const kind of ["etcdclusters", "etcdbackupstores", "kvorum"])
     await test.kubectl("delete", kind, "--all", "--timeout=100s");
-  await test.operator.watch(["default"]);
+  await test.operator.watchNamespaces(["default"]);
   test.check((await deletion("--timeout=100s")) === undefined, "without Kvorum's objects it leaves the list, and goes");
 }
 
-async function checkRights(test: TestCase): Promise<void> {
-  const may = async (...what: readonly string[]): Promise<boolean> =>
-    (await test.refusal("auth", "can-i", OPERATOR, ...what)) === undefined;
-  test.check(await may("list", "secrets"), "it may read the Secrets of that namespace");
+async function checkPermissions(test: TestCase): Promise<void> {
+  const isAllowed = async (...args: readonly string[]): Promise<boolean> =>
+    (await test.refusal("auth", "can-i", OPERATOR, ...args)) === undefined;
+  test.check(await isAllowed("list", "secrets"), "it may read the Secrets of that namespace");
   for (const [verb, resource] of [
     ["get", "secrets"],
     ["list", "secrets"],
     ["create", "statefulsets"],
     ["create", "jobs"],
   ] as const)
-    test.check(!(await may(verb, resource, "--namespace=kube-system")), `it may not ${verb} ${resource} of another`);
+    test.check(
+      !(await isAllowed(verb, resource, "--namespace=kube-system")),
+      `it may not ${verb} ${resource} of another`,
+    );
 }

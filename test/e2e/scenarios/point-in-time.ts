@@ -2,11 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { generateIdentity } from "age-encryption";
 import { plugin } from "../harness/plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { readAppended } from "../observer/appending-client.ts";
+import { readAppendedKeys } from "../observer/appending-client.ts";
 
 const PERIOD_MS = 2000;
 
-async function succeeds(test, args, expected) {
+async function checkPluginSucceeds(test, args, expected) {
   const { code, stdout, text } = await plugin(test, args);
   test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
 }
@@ -17,7 +17,7 @@ export const pointInTime: Scenario = {
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, deletionPolicy: "Delete" });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await test.apply({
       apiVersion: "v1",
       kind: "Secret",
@@ -39,7 +39,7 @@ export const pointInTime: Scenario = {
       archive,
     });
     await test.kubectl("wait", "etcdbackupschedule/h", "--for=condition=Archiving", "--timeout=110s");
-    await succeeds(test, ["status", "x"], /Archive: +any moment from/);
+    await checkPluginSucceeds(test, ["status", "x"], /Archive: +any moment from/);
 
     const etcdctl = async (name, ...args) =>
       (await plugin(test, ["etcdctl", name, "--as-root", "--", ...args])).stdout.trim();
@@ -49,12 +49,12 @@ export const pointInTime: Scenario = {
     await etcdctl("x", "del", "--prefix", "/shop/");
     await sleep(2 * PERIOD_MS);
     const undo = ["undo", "x", "--as-root", "--prefix=/shop/", `--to=${time}`];
-    await succeeds(test, undo, /^\+ \/shop\/a .*\n\+ \/shop\/b .*\nPass --apply/);
-    await succeeds(test, [...undo, "--apply"], /Wrote 2 keys/);
+    await checkPluginSucceeds(test, undo, /^\+ \/shop\/a .*\n\+ \/shop\/b .*\nPass --apply/);
+    await checkPluginSucceeds(test, [...undo, "--apply"], /Wrote 2 keys/);
     test.check((await etcdctl("x", "del", "--prefix", "/shop/")) === "2", "the keys were back, and are deleted again");
 
     const { writes } = cluster.observer.writer;
-    await test.judge(cluster);
+    await test.checkInvariants(cluster);
     await test.kubectl("delete", "etcdcluster", "x");
     await test.kubectl("wait", "pvc", "--all", "--for=delete", "--timeout=110s");
     const refused = await plugin(test, ["restore", "x", "--to=999999", "--into=never"]);
@@ -63,7 +63,7 @@ export const pointInTime: Scenario = {
       `past the end${refused.text}`,
     );
 
-    await succeeds(test, ["restore", "x", `--to=${time}`, "--size=1Gi"], /x-restored is restored/);
+    await checkPluginSucceeds(test, ["restore", "x", `--to=${time}`, "--size=1Gi"], /x-restored is restored/);
     const restored = await etcdctl("x-restored", "get", "--prefix", "/shop/", "--print-value-only");
     test.check(restored === "a\nb", "the restored cluster has the deleted keys");
     const revision = Number(
@@ -80,10 +80,10 @@ export const pointInTime: Scenario = {
     });
     await test.kubectl("wait", "etcduser/x-restored-observer", "--for=condition=Ready", "--timeout=60s");
     const copy = test.observe("x-restored", 0);
-    const found = await readAppended((await copy.serving())[0].client);
-    const wrong = writes.filter((write) => found.has(write.key) !== write.revision <= revision);
+    const found = await readAppendedKeys((await copy.servingMembers())[0].client);
+    const mismatches = writes.filter((write) => found.has(write.key) !== write.revision <= revision);
     test.check(
-      wrong.length === 0 && found.size > 0,
+      mismatches.length === 0 && found.size > 0,
       `it has the ${found.size} writes up to revision ${revision}, and none of the later ones`,
     );
   },

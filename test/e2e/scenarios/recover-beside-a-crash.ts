@@ -2,51 +2,51 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { EtcdBackup } from "../../../operator/types/backup/etcd-backup.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 /** Two of three members do not start any more: the data of one are whole, those of the other are damaged. */
-export const recoverBesideACrash: Scenario = {
+export const recoverWithCrashedMembers: Scenario = {
   id: "volumes",
   title: "a recovery backs up the volume of a member that does not start, and passes over a damaged one",
   needsS3: true,
   run: async (test) => {
     const before = await test.createCluster("x", { replicas: 3 });
-    await before.settled(3);
+    await before.waitUntilSettled(3);
     const { writes } = before.observer.writer;
     await waitUntil("200 keys are written", () => (writes.length >= 200 ? true : undefined), { timeoutMs: 60_000 });
-    await test.judge(before);
+    await test.checkInvariants(before);
     const after = test.observe("x", 0);
-    writeFileSync(join(await folderOf(test, "data-x-0"), "member/format"), "not what was written");
-    writeFileSync(join(await folderOf(test, "data-x-1"), "owner.json"), "not what was written");
+    writeFileSync(join(await volumePath(test, "data-x-0"), "member/format"), "not what was written");
+    writeFileSync(join(await volumePath(test, "data-x-1"), "owner.json"), "not what was written");
     await test.kubectl("delete", "pod", "x-0", "x-1", "--grace-period=1");
-    await after.until("the survivor is named", ({ status }) => {
-      return condition(status?.conditions, "RecoveryPossible")?.status === "True";
+    await after.waitFor("the survivor is named", ({ status }) => {
+      return findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
     });
 
     await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
-    await after.settled(3);
+    await after.waitUntilSettled(3);
     const { items } = JSON.parse(await test.kubectl("get", "etcdbackups", "-o=json")) as { items: EtcdBackup[] };
-    const [damaged, whole, survivor] = ["x-0", "x-1", "x-2"].map(
+    const [damaged, intact, survivor] = ["x-0", "x-1", "x-2"].map(
       (pod) => items.find(({ spec }) => spec.member === pod)?.status,
     );
-    test.check(whole?.phase === "Verified", `the volume of x-1 is backed up: ${String(whole?.message)}`);
+    test.check(intact?.phase === "Verified", `the volume of x-1 is backed up: ${String(intact?.message)}`);
     test.check(
-      whole?.revision === survivor?.revision && whole?.hashKV === survivor?.hashKV,
-      `with the survivor's revision and HashKV: ${String(whole?.revision)}, ${String(whole?.hashKV)}`,
+      intact?.revision === survivor?.revision && intact?.hashKV === survivor?.hashKV,
+      `with the survivor's revision and HashKV: ${String(intact?.revision)}, ${String(intact?.hashKV)}`,
     );
-    const reason = condition(damaged?.conditions, "Failed")?.reason;
+    const reason = findCondition(damaged?.conditions, "Failed")?.reason;
     test.check(reason === "VolumeUnreadable", `that of x-0 is passed over: ${String(damaged?.message)}`);
-    const [told] = await after.events("VolumeNotBackedUp");
-    test.check(told?.note?.includes("x-0") === true, `and an event of the cluster says so: ${String(told?.note)}`);
-    await test.judge(after, { except: ["I3", "I4"] });
+    const [event] = await after.events("VolumeNotBackedUp");
+    test.check(event?.note?.includes("x-0") === true, `and an event of the cluster says so: ${String(event?.note)}`);
+    await test.checkInvariants(after, { except: ["I3", "I4"] });
   },
 };
 
 /** Where the node keeps the volume of a claim. */
-async function folderOf(test: TestCase, claim: string): Promise<string> {
+async function volumePath(test: TestCase, claim: string): Promise<string> {
   const volume = await test.kubectl("get", "persistentvolumeclaim", claim, "-o=jsonpath={.spec.volumeName}");
   return (await test.kubectl("get", "persistentvolume", volume.trim(), "-o=jsonpath={.spec.local.path}")).trim();
 }

@@ -1,5 +1,5 @@
-import { condition } from "../harness/cluster-under-test.ts";
-import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** The class allows expansion, and the harness's provisioner expands only the claims that name it. */
@@ -11,19 +11,22 @@ export const unexpandedVolume: Scenario = {
       replicas: 1,
       storage: { size: "256Mi", storageClassName: "expandable" },
     });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     const { uid } = (await cluster.pod(0)).metadata;
     await test.kubectl("annotate", "pvc", "data-x-0", "--overwrite", "volume.kubernetes.io/storage-provisioner=none");
     await cluster.patch({ storage: { size: "20Ti" }, server: { quotaBackendBytes: "4Gi" } });
-    const waiting = await cluster.until("the status quotes the claim's event", ({ status }) => {
-      return condition(status?.conditions, "Ready")?.message.includes("256Mi of 20Ti (ExternalExpanding") === true;
+    const waiting = await cluster.waitFor("the status quotes the claim's event", ({ status }) => {
+      return findCondition(status?.conditions, "Ready")?.message.includes("256Mi of 20Ti (ExternalExpanding") === true;
     });
-    test.check(waiting.status?.volumeSize === "256Mi", condition(waiting.status?.conditions, "Ready")?.message ?? "");
+    test.check(
+      waiting.status?.volumeSize === "256Mi",
+      findCondition(waiting.status?.conditions, "Ready")?.message ?? "",
+    );
 
     const conditions = [{ type: "ControllerResizeError", status: "True", message: "the limit is 16Ti" }];
     const failed = `--patch=${JSON.stringify({ status: { conditions } })}`;
     await test.kubectl("patch", "pvc", "data-x-0", "--subresource=status", "--type=merge", failed);
-    await untilReason(test, "Degraded", "ExpansionStalled");
+    await waitForReason(test, "Degraded", "ExpansionStalled");
     await cluster.patch({ storage: { size: "1Gi" }, server: { quotaBackendBytes: null } });
     const lowered = "--for=jsonpath={.spec.resources.requests.storage}=1Gi";
     test.check(
@@ -31,12 +34,17 @@ export const unexpandedVolume: Scenario = {
       "a corrected size reaches the claim",
     );
     await followRunbook(test, "expansion-stalled.md#take-the-size-back");
-    await untilReason(test, "Ready", "ClusterAvailable");
+    await waitForReason(test, "Ready", "ClusterAvailable");
     test.check((await cluster.pod(0)).metadata.uid === uid, "the pod never restarted with the larger quota");
   },
 };
 
-const named = (kind: string, spec: object): object => ({ apiVersion: "v1", kind, metadata: { name: "limits" }, spec });
+const limitsObject = (kind: string, spec: object): object => ({
+  apiVersion: "v1",
+  kind,
+  metadata: { name: "limits" },
+  spec,
+});
 
 export const refusedRestart: Scenario = {
   id: "refused-restart",
@@ -44,31 +52,34 @@ export const refusedRestart: Scenario = {
   run: async (test) => {
     const resources = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "512Mi" } };
     const cluster = await test.createCluster("x", { replicas: 1, resources }, { writesPerSecond: 0 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     const { uid } = (await cluster.pod(0)).metadata;
-    const isBlockedBy = async (words: string): Promise<void> => {
-      const { status } = await cluster.until(`the rollout is blocked by "${words}"`, (object) => {
-        const ready = condition(object.status?.conditions, "Ready");
-        return ready?.reason === "RolloutBlocked" && ready.message.includes(words);
+    const checkBlockedBy = async (text: string): Promise<void> => {
+      const { status } = await cluster.waitFor(`the rollout is blocked by "${text}"`, (object) => {
+        const ready = findCondition(object.status?.conditions, "Ready");
+        return ready?.reason === "RolloutBlocked" && ready.message.includes(text);
       });
-      const isServing = condition(status?.conditions, "Available")?.status === "True";
-      const isKept = (await cluster.pod(0)).metadata.uid === uid;
-      test.check(isServing && isKept, `it keeps serving: ${condition(status?.conditions, "Ready")?.message ?? ""}`);
+      const isServing = findCondition(status?.conditions, "Available")?.status === "True";
+      const isSamePod = (await cluster.pod(0)).metadata.uid === uid;
+      test.check(
+        isServing && isSamePod,
+        `it keeps serving: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`,
+      );
     };
     const hard = { pods: "1", "requests.cpu": "100m", "requests.memory": "128Mi", "limits.memory": "512Mi" };
-    await test.apply(named("ResourceQuota", { hard }));
+    await test.apply(limitsObject("ResourceQuota", { hard }));
     await test.kubectl("wait", "resourcequota/limits", "--for=jsonpath={.status.used.pods}=1");
-    await test.apply(named("LimitRange", { limits: [{ type: "Container", max: { memory: "400Mi" } }] }));
+    await test.apply(limitsObject("LimitRange", { limits: [{ type: "Container", max: { memory: "400Mi" } }] }));
     await test.kubectl("rollout", "restart", "statefulset/x");
-    await isBlockedBy("maximum memory usage per Container is 400Mi");
+    await checkBlockedBy("maximum memory usage per Container is 400Mi");
 
     await cluster.patch({ resources: { limits: { memory: "600Mi" } } });
-    await isBlockedBy("but limit is 600Mi");
+    await checkBlockedBy("but limit is 600Mi");
     await test.kubectl("delete", "limitrange/limits");
-    await isBlockedBy("exceeded quota");
+    await checkBlockedBy("exceeded quota");
     await cluster.patch({ resources });
-    await cluster.until("the pod has restarted", ({ status }) => status?.operation?.type === "Rollout");
-    await cluster.settled(1);
+    await cluster.waitFor("the pod has restarted", ({ status }) => status?.operation?.type === "Rollout");
+    await cluster.waitUntilSettled(1);
     test.check((await cluster.pod(0)).metadata.uid !== uid, "the pod restarts under a quota that is exactly full");
   },
 };

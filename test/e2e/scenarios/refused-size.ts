@@ -1,9 +1,9 @@
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-const TOLD_MAX_MS = 20_000;
+const REPORT_LIMIT_MS = 20_000;
 
 /** A StorageClass that cannot expand: the larger size is refused and told, and everything else goes on. */
 export const refusedSize: Scenario = {
@@ -11,23 +11,23 @@ export const refusedSize: Scenario = {
   title: "ask for larger volumes that the StorageClass refuses, and for two more members",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     const startMs = performance.now();
     await cluster.patch({ replicas: 5, storage: { size: "2Gi" } });
-    const { status } = await cluster.until(
+    const { status } = await cluster.waitFor(
       "the refusal is told",
-      (object) => condition(object.status?.conditions, "Progressing")?.reason === "ObjectRefused",
-      TOLD_MAX_MS,
+      (object) => findCondition(object.status?.conditions, "Progressing")?.reason === "ObjectRefused",
+      REPORT_LIMIT_MS,
     );
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    test.check(true, `told after ${seconds} s: ${condition(status?.conditions, "Progressing")?.message ?? ""}`);
+    test.check(true, `told after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
     const [event] = await waitUntil("ObjectRefused is told", async () => {
       const events = await cluster.events("ObjectRefused");
       return events.length > 0 ? events : undefined;
     });
     test.check(event?.type === "Warning", `as an event, too: ${event?.note ?? ""}`);
-    await cluster.until("five members vote", (object) => object.status?.voters === 5);
+    await cluster.waitFor("five members vote", (object) => object.status?.voters === 5);
     test.check(true, "five members vote");
     const refusal = await test.refusal(
       "patch",
@@ -38,8 +38,11 @@ export const refusedSize: Scenario = {
     );
     test.check(refusal?.includes("cannot shrink") ?? false, `less than the volumes have is refused: ${refusal ?? ""}`);
     await followRunbook(test, "object-refused.md#take-back-a-larger-size");
-    await cluster.settled(5);
-    const kept = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
-    test.check(kept === 3, `the wish is taken back, and no pod was restarted (${String(kept)} of 3 are the same)`);
+    await cluster.waitUntilSettled(5);
+    const unchangedCount = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
+    test.check(
+      unchangedCount === 3,
+      `the wish is taken back, and no pod was restarted (${String(unchangedCount)} of 3 are the same)`,
+    );
   },
 };

@@ -1,7 +1,7 @@
 import { PutObjectCommand } from "@aws-sdk/client-s3";
 import { generateIdentity } from "age-encryption";
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
@@ -11,7 +11,7 @@ export const rehearseRestores: Scenario = {
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     const setKey = (key) =>
       test.apply({ apiVersion: "v1", kind: "Secret", metadata: { name: "age" }, stringData: { "key.txt": key } });
     const key = await generateIdentity();
@@ -25,7 +25,7 @@ export const rehearseRestores: Scenario = {
     );
     const status = async () => JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json")).status;
     let changes = 0;
-    const gives = async (wanted) => {
+    const expectRehearsalResult = async (expected) => {
       // A change of the spec repeats a rehearsal that did not pass.
       const spec = {
         clusterRef: { name: "x" },
@@ -35,11 +35,11 @@ export const rehearseRestores: Scenario = {
         startingDeadlineSeconds: 3600 + changes++,
       };
       await test.applyKvorum("EtcdBackupSchedule", "h", { ...spec, rehearsal: { schedule: "* * * * *" } });
-      const isSo = async () =>
-        [condition((await status()).conditions, "Restorable")].find((each) =>
-          wanted.test(`${each.status} ${each.reason}`),
+      const findMatch = async () =>
+        [findCondition((await status()).conditions, "Restorable")].find((restorable) =>
+          expected.test(`${restorable.status} ${restorable.reason}`),
         );
-      const { reason, message } = await waitUntil(`Restorable is ${wanted}`, isSo, {
+      const { reason, message } = await waitUntil(`Restorable is ${expected}`, findMatch, {
         timeoutMs: 180_000,
         everyMs: 1000,
       });
@@ -47,15 +47,15 @@ export const rehearseRestores: Scenario = {
     };
     // The members of a paused cluster keep their resources.
     await cluster.patch({ paused: true, resources: { requests: { cpu: "900" } } });
-    await gives(/Unknown Unschedulable/);
+    await expectRehearsalResult(/Unknown Unschedulable/);
     await cluster.patch({ resources: { requests: null, limits: { memory: "256Mi" } } });
     await test.kubectl("delete", "job", "h-rehearsal");
-    await gives(/True/);
+    await expectRehearsalResult(/True/);
     const { backup, revision, seconds } = (await status()).lastRehearsal;
     test.check(revision > 1 && seconds > 0, `the status has the revision ${revision} and ${seconds} s`);
 
     await setKey(await generateIdentity());
-    await gives(/False KeyNotFound/);
+    await expectRehearsalResult(/False KeyNotFound/);
     await setKey(key);
     await test.kubectl(
       "patch",
@@ -65,11 +65,11 @@ export const rehearseRestores: Scenario = {
       "--patch=spec: {jobs: {resources: {limits: {memory: 256Mi}}}}",
     );
     await cluster.patch({ resources: { limits: { memory: "48Mi" } } });
-    await gives(/False (OOMKilled|OutOfMemory)/);
+    await expectRehearsalResult(/False (OOMKilled|OutOfMemory)/);
     await damage(test, await test.kubectl("get", "etcdbackup", backup, "-o=jsonpath={.status.key}"));
-    await gives(/False Damaged/);
+    await expectRehearsalResult(/False Damaged/);
     await cluster.patch({ paused: false, resources: null });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
   },
 };
 

@@ -1,4 +1,4 @@
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const RENEWAL_LIMIT_MS = 480_000;
@@ -15,13 +15,13 @@ export const renewVolumes: Scenario = {
   title: "another class and a smaller size replace the volumes under writes",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await cluster.patch({ storage: { renewal: "Automatic", storageClassName: "expandable", size: "512Mi" } });
-    const time = await cluster.settled(3, RENEWAL_LIMIT_MS);
+    const time = await cluster.waitUntilSettled(3, RENEWAL_LIMIT_MS);
     const found = await volumes(test);
     test.check(found.trim() === "expandable/512Mi ".repeat(3).trim(), `after ${time} the volumes are ${found}`);
-    test.check(cluster.observer.everMembers().size === 6, "each member was replaced once");
-    for (const { name, client } of await cluster.serving()) {
+    test.check(cluster.observer.allMemberIds().size === 6, "each member was replaced once");
+    for (const { name, client } of await cluster.servingMembers()) {
       const { dbSizeQuota } = await client.maintenance.status({});
       test.check(Number(dbSizeQuota) === 2 ** 28, `${name} has a quota of ${String(dbSizeQuota)}`);
     }
@@ -34,21 +34,23 @@ export const revertRenewal: Scenario = {
   title: "a class that does not exist halts the renewal, and a revert heals the cluster",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const before = await cluster.claims();
     await cluster.patch({ storage: { renewal: "Automatic", storageClassName: "missing" } });
-    const { status } = await cluster.until("the new claim is pending", (object) => {
-      return object.status?.voters === 2 && /unbound/.test(condition(object.status.conditions, "Ready")?.message ?? "");
+    const { status } = await cluster.waitFor("the new claim is pending", (object) => {
+      return (
+        object.status?.voters === 2 && /unbound/.test(findCondition(object.status.conditions, "Ready")?.message ?? "")
+      );
     });
-    test.check(true, `it waits: ${condition(status?.conditions, "Ready")?.message ?? ""}`);
+    test.check(true, `it waits: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`);
     await cluster.patch({ storage: { renewal: null, storageClassName: null } });
-    await cluster.settled(3);
-    const kept = [...(await cluster.claims())].filter(([name, uid]) => before.get(name) === uid);
-    test.check(kept.length === 2, `two volumes are the same, and all are ${await volumes(test)}`);
+    await cluster.waitUntilSettled(3);
+    const unchangedClaims = [...(await cluster.claims())].filter(([name, uid]) => before.get(name) === uid);
+    test.check(unchangedClaims.length === 2, `two volumes are the same, and all are ${await volumes(test)}`);
 
     await cluster.patch({ storage: { renewal: "Automatic", size: "2Gi" } });
-    await cluster.until("the volumes have grown", (object) => object.status?.volumeSize === "2Gi", RENEWAL_LIMIT_MS);
-    await cluster.settled(3);
+    await cluster.waitFor("the volumes have grown", (object) => object.status?.volumeSize === "2Gi", RENEWAL_LIMIT_MS);
+    await cluster.waitUntilSettled(3);
     test.check(true, `a class without expansion grows by a renewal: ${await volumes(test)}`);
   },
 };

@@ -7,22 +7,22 @@ export const rollOut: Scenario = {
   title: "change a flag of the server, then kubectl rollout restart",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     await cluster.moveLeaderTo(0);
-    const { status } = await cluster.until("the status says so", (object) => object.status?.leader === "x-0");
+    const { status } = await cluster.waitFor("the status says so", (object) => object.status?.leader === "x-0");
     const leader = status?.leader ?? "";
     const term = await cluster.raftTerm();
     const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     const fromMs = performance.now();
     await cluster.patch({ server: { snapshotCount: 20_000 } });
-    const time = await cluster.recovered(3, uids);
+    const time = await cluster.waitUntilRecovered(3, uids);
     const order = restartOrder(cluster, fromMs, uids);
     test.check(
       order.at(-1) === leader && order.length === 3,
       `all restarted in ${time}, the leader last: ${order.join(", ")}`,
     );
     const unready = Math.max(
-      ...cluster.observer.looks
+      ...cluster.observer.observations
         .filter(({ atMs }) => atMs >= fromMs)
         .map(({ pods }) => 3 - pods.filter(({ isReady, isTerminating }) => isReady && !isTerminating).length),
     );
@@ -34,15 +34,15 @@ export const rollOut: Scenario = {
 
     const restarted = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     await test.kubectl("rollout", "restart", "statefulset", "x");
-    test.check(true, `kubectl rollout restart replaces all pods in ${await cluster.recovered(3, restarted)}`);
-    test.check(cluster.observer.everMembers().size === 3, "the members are the same");
+    test.check(true, `kubectl rollout restart replaces all pods in ${await cluster.waitUntilRecovered(3, restarted)}`);
+    test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };
 
 /** The names of pods in the order in which those of before were gone. */
 function restartOrder(cluster: ClusterUnderTest, fromMs: number, uids: readonly string[]): readonly string[] {
   const names: string[] = [];
-  for (const { atMs, pods } of cluster.observer.looks) {
+  for (const { atMs, pods } of cluster.observer.observations) {
     if (atMs < fromMs) continue;
     for (const { name, uid, isTerminating } of pods)
       if ((isTerminating || !uids.includes(uid)) && !names.includes(name)) names.push(name);

@@ -11,15 +11,15 @@ export const scaleUnderLoad: Scenario = {
   title: "1 → 3 → 5 → 3 → 1 under 200 writes/s",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 }, { writesPerSecond: WRITES_PER_SECOND });
-    await cluster.settled(1);
+    await cluster.waitUntilSettled(1);
     for (const size of SIZES) {
       const fromMs = performance.now();
       await cluster.scale(size);
-      const time = await cluster.settled(size);
+      const time = await cluster.waitUntilSettled(size);
       const gapMs = cluster.observer.writer.longestGapMs(fromMs);
       test.checkTime(gapMs <= GAP_MAX_MS, `to ${String(size)} in ${time}, longest write gap ${gapMs.toFixed(0)} ms`);
     }
-    const [claims, members] = [await cluster.claims(), cluster.observer.everMembers()];
+    const [claims, members] = [await cluster.claims(), cluster.observer.allMemberIds()];
     test.check(claims.size === 1 && claims.has("data-x-0"), `one claim is left: ${[...claims.keys()].join(", ")}`);
     test.check(members.size === 5, `${String(members.size)} members there ever were`);
     await waitUntil("the certificates of those who left are gone", async () => {

@@ -1,5 +1,5 @@
 import { waitUntil } from "../../support/wait-until.ts";
-import { completed, verified } from "../harness/backup-ends.ts";
+import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/backup-ends.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
@@ -48,7 +48,7 @@ export const sharedNamespace: Scenario = {
 
 async function backUpAndRestore(test: TestCase): Promise<void> {
   const cluster = await test.createCluster("x", SPEC);
-  await cluster.settled(1);
+  await cluster.waitUntilSettled(1);
   await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
   const isRefused = async (): Promise<true | undefined> =>
     (await test.objects.backups())[0]?.status?.message?.includes("Set spec.jobs.resources") === true || undefined;
@@ -57,30 +57,34 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
   const patch = JSON.stringify({ spec: { jobs: { resources } } });
   await test.kubectl("patch", "etcdbackupstore", "s3", "--type=merge", `--patch=${patch}`);
   await test.kubectl("delete", "job", "first-upload", "--wait=false");
-  const { revision } = await verified(test, "first");
+  const { revision } = await waitForVerifiedBackup(test, "first");
   const hasNoJob = async (): Promise<true | undefined> =>
     (await test.kubectl("get", "jobs", "--output=name")) === "" || undefined;
   await waitUntil("the Job that its sidecar keeps running is deleted", hasNoJob, LIMIT);
-  await test.judge(cluster);
+  await test.checkInvariants(cluster);
 
   const source = { latest: { storeRef: { name: "s3" }, clusterName: "x" } };
-  await test.applyKvorum("EtcdRestore", "again", { source, clusterName: "y", template: await test.inForm("y", SPEC) });
-  const { restoredRevision } = await completed(test, "again");
+  await test.applyKvorum("EtcdRestore", "again", {
+    source,
+    clusterName: "y",
+    template: await test.withSecurityDefaults("y", SPEC),
+  });
+  const { restoredRevision } = await waitForCompletedRestore(test, "again");
   test.check(restoredRevision === revision, `the backup is found and restored at revision ${String(revision)}`);
-  const first = await test.kubectl(
+  const firstContainers = await test.kubectl(
     "get",
     "pods",
     "--selector=mesh=on",
     "-o=jsonpath={.items[*].spec.containers[0].name}",
   );
   test.check(
-    first === "a-proxy a-proxy a-proxy",
-    `both members and the Job that found the backup have the sidecar: ${first}`,
+    firstContainers === "a-proxy a-proxy a-proxy",
+    `both members and the Job that found the backup have the sidecar: ${firstContainers}`,
   );
 }
 
 async function injectSidecars(test: TestCase): Promise<void> {
-  const head = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: POLICY } };
+  const commonFields = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: POLICY } };
   const matchConstraints = {
     namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": test.namespace } },
     objectSelector: { matchLabels: SPEC.podMetadata.labels },
@@ -88,8 +92,8 @@ async function injectSidecars(test: TestCase): Promise<void> {
   };
   const mutations = [{ patchType: "JSONPatch", jsonPatch: { expression: SIDECAR } }];
   const spec = { matchConstraints, mutations, reinvocationPolicy: "Never", failurePolicy: "Fail" };
-  await test.apply({ ...head, kind: "MutatingAdmissionPolicy", spec });
-  await test.apply({ ...head, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY } });
+  await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicy", spec });
+  await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY } });
   const pod = ["run", "probe", "--image=none", "--labels=mesh=on", "--dry-run=server"];
   // The namespace's security profile refuses this pod, and names every container that it has.
   await waitUntil(

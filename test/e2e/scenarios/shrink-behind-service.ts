@@ -10,11 +10,11 @@ export const shrinkBehindService: Scenario = {
   title: "5 → 3 while clients use the Service",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 5, tls: { mode: "Disabled" } }, { writesPerSecond: 2 });
-    await cluster.settled(5);
+    await cluster.waitUntilSettled(5);
     const address = await test.kubectl("get", "service", "x-client", "--output=jsonpath={.spec.clusterIP}");
     const results: Promise<string>[] = [];
     await cluster.scale(3);
-    const settled = cluster.settled(3);
+    const settled = cluster.waitUntilSettled(3);
     while ((await Promise.race([settled, sleep(25)])) === undefined) results.push(put(address));
     const failures = (await Promise.all(results)).filter((result) => result !== "200");
     const summary = `${String(failures.length)} of ${String(results.length)} requests failed ${[...new Set(failures)].join()}`;

@@ -5,32 +5,32 @@ import { runCommands } from "../harness/follow-runbook.ts";
 import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd } from "../harness/source-etcd.ts";
-import { AppendingClient, readAppended } from "../observer/appending-client.ts";
+import { AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 import { noWriteLost } from "../observer/no-write-lost.ts";
 import { RevisionWatcher } from "../observer/revision-watcher.ts";
 
 const LEASE_SECONDS = 30n;
-const LEASED = Buffer.from("leased");
-const PATIENCE = { timeoutMs: 300_000, everyMs: 1000 };
+const LEASED_KEY = Buffer.from("leased");
+const WAIT = { timeoutMs: 300_000, everyMs: 1000 };
 
 /** Writes, watches and renews a lease, through whichever members it is pointed to. */
 class Application {
   clients = [];
   writer = new AppendingClient({ perSecond: 20, endpoints: () => this.clients });
   watcher = new RevisionWatcher(() => this.clients);
-  #former = [];
+  #oldClients = [];
   #isStopped = false;
 
   async moveTo(addresses) {
     const clients = addresses.map((address) => rootClient(address));
     await Promise.all(clients.map((client) => client.connect()));
-    this.#former.push(...this.clients);
+    this.#oldClients.push(...this.clients);
     this.clients = clients;
   }
 
   async start() {
     const { ID } = await this.clients[0].lease.leaseGrant({ TTL: LEASE_SECONDS });
-    await this.clients[0].kv.put({ key: LEASED, lease: ID });
+    await this.clients[0].kv.put({ key: LEASED_KEY, lease: ID });
     this.writer.start();
     this.watcher.start();
     void this.#renew(ID);
@@ -51,20 +51,19 @@ class Application {
   async judge(test) {
     await this.writer.stop();
     const { writes, failures } = this.writer;
-    const found = await readAppended(this.clients[0]);
+    const found = await readAppendedKeys(this.clients[0]);
     const lost = noWriteLost(writes, found);
     test.check(
       writes.length > 100 && lost.length === 0,
       `none of ${writes.length} acknowledged writes is lost (${failures} failed) ${lost.slice(0, 3).join("; ")}`,
     );
-    await waitUntil(
-      "the watcher has caught up",
-      () => this.watcher.revisions.length >= found.size || undefined,
-      PATIENCE,
-    );
+    await waitUntil("the watcher has caught up", () => this.watcher.revisions.length >= found.size || undefined, WAIT);
     const revisions = [...found.values()].map(({ modRevision }) => modRevision).toSorted((a, b) => a - b);
     test.check(String(this.watcher.revisions) === String(revisions), "the watcher has seen every write once, in order");
-    test.check((await this.clients[0].kv.range({ key: LEASED })).count === 1n, "the lease was kept alive throughout");
+    test.check(
+      (await this.clients[0].kv.range({ key: LEASED_KEY })).count === 1n,
+      "the lease was kept alive throughout",
+    );
     test.checkTime(
       this.writer.longestGapMs() < 5000,
       `the longest pause of the writes was ${Math.round(this.writer.longestGapMs())} ms`,
@@ -74,20 +73,16 @@ class Application {
   async [Symbol.asyncDispose]() {
     this.#isStopped = true;
     await Promise.all([this.writer.stop(), this.watcher.stop()]);
-    for (const client of [...this.#former, ...this.clients]) client.close();
+    for (const client of [...this.#oldClients, ...this.clients]) client.close();
   }
 }
 
-const goOn = (test, goal) =>
+const setGoal = (test, goal) =>
   test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=spec: {bootstrap: {takeOver: {goal: ${goal}}}}`);
 const status = async (test) => JSON.parse(await test.kubectl("get", "etcdcluster", "x", "-o=json")).status;
-const reaches = (test, phase) =>
-  waitUntil(
-    `the takeover is ${phase}`,
-    async () => (await status(test)).takeOver?.phase === phase || undefined,
-    PATIENCE,
-  );
-const ours = (test) => podAddresses(test, "kvorum.io/cluster=x");
+const waitForPhase = (test, phase) =>
+  waitUntil(`the takeover is ${phase}`, async () => (await status(test)).takeOver?.phase === phase || undefined, WAIT);
+const kvorumPodAddresses = (test) => podAddresses(test, "kvorum.io/cluster=x");
 
 async function memberNames({ clients }) {
   return (await clients[0].cluster.memberList({ linearizable: true })).members
@@ -96,7 +91,7 @@ async function memberNames({ clients }) {
     .join(" ");
 }
 
-async function join(test, application, size, source) {
+async function startTakeover(test, application, size, source) {
   const addresses = await startSourceEtcd(test, size, source);
   await application.moveTo(addresses);
   await application.start();
@@ -112,13 +107,13 @@ async function join(test, application, size, source) {
   return addresses;
 }
 
-const finishing = (id, release): Scenario => ({
+const finishScenario = (id, release): Scenario => ({
   id,
   title: `four members take over three of etcd ${release}, with authentication on and under writes`,
   run: async (test) => {
     await using application = new Application();
-    await join(test, application, 3, { release });
-    await reaches(test, "Holding");
+    await startTakeover(test, application, 3, { release });
+    await waitForPhase(test, "Holding");
     test.check((await status(test)).leader.startsWith("x-"), "it holds, and one of its members leads");
     const refusal = await test.refusal(
       "patch",
@@ -128,39 +123,43 @@ const finishing = (id, release): Scenario => ({
       "--patch=spec: {tls: {mode: Required}}",
     );
     test.check(/a takeover is in progress/.test(refusal ?? ""), "TLS cannot be required meanwhile");
-    await application.moveTo(await ours(test));
-    await goOn(test, "Finish");
-    await reaches(test, "Finishing");
+    await application.moveTo(await kvorumPodAddresses(test));
+    await setGoal(test, "Finish");
+    await waitForPhase(test, "Finishing");
     await uninstallSourceEtcd(test);
-    await reaches(test, "Finished");
+    await waitForPhase(test, "Finished");
     await test.kubectl("wait", "etcdcluster/x", "--for=condition=Ready", "--timeout=110s");
     test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only its own members are left");
     await application.judge(test);
   },
 });
 
-const givingBack = (id, release): Scenario => ({
+const giveBackScenario = (id, release): Scenario => ({
   id,
   title: `a takeover gives back to etcd ${release} when told to, and before a foreground deletion`,
   run: async (test) => {
     await using application = new Application();
-    await join(test, application, 1, { release, tokens: "simple" });
-    await reaches(test, "Holding");
-    await goOn(test, "GiveBack");
-    await reaches(test, "GivenBack");
+    await startTakeover(test, application, 1, { release, tokens: "simple" });
+    await waitForPhase(test, "Holding");
+    await setGoal(test, "GiveBack");
+    await waitForPhase(test, "GivenBack");
     test.check((await memberNames(application)) === "etcd-0", "etcd is alone again");
-    await goOn(test, "Hold");
-    await reaches(test, "Holding");
+    await setGoal(test, "Hold");
+    await waitForPhase(test, "Holding");
     await test.kubectl("delete", "etcdcluster", "x", "--cascade=foreground", "--timeout=110s");
     test.check((await memberNames(application)) === "etcd-0", "etcd is alone after the deletion");
-    const left = () =>
+    const remainingObjects = () =>
       test.kubectl("get", "pods,statefulsets,services,configmaps", "-l", "kvorum.io/cluster=x", "-o=name");
-    await waitUntil("the cluster's objects are gone", async () => (await left()).trim() === "" || undefined, PATIENCE);
+    await waitUntil(
+      "the cluster's objects are gone",
+      async () => (await remainingObjects()).trim() === "" || undefined,
+      WAIT,
+    );
     await application.judge(test);
   },
 });
 
-const byTheManual: Scenario = {
+const documentedTakeover: Scenario = {
   id: "takeover-manual",
   title: "the manual's takeover of a default release of Bitnami's shape needs no helm upgrade, and loses no write",
   run: async (test) => {
@@ -185,9 +184,9 @@ const byTheManual: Scenario = {
 };
 
 export const takeovers = [
-  byTheManual,
-  finishing("takeover", "3.6"),
-  givingBack("takeover-back", "3.6"),
-  finishing("takeover-35", "3.5"),
-  givingBack("takeover-back-35", "3.5"),
+  documentedTakeover,
+  finishScenario("takeover", "3.6"),
+  giveBackScenario("takeover-back", "3.6"),
+  finishScenario("takeover-35", "3.5"),
+  giveBackScenario("takeover-back-35", "3.5"),
 ];

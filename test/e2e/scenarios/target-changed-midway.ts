@@ -7,16 +7,17 @@ export const targetChangedMidway: Scenario = {
   title: "3 → 5, and back to 3 while a member learns",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const before = await cluster.memberIds();
     await cluster.scale(5);
     await waitUntil(
       "a fourth member learns",
-      () => ((cluster.observer.looks.at(-1)?.members ?? []).some(({ isLearner }) => isLearner) ? true : undefined),
+      () =>
+        (cluster.observer.observations.at(-1)?.members ?? []).some(({ isLearner }) => isLearner) ? true : undefined,
       { timeoutMs: 120_000 },
     );
     await cluster.scale(3);
-    const time = await cluster.settled(3);
+    const time = await cluster.waitUntilSettled(3);
     test.check(true, `three members again after ${time}`);
     const after = await cluster.memberIds();
     test.check(

@@ -1,6 +1,6 @@
 import { Client } from "../../../server/client/client.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition } from "../harness/cluster-under-test.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const ROOT = { name: "root", password: "secret" } as const;
@@ -18,27 +18,29 @@ export const turnAuthenticationOn: Scenario = {
     await test.kubectl("wait", "--for=condition=Available", "etcdcluster/x", "--timeout=120s");
     const [pod] = await test.objects.pods("x");
     const endpoints = [`http://${pod?.status?.podIP ?? ""}:2379`];
-    const anybody = new Client({ endpoints });
+    const anonymous = new Client({ endpoints });
     const root = new Client({ endpoints, user: ROOT });
     try {
-      await anybody.auth.userAdd(ROOT);
-      await anybody.auth.userGrantRole({ user: ROOT.name, role: "root" });
-      await anybody.auth.authEnable({});
+      await anonymous.auth.userAdd(ROOT);
+      await anonymous.auth.userGrantRole({ user: ROOT.name, role: "root" });
+      await anonymous.auth.authEnable({});
       const conditions = await waitUntil("it is told", async () => {
         const { status } = (await test.objects.cluster("x")) ?? {};
-        return condition(status?.conditions, "Degraded")?.reason === "LoginRequired" ? status?.conditions : undefined;
+        return findCondition(status?.conditions, "Degraded")?.reason === "LoginRequired"
+          ? status?.conditions
+          : undefined;
       });
-      test.check(true, condition(conditions, "Degraded")?.message ?? "");
-      const others = ["Available", "QuorumHealthy"].map((type) => condition(conditions, type)?.status);
+      test.check(true, findCondition(conditions, "Degraded")?.message ?? "");
+      const others = ["Available", "QuorumHealthy"].map((type) => findCondition(conditions, type)?.status);
       test.check(others.join() === "True,True", `it is Available, with a quorum (${others.join(", ")})`);
       await root.auth.authDisable({});
       await waitUntil("the operator goes on", async () => {
         const { status } = (await test.objects.cluster("x")) ?? {};
-        return condition(status?.conditions, "Progressing")?.reason === "AsWanted" || undefined;
+        return findCondition(status?.conditions, "Progressing")?.reason === "AsWanted" || undefined;
       });
       test.check(true, "without it the operator goes on");
     } finally {
-      anybody.close();
+      anonymous.close();
       root.close();
     }
   },

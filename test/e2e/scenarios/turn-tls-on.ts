@@ -3,8 +3,8 @@ import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import type { TlsMode } from "../../../operator/types/cluster-spec/tls-schema.ts";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { verified } from "../harness/backup-ends.ts";
-import { condition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
+import { waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
@@ -12,7 +12,7 @@ const WRITES_PER_SECOND = 200;
 const GAP_MAX_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
 /** Long enough for an operator that restarted a second member to show as a gap. */
-const AWAY_MS = 5000;
+const MEMBER_DOWN_MS = 5000;
 const ROOT = { name: "root", password: "secret" } as const;
 
 /**
@@ -27,45 +27,49 @@ export const turnTlsOn: Scenario = {
     const options = { writesPerSecond: WRITES_PER_SECOND };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Disabled" } }, options);
     // An application that knows no TLS goes on as it was.
-    cluster.observer.callWith(undefined);
-    await cluster.settled(3);
-    await change(test, cluster, "Optional");
-    await cluster.until("plain clients are counted", ({ status }) => (status?.tls?.plainConnections ?? 0) > 0);
+    cluster.observer.useTls(undefined);
+    await cluster.waitUntilSettled(3);
+    await changeTlsMode(test, cluster, "Optional");
+    await cluster.waitFor("plain clients are counted", ({ status }) => (status?.tls?.plainConnections ?? 0) > 0);
     // With authentication on it is the user root, too.
     const root = await test.certificate("x-kvorum-operator", "x-client");
-    cluster.observer.callWith(root);
-    await cluster.until("no plain client is left", ({ status }) => status?.tls?.plainConnections === 0);
+    cluster.observer.useTls(root);
+    await cluster.waitFor("no plain client is left", ({ status }) => status?.tls?.plainConnections === 0);
 
-    await change(test, cluster, "Required");
+    await changeTlsMode(test, cluster, "Required");
     const { ca, ...application } = await test.certificate("x-connection", "x-client");
     test.check(await canRead(cluster, "https", { ca, ...application } as ClientTls), "an application uses its Secret");
     const anonymous = { ca, serverName: application.serverName } as ClientTls;
     test.check(!(await canRead(cluster, "https", anonymous)), "who has no certificate is turned away");
     test.check(!(await canRead(cluster, "http")), "so is who has no TLS");
-    await knock(test, cluster, { member: root, application: { ca, ...application } as ClientTls, nobody: anonymous });
-    await authenticate(test, cluster, root);
+    await checkPeerPortAccess(test, cluster, {
+      member: root,
+      application: { ca, ...application } as ClientTls,
+      anonymous,
+    });
+    await checkWithAuthentication(test, cluster, root);
 
-    await change(test, cluster, "Optional");
-    cluster.observer.callWith(undefined);
-    await change(test, cluster, "Disabled");
+    await changeTlsMode(test, cluster, "Optional");
+    cluster.observer.useTls(undefined);
+    await changeTlsMode(test, cluster, "Disabled");
     cluster.checkRate(WRITES_PER_SECOND);
 
     await cluster.patch({ tls: null });
-    await cluster.settled(3);
+    await cluster.waitUntilSettled(3);
     const { tls } = await cluster.status();
     test.check(tls?.mode === "Disabled", `without a word it stays as it is: ${String(tls?.mode)}`);
   },
 };
 
-async function change(test: TestCase, cluster: ClusterUnderTest, mode: TlsMode): Promise<void> {
+async function changeTlsMode(test: TestCase, cluster: ClusterUnderTest, mode: TlsMode): Promise<void> {
   const [fromMs, pods] = [performance.now(), await cluster.pods()];
   const uids = pods.map(({ metadata }) => metadata.uid);
-  await cluster.without(1, async () => {
+  await cluster.withMemberDown(1, async () => {
     await cluster.patch({ tls: { mode } });
-    await sleep(AWAY_MS);
+    await sleep(MEMBER_DOWN_MS);
   });
-  const time = await cluster.recovered(3, uids);
-  await cluster.until(`TLS is ${mode}`, ({ status }) => status?.tls?.mode === mode);
+  const time = await cluster.waitUntilRecovered(3, uids);
+  await cluster.waitFor(`TLS is ${mode}`, ({ status }) => status?.tls?.mode === mode);
   const gapMs = cluster.observer.writer.longestGapMs(fromMs);
   test.check(gapMs <= GAP_MAX_MS, `TLS is ${mode} after ${time}, the longest write gap was ${gapMs.toFixed(0)} ms`);
 }
@@ -81,60 +85,60 @@ async function canRead(cluster: ClusterUnderTest, scheme: "http" | "https", tls?
 }
 
 /** Who may change the cluster from behind has a certificate for it; those of applications are of the same authority. */
-async function knock(
+async function checkPeerPortAccess(
   test: TestCase,
   cluster: ClusterUnderTest,
-  callers: Readonly<Record<"member" | "application" | "nobody", ClientTls>>,
+  callers: Readonly<Record<"member" | "application" | "anonymous", ClientTls>>,
 ): Promise<void> {
   const address = (await cluster.pod(0)).status?.podIP ?? "";
-  const knocked = async (scheme: "http" | "https", tls?: ClientTls): Promise<number | string> => {
-    const question = { timeoutMs: CALL_TIMEOUT_MS, tls };
-    return peerRequest(`${scheme}://${address}:2380/members`, question).then(
+  const requestMembers = async (scheme: "http" | "https", tls?: ClientTls): Promise<number | string> => {
+    const requestOptions = { timeoutMs: CALL_TIMEOUT_MS, tls };
+    return peerRequest(`${scheme}://${address}:2380/members`, requestOptions).then(
       ({ status }) => status,
       () => "refused",
     );
   };
-  const { member, application, nobody } = callers;
-  const answers = [
-    await knocked("https", member),
-    await knocked("https", application),
-    await knocked("https", nobody),
-    await knocked("http"),
+  const { member, application, anonymous } = callers;
+  const results = [
+    await requestMembers("https", member),
+    await requestMembers("https", application),
+    await requestMembers("https", anonymous),
+    await requestMembers("http"),
   ];
-  const isClosed = answers.join() === "200,refused,refused,refused";
-  test.check(isClosed, `the peer port lets in the operator, and no application: ${answers.join(", ")}`);
+  const isRestricted = results.join() === "200,refused,refused,refused";
+  test.check(isRestricted, `the peer port lets in the operator, and no application: ${results.join(", ")}`);
 }
 
 async function withMember<T>(
   cluster: ClusterUnderTest,
   scheme: "http" | "https",
   tls: ClientTls | undefined,
-  act: (client: Client) => Promise<T>,
+  action: (client: Client) => Promise<T>,
 ): Promise<T> {
   const address = (await cluster.pod(0)).status?.podIP ?? "";
   const client = new Client({ endpoints: [`${scheme}://${address}:2379`], ...(tls && { tls }) });
   try {
-    return await act(client);
+    return await action(client);
   } finally {
     client.close();
   }
 }
 
 /** With authentication on the operator still sees everything: its certificate is root's. */
-async function authenticate(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
+async function checkWithAuthentication(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
   await withMember(cluster, "https", tls, async (root) => {
     await root.auth.userAdd(ROOT);
     await root.auth.userGrantRole({ user: ROOT.name, role: "root" });
     await root.auth.authEnable({});
     const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     await cluster.deletePods(2);
-    await cluster.recovered(3, uids.slice(2));
+    await cluster.waitUntilRecovered(3, uids.slice(2));
     const { conditions, members = [] } = await cluster.status();
-    const degraded = condition(conditions, "Degraded");
-    const isSeen = degraded?.status === "False" && members.every(({ healthy }) => healthy);
-    test.check(isSeen, `with authentication on the operator looks after it as before (${degraded?.reason ?? ""})`);
+    const degraded = findCondition(conditions, "Degraded");
+    const isHealthy = degraded?.status === "False" && members.every(({ healthy }) => healthy);
+    test.check(isHealthy, `with authentication on the operator looks after it as before (${degraded?.reason ?? ""})`);
     await test.applyKvorum("EtcdBackup", "secure", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
-    const { revision } = await verified(test, "secure");
+    const { revision } = await waitForVerifiedBackup(test, "secure");
     test.check(true, `so does a backup, of revision ${String(revision)}`);
     await root.auth.authDisable({});
     await root.auth.userDelete({ name: ROOT.name });

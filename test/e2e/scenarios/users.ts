@@ -1,7 +1,7 @@
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { condition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
+import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
@@ -19,9 +19,9 @@ export const users: Scenario = {
   run: async (test) => {
     const options = { writesPerSecond: WRITES_PER_SECOND };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Optional" } }, options);
-    await cluster.settled(3);
-    await cluster.until("all members take TLS", ({ status }) => status?.tls?.mode === "Optional");
-    cluster.observer.callWith(await test.certificate("x-kvorum-operator", "x-client"));
+    await cluster.waitUntilSettled(3);
+    await cluster.waitFor("all members take TLS", ({ status }) => status?.tls?.mode === "Optional");
+    cluster.observer.useTls(await test.certificate("x-kvorum-operator", "x-client"));
 
     const permissions = [{ access: "ReadWrite", prefix: "/shop/" }];
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
@@ -29,34 +29,34 @@ export const users: Scenario = {
     const shop = await test.certificate("shop", "x-client");
     test.check((await put(cluster, shop, "/other")) === "done", "before authentication is on a user may do everything");
 
-    await turnOn(test, cluster);
-    const allowed = [await put(cluster, shop, "/shop/a"), await put(cluster, shop, "/other")];
+    await enableAuthentication(test, cluster);
+    const results = [await put(cluster, shop, "/shop/a"), await put(cluster, shop, "/other")];
     test.check(
-      allowed.join() === "done,etcdserver: permission denied",
-      `then what its EtcdUser says: ${allowed.join()}`,
+      results.join() === "done,etcdserver: permission denied",
+      `then what its EtcdUser says: ${results.join()}`,
     );
     permissions.push({ access: "Write", prefix: "/other" });
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
-    const mayMore = async () => (await put(cluster, shop, "/other")) === "done" || undefined;
-    test.check(await waitUntil("it may do more", mayMore), "it may do more as soon as its EtcdUser says so");
-    await goesOn(test, cluster);
+    const hasNewPermission = async () => (await put(cluster, shop, "/other")) === "done" || undefined;
+    test.check(await waitUntil("it may do more", hasNewPermission), "it may do more as soon as its EtcdUser says so");
+    await checkPodRecovery(test, cluster);
 
     await test.kubectl("delete", "etcduser", "shop", "--timeout=60s");
     const refusal = await put(cluster, shop, "/shop/a");
     test.check(refusal !== "done", `a user that is deleted may do nothing: ${refusal}`);
 
     await cluster.patch({ auth: { enabled: false } });
-    await cluster.until("authentication is off", ({ status }) => status?.auth?.enabled === false);
+    await cluster.waitFor("authentication is off", ({ status }) => status?.auth?.enabled === false);
     test.check((await put(cluster, shop, "/shop/a")) === "done", "without authentication everybody may do everything");
   },
 };
 
 /** TLS alone and authentication in one edit: the operator finds the order. */
-async function turnOn(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+async function enableAuthentication(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const [fromMs, pods] = [performance.now(), await cluster.pods()];
   await cluster.patch({ tls: { mode: "Required" }, auth: { enabled: true } });
-  await cluster.until("authentication is on", ({ status }) => status?.auth?.enabled === true);
-  await cluster.recovered(
+  await cluster.waitFor("authentication is on", ({ status }) => status?.auth?.enabled === true);
+  await cluster.waitUntilRecovered(
     3,
     pods.map(({ metadata }) => metadata.uid),
   );
@@ -65,11 +65,11 @@ async function turnOn(test: TestCase, cluster: ClusterUnderTest): Promise<void> 
 }
 
 /** With authentication on the operator looks after the members as before. */
-async function goesOn(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+async function checkPodRecovery(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
   await cluster.deletePods(2);
-  await cluster.recovered(3, uids.slice(2));
-  const degraded = condition((await cluster.status()).conditions, "Degraded");
+  await cluster.waitUntilRecovered(3, uids.slice(2));
+  const degraded = findCondition((await cluster.status()).conditions, "Degraded");
   test.check(degraded?.status === "False", `a deleted pod comes back (${degraded?.reason ?? ""})`);
 }
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CLUSTER_REASONS } from "../../../operator/types/cluster/condition-reason.ts";
-import { promtoolComplaint } from "../../support/prometheus.ts";
+import { promtoolError } from "../../support/prometheus.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { renderedChart, type RenderedChart, type Rule } from "./rendered-chart.ts";
 import { CASES, HEALTHY, MINUTES, type RuleCase } from "./rule-cases.ts";
@@ -10,17 +10,17 @@ const SOURCE = "../../../charts/kvorum/files/alerts.yaml";
 
 /** Has promtool check the chart's rules, and evaluate them on the series of each case. */
 export function checkRules(verdicts: Verdicts, chart: RenderedChart, binaries: string, folder: string): void {
-  const promtool = (sentence: string, args: readonly string[]): void => {
-    const complaint = promtoolComplaint(binaries, args, folder);
-    verdicts.check(complaint === undefined, `${sentence}${complaint === undefined ? "" : `: ${complaint}`}`);
+  const promtool = (description: string, args: readonly string[]): void => {
+    const problem = promtoolError(binaries, args, folder);
+    verdicts.check(problem === undefined, `${description}${problem === undefined ? "" : `: ${problem}`}`);
   };
   promtool("the chart's file is a rule file", ["check", "rules", join(import.meta.dirname, SOURCE)]);
-  for (const each of CASES) {
-    const { groups, rules } = each.values === undefined ? chart : renderedChart(each.values);
+  for (const ruleCase of CASES) {
+    const { groups, rules } = ruleCase.values === undefined ? chart : renderedChart(ruleCase.values);
     writeFileSync(join(folder, "rules.yaml"), JSON.stringify({ groups }));
-    writeFileSync(join(folder, "case.yaml"), JSON.stringify(promtoolTest(each, rules)));
-    const names = each.firing.map(({ alert }) => alert).join(", ");
-    promtool(`${each.name}: ${names || "no alert"}`, ["test", "rules", "case.yaml"]);
+    writeFileSync(join(folder, "case.yaml"), JSON.stringify(promtoolTest(ruleCase, rules)));
+    const names = ruleCase.firing.map(({ alert }) => alert).join(", ");
+    promtool(`${ruleCase.name}: ${names || "no alert"}`, ["test", "rules", "case.yaml"]);
   }
   const tested = new Set(CASES.flatMap(({ firing }) => firing.map(({ alert }) => alert)));
   for (const { alert, expr, annotations } of chart.rules) {
@@ -38,7 +38,7 @@ function promtoolTest({ series, firing }: RuleCase, rules: readonly Rule[]): obj
   const input = Object.entries({ ...HEALTHY, ...series }).filter(([, values]) => values !== undefined);
   const expected = ({ alert, labels: { severity }, annotations }: Rule) =>
     firing
-      .filter((each) => each.alert === alert)
+      .filter((firingAlert) => firingAlert.alert === alert)
       .map(({ labels, summary, description = annotations["description"] }) => ({
         exp_labels: { namespace: "shop", cluster: "db", severity, ...labels },
         exp_annotations: { ...annotations, summary, description },

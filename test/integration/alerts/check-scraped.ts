@@ -19,7 +19,7 @@ import type { Endpoint, RenderedChart } from "./rendered-chart.ts";
 const NAME = "x";
 const VARIABLES = { $namespace: NAMESPACE, $cluster: NAME, $__rate_interval: "30s" };
 const TRAFFIC_MS = 15_000;
-const PATIENCE = { timeoutMs: 180_000, everyMs: 500 };
+const WAIT_OPTIONS = { timeoutMs: 180_000, everyMs: 500 };
 
 /**
  * Has a real Prometheus scrape three real members and the real operator, with the labels of the chart's PodMonitors.
@@ -40,27 +40,31 @@ export async function checkScraped(
 
   const rules = join(folder, "rules.yaml");
   writeFileSync(rules, JSON.stringify({ groups: chart.groups }));
-  const members = cluster.endpoints.map((url, at) => pod(new URL(url).host, NAMESPACE, `${NAME}-${String(at)}`));
+  const members = cluster.endpoints.map((url, index) => pod(new URL(url).host, NAMESPACE, `${NAME}-${String(index)}`));
   const operator = pod(`127.0.0.1:${String(metricsPort)}`, "kvorum-system", "kvorum-abc");
   const jobs = [job("members", chart.memberEndpoint, members), job("operator", chart.operatorEndpoint, [operator])];
   const prometheus = await Prometheus.start({ binaries, folder, rules, jobs });
   cleanUp.defer(() => prometheus.stop());
 
-  await traffic(cluster, prometheus);
+  await generateTraffic(cluster, prometheus);
   await checkQueries(verdicts, chart, prometheus);
   verdicts.check((await prometheus.count("ALERTS")) === 0, "a healthy cluster has no pending or firing alert");
 
-  const alerts = (alert: string, state: string): Promise<number> =>
+  const countAlerts = (alert: string, state: string): Promise<number> =>
     prometheus.count(`ALERTS{alertname="${alert}",alertstate="${state}",namespace="${NAMESPACE}",cluster="${NAME}"}`);
-  const reaches = (alert: string, state: string, count: number): Promise<unknown> =>
-    waitUntil(`${alert} is ${state}`, async () => (await alerts(alert, state)) === count || undefined, PATIENCE);
+  const waitForAlerts = (alert: string, state: string, count: number): Promise<unknown> =>
+    waitUntil(
+      `${alert} is ${state}`,
+      async () => (await countAlerts(alert, state)) === count || undefined,
+      WAIT_OPTIONS,
+    );
   const stopped = [cluster.member(1), cluster.member(2)];
   for (const member of stopped) await member.kill();
-  await reaches("KvorumNoLeader", "firing", 1);
+  await waitForAlerts("KvorumNoLeader", "firing", 1);
   verdicts.check(true, "stopping two members fires KvorumNoLeader");
-  verdicts.check((await alerts("KvorumMemberDown", "pending")) === 2, "KvorumMemberDown is pending for both");
+  verdicts.check((await countAlerts("KvorumMemberDown", "pending")) === 2, "KvorumMemberDown is pending for both");
   for (const member of stopped) member.start();
-  await waitUntil("no alert is left", async () => (await prometheus.count("ALERTS")) === 0 || undefined, PATIENCE);
+  await waitUntil("no alert is left", async () => (await prometheus.count("ALERTS")) === 0 || undefined, WAIT_OPTIONS);
   verdicts.check(true, "the alerts end when the members return");
 }
 
@@ -68,11 +72,11 @@ async function startOperator(simulated: SimulatedKubernetes, metricsPort: number
   const { objects } = simulated;
   objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" } }, NAME));
   await simulated.start({ built: join(repositoryRoot, "dist"), nodeFlags: OPERATOR_NODE_FLAGS, metricsPort });
-  await waitUntil("the cluster is founded", () => simulated.isFounded || undefined, PATIENCE);
+  await waitUntil("the cluster is founded", () => simulated.isBootstrapped || undefined, WAIT_OPTIONS);
   objects.create("stores", etcdBackupStore(BUCKET));
   objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {}, rehearsal: { schedule: "@daily" } }));
-  await waitUntil("a rehearsal has passed", () => objects.get("schedules", "h")["status"]?.lastRehearsal, PATIENCE);
-  await waitUntil("a backup has succeeded", () => objects.get("clusters", NAME)["status"].lastBackup, PATIENCE);
+  await waitUntil("a rehearsal has passed", () => objects.get("schedules", "h")["status"]?.lastRehearsal, WAIT_OPTIONS);
+  await waitUntil("a backup has succeeded", () => objects.get("clusters", NAME)["status"].lastBackup, WAIT_OPTIONS);
 }
 
 /** A target with the labels that the Prometheus Operator gives a pod, and those that the PodMonitor reads. */
@@ -95,13 +99,13 @@ function job(name: string, { honorLabels = false, relabelings = [] }: Endpoint, 
 }
 
 /** Runs until the members have probed their peers, which they do every 30 seconds. */
-async function traffic(cluster: Cluster, prometheus: Prometheus): Promise<void> {
+async function generateTraffic(cluster: Cluster, prometheus: Prometheus): Promise<void> {
   const client = new Client({ endpoints: cluster.endpoints });
   const probes = "rate(etcd_network_peer_round_trip_time_seconds_count[30s]) > 0";
   const startMs = performance.now();
   const isOver = async (): Promise<boolean> => {
     const elapsedMs = performance.now() - startMs;
-    return elapsedMs > PATIENCE.timeoutMs || (elapsedMs > TRAFFIC_MS && (await prometheus.count(probes)) > 0);
+    return elapsedMs > WAIT_OPTIONS.timeoutMs || (elapsedMs > TRAFFIC_MS && (await prometheus.count(probes)) > 0);
   };
   while (!(await isOver())) {
     await client.kv.put({ key: bytes("k"), value: bytes("v") });

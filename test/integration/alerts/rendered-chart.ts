@@ -21,7 +21,7 @@ export function renderedChart(...values: readonly string[]) {
   if (!isDone) throw new Error(`helm template failed: ${text}`);
   const objects = parseAllDocuments(text).map((document) => document.toJS());
   const find = (kind: string, name: string) =>
-    objects.find((each) => each.kind === kind && each.metadata.name === name);
+    objects.find((object) => object.kind === kind && object.metadata.name === name);
   const { groups } = find("PrometheusRule", "kvorum").spec as { groups: readonly { rules: readonly Rule[] }[] };
   return {
     groups,

@@ -24,41 +24,41 @@ const job = "etcd/shop/db";
 
 const rising = (start: number, step: number): string => `${String(start)}+${String(step)}x${String(MINUTES)}`;
 const always = (value: number): string => rising(value, 0);
-const ofPod = (metric: string, pod: string, more = ""): string =>
-  `${metric}{namespace="shop",job="${job}",pod="${pod}"${more}}`;
-const ofCluster = (metric: string, more = ""): string =>
-  `kvorum_cluster_${metric}{namespace="shop",cluster="db"${more}}`;
+const podSeries = (metric: string, pod: string, extraLabels = ""): string =>
+  `${metric}{namespace="shop",job="${job}",pod="${pod}"${extraLabels}}`;
+const clusterSeries = (metric: string, extraLabels = ""): string =>
+  `kvorum_cluster_${metric}{namespace="shop",cluster="db"${extraLabels}}`;
 const reason = (type: string, name: string): string =>
-  ofCluster("condition_reason", `,type="${type}",reason="${name}"`);
-const healthy = (pod: string): string => ofCluster("member_healthy", `,member="${pod}"`);
+  clusterSeries("condition_reason", `,type="${type}",reason="${name}"`);
+const healthy = (pod: string): string => clusterSeries("member_healthy", `,member="${pod}"`);
 const syncs = (pod: string, le: string): string =>
-  ofPod("etcd_disk_wal_fsync_duration_seconds_bucket", pod, `,le="${le}"`);
+  podSeries("etcd_disk_wal_fsync_duration_seconds_bucket", pod, `,le="${le}"`);
 const eachPod = (series: (pod: string) => Series): Series => Object.assign({}, ...PODS.map(series)) as Series;
 const without = (series: Series): Series => Object.fromEntries(Object.keys(series).map((name) => [name, undefined]));
 
 const MEMBERS = eachPod((pod) => ({
-  [ofPod("up", pod)]: always(1),
-  [ofPod("etcd_server_has_leader", pod)]: always(1),
-  [ofPod("etcd_server_leader_changes_seen_total", pod)]: always(1),
+  [podSeries("up", pod)]: always(1),
+  [podSeries("etcd_server_has_leader", pod)]: always(1),
+  [podSeries("etcd_server_leader_changes_seen_total", pod)]: always(1),
   [syncs(pod, "0.008")]: rising(0, 600),
   [syncs(pod, "0.512")]: rising(0, 600),
   [syncs(pod, "+Inf")]: rising(0, 600),
-  [ofPod("etcd_mvcc_db_total_size_in_use_in_bytes", pod)]: always(790),
-  [ofPod("etcd_server_quota_backend_bytes", pod)]: always(1000),
-  [ofPod("kvorum_index_memory_bytes", pod)]: always(790),
-  [ofPod("kvorum_index_memory_limit_bytes", pod)]: always(1000),
+  [podSeries("etcd_mvcc_db_total_size_in_use_in_bytes", pod)]: always(790),
+  [podSeries("etcd_server_quota_backend_bytes", pod)]: always(1000),
+  [podSeries("kvorum_index_memory_bytes", pod)]: always(790),
+  [podSeries("kvorum_index_memory_limit_bytes", pod)]: always(1000),
 }));
 
 const OPERATOR: Series = {
   ...eachPod((pod) => ({ [healthy(pod)]: always(1) })),
-  [ofCluster("wanted_members")]: always(3),
-  [ofCluster("last_look_timestamp_seconds")]: rising(0, 60),
-  [ofCluster("last_backup_timestamp_seconds")]: always(-DAY),
-  [ofCluster("backup_schedule_created_timestamp_seconds")]: always(-100 * DAY),
-  [ofCluster("archive_lag_seconds")]: always(300),
-  [ofCluster("restorable")]: always(1),
-  [ofCluster("last_rehearsal_timestamp_seconds")]: always(-31 * DAY),
-  [ofCluster("certificate_expiry_timestamp_seconds")]: always(29 * DAY),
+  [clusterSeries("wanted_members")]: always(3),
+  [clusterSeries("last_look_timestamp_seconds")]: rising(0, 60),
+  [clusterSeries("last_backup_timestamp_seconds")]: always(-DAY),
+  [clusterSeries("backup_schedule_created_timestamp_seconds")]: always(-100 * DAY),
+  [clusterSeries("archive_lag_seconds")]: always(300),
+  [clusterSeries("restorable")]: always(1),
+  [clusterSeries("last_rehearsal_timestamp_seconds")]: always(-31 * DAY),
+  [clusterSeries("certificate_expiry_timestamp_seconds")]: always(29 * DAY),
   [reason("Degraded", "AllMembersHealthy")]: always(1),
 };
 
@@ -76,7 +76,7 @@ const backupTooOld = (age: string) => ({
 });
 const NOT_OBSERVED = { alert: "KvorumClusterNotObserved", summary: "The operator does not observe EtcdCluster db." };
 const QUORUM_LOST = { alert: "KvorumQuorumLost", summary: "EtcdCluster db has lost its quorum." };
-const NO_BACKUP = { [ofCluster("last_backup_timestamp_seconds")]: undefined };
+const NO_BACKUP = { [clusterSeries("last_backup_timestamp_seconds")]: undefined };
 
 export const CASES: readonly RuleCase[] = [
   { name: "a healthy cluster", series: {}, firing: [] },
@@ -88,10 +88,10 @@ export const CASES: readonly RuleCase[] = [
   {
     name: "a rollout restarts each member for eight minutes",
     series: {
-      ...eachPod((pod) => ({ [ofPod("etcd_server_leader_changes_seen_total", pod)]: "1+0x19 2+0x3 3+0x6" })),
-      [ofPod("up", "db-0")]: "1+0x6 0+0x7 1+0x15",
-      [ofPod("up", "db-1")]: "1+0x14 0+0x7 1+0x7",
-      [ofPod("up", "db-2")]: "1+0x22 0+0x7",
+      ...eachPod((pod) => ({ [podSeries("etcd_server_leader_changes_seen_total", pod)]: "1+0x19 2+0x3 3+0x6" })),
+      [podSeries("up", "db-0")]: "1+0x6 0+0x7 1+0x15",
+      [podSeries("up", "db-1")]: "1+0x14 0+0x7 1+0x7",
+      [podSeries("up", "db-2")]: "1+0x22 0+0x7",
     },
     firing: [],
   },
@@ -100,30 +100,30 @@ export const CASES: readonly RuleCase[] = [
     series: {
       ...without(MEMBERS),
       ...eachPod((pod) => ({ [healthy(pod)]: always(0) })),
-      [ofCluster("wanted_members")]: always(0),
-      [ofCluster("last_backup_timestamp_seconds")]: always(-10 * DAY),
+      [clusterSeries("wanted_members")]: always(0),
+      [clusterSeries("last_backup_timestamp_seconds")]: always(-10 * DAY),
       [reason("QuorumHealthy", "Hibernated")]: always(1),
     },
     firing: [],
   },
   {
     name: "one member is cut off from the leader",
-    series: { [ofPod("etcd_server_has_leader", "db-1")]: always(0), [healthy("db-1")]: always(0) },
+    series: { [podSeries("etcd_server_has_leader", "db-1")]: always(0), [healthy("db-1")]: always(0) },
     firing: [memberDown("db-1")],
   },
   {
     name: "a member has no pod",
-    series: { [ofPod("up", "db-2")]: undefined, [healthy("db-2")]: always(0) },
+    series: { [podSeries("up", "db-2")]: undefined, [healthy("db-2")]: always(0) },
     firing: [memberDown("db-2")],
   },
   {
     name: "both the scrape and the operator find a member down",
-    series: { [ofPod("up", "db-2")]: always(0), [healthy("db-2")]: always(0) },
+    series: { [podSeries("up", "db-2")]: always(0), [healthy("db-2")]: always(0) },
     firing: [memberDown("db-2")],
   },
   {
     name: "no member has a leader",
-    series: eachPod((pod) => ({ [ofPod("etcd_server_has_leader", pod)]: always(0) })),
+    series: eachPod((pod) => ({ [podSeries("etcd_server_has_leader", pod)]: always(0) })),
     firing: [{ alert: "KvorumNoLeader", labels: { job }, summary: "No member of etcd/shop/db has a leader." }],
   },
   {
@@ -137,7 +137,7 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "the leader changes every minute",
-    series: { [ofPod("etcd_server_leader_changes_seen_total", "db-0")]: rising(1, 1) },
+    series: { [podSeries("etcd_server_leader_changes_seen_total", "db-0")]: rising(1, 1) },
     firing: [
       {
         alert: "KvorumFrequentElections",
@@ -161,7 +161,7 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "one database is near its quota",
-    series: { [ofPod("etcd_mvcc_db_total_size_in_use_in_bytes", "db-1")]: always(850) },
+    series: { [podSeries("etcd_mvcc_db_total_size_in_use_in_bytes", "db-1")]: always(850) },
     firing: [
       {
         alert: "KvorumSpaceLow",
@@ -173,12 +173,12 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "the quota is disabled",
-    series: eachPod((pod) => ({ [ofPod("etcd_server_quota_backend_bytes", pod)]: always(-1) })),
+    series: eachPod((pod) => ({ [podSeries("etcd_server_quota_backend_bytes", pod)]: always(-1) })),
     firing: [],
   },
   {
     name: "one index is near its limit",
-    series: { [ofPod("kvorum_index_memory_bytes", "db-2")]: always(900) },
+    series: { [podSeries("kvorum_index_memory_bytes", "db-2")]: always(900) },
     firing: [
       {
         alert: "KvorumMemoryLow",
@@ -220,60 +220,60 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "the last backup is two days old",
-    series: { [ofCluster("last_backup_timestamp_seconds")]: always(-2 * DAY) },
+    series: { [clusterSeries("last_backup_timestamp_seconds")]: always(-2 * DAY) },
     firing: [backupTooOld("2d 0h 30m 0s")],
   },
   {
     name: "the same with a weekly limit",
-    series: { [ofCluster("last_backup_timestamp_seconds")]: always(-2 * DAY) },
+    series: { [clusterSeries("last_backup_timestamp_seconds")]: always(-2 * DAY) },
     values: "--set-json=prometheusRule.maxBackupAgeHours=170",
     firing: [],
   },
   { name: "a schedule has never had a backup", series: NO_BACKUP, firing: [backupTooOld("100d 0h 30m 0s")] },
   {
     name: "a new schedule has had no backup yet",
-    series: { ...NO_BACKUP, [ofCluster("backup_schedule_created_timestamp_seconds")]: always(-HOUR) },
+    series: { ...NO_BACKUP, [clusterSeries("backup_schedule_created_timestamp_seconds")]: always(-HOUR) },
     firing: [],
   },
   {
     name: "a cluster has neither a schedule nor a backup",
     series: {
       ...NO_BACKUP,
-      [ofCluster("backup_schedule_created_timestamp_seconds")]: undefined,
+      [clusterSeries("backup_schedule_created_timestamp_seconds")]: undefined,
       [reason("BackupReady", "NoBackupYet")]: always(1),
     },
     firing: [],
   },
   {
     name: "a certificate was not renewed",
-    series: { [ofCluster("certificate_expiry_timestamp_seconds")]: always(27 * DAY) },
+    series: { [clusterSeries("certificate_expiry_timestamp_seconds")]: always(27 * DAY) },
     firing: [
       { alert: "KvorumCertificateExpiresSoon", summary: "A certificate of EtcdCluster db expires within 28 days." },
     ],
   },
   {
     name: "the operator's reconciles have stopped",
-    series: { [ofCluster("last_look_timestamp_seconds")]: always(0) },
+    series: { [clusterSeries("last_look_timestamp_seconds")]: always(0) },
     firing: [NOT_OBSERVED],
   },
   {
     name: "the operator and a member are down",
-    series: { ...without(OPERATOR), [ofPod("up", "db-0")]: always(0) },
+    series: { ...without(OPERATOR), [podSeries("up", "db-0")]: always(0) },
     firing: [NOT_OBSERVED, memberDown("db-0")],
   },
   {
     name: "the archive is more than five minutes behind",
-    series: { [ofCluster("archive_lag_seconds")]: always(301) },
+    series: { [clusterSeries("archive_lag_seconds")]: always(301) },
     firing: [{ alert: "KvorumArchiveLagging", summary: "The archive of EtcdCluster db is behind." }],
   },
   {
     name: "a rehearsal has failed",
-    series: { [ofCluster("restorable")]: always(0) },
+    series: { [clusterSeries("restorable")]: always(0) },
     firing: [{ alert: "KvorumBackupNotRestorable", summary: "A backup of EtcdCluster db cannot be restored." }],
   },
   {
     name: "a rehearsal has no result, and none has passed for a day",
-    series: { [ofCluster("restorable")]: always(-1) },
+    series: { [clusterSeries("restorable")]: always(-1) },
     firing: [{ alert: "KvorumRehearsalOverdue", summary: "The backups of EtcdCluster db are not being rehearsed." }],
   },
 ];

@@ -21,11 +21,12 @@ test("gRPC, the gateway, metrics and the peer port take new certificates and aut
   atEnd(() => cluster.destroy());
   await cluster.start();
   const { clientUrl, peerUrl } = cluster.member(0);
-  const served = (secret: SecretData): Promise<readonly boolean[]> => {
+  const probeEndpoints = (secret: SecretData): Promise<readonly boolean[]> => {
     const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");
-    const question = { timeoutMs: 3000, tls: { ca: pem("ca.crt"), cert: pem("tls.crt"), key: pem("tls.key") } };
-    const isOk = async (url: string, more = {}) => (await peerRequest(url, { ...question, ...more })).status === 200;
-    const answers = [
+    const requestOptions = { timeoutMs: 3000, tls: { ca: pem("ca.crt"), cert: pem("tls.crt"), key: pem("tls.key") } };
+    const isOk = async (url: string, extraOptions = {}) =>
+      (await peerRequest(url, { ...requestOptions, ...extraOptions })).status === 200;
+    const results = [
       clientWith(clientUrl, secret)
         .maintenance.status({}, { timeoutMs: 3000 })
         .then(() => true),
@@ -33,10 +34,10 @@ test("gRPC, the gateway, metrics and the peer port take new certificates and aut
       isOk(`${metricsUrl}/health`),
       isOk(`${peerUrl}/members`),
     ];
-    return Promise.all(answers.map((answer) => answer.catch(() => false)));
+    return Promise.all(results.map((result) => result.catch(() => false)));
   };
-  expect(await served(old.Members)).toEqual([true, true, true, true]);
+  expect(await probeEndpoints(old.Members)).toEqual([true, true, true, true]);
   cpSync(mountedSecret(next.Members), folder, { recursive: true });
-  expect(await served(next.Members)).toEqual([true, true, true, true]);
-  expect(await served(old.Members)).toEqual([false, false, false, false]);
+  expect(await probeEndpoints(next.Members)).toEqual([true, true, true, true]);
+  expect(await probeEndpoints(old.Members)).toEqual([false, false, false, false]);
 });

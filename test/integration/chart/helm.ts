@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { KUBERNETES_MINOR, kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { Answer } from "../../support/bare-api-server.ts";
+import type { KubectlResult } from "../../support/bare-api-server.ts";
 
 export const CHART = join(repositoryRoot, "charts/kvorum");
 export const NAMESPACE = "kvorum-system";
@@ -10,14 +10,14 @@ export const NAMESPACE = "kvorum-system";
 export const KUBE_VERSION = `--kube-version=${KUBERNETES_MINOR}.0`;
 
 /** Runs Helm. The text holds its standard error only if it failed. */
-export function helm(...args: readonly string[]): Answer {
+export function helm(...args: readonly string[]): KubectlResult {
   const { status, stdout, stderr, error } = spawnSync(kubernetesBinary("helm"), args, { encoding: "utf8" });
   if (error) throw error;
   return { isDone: status === 0, text: status === 0 ? stdout : `${stdout}${stderr}` };
 }
 
 /** Renders a chart. Each value is an argument of `--set`, or a flag of its own if it begins with a dash. */
-export function template(values: readonly string[], chart = CHART): Answer {
-  const flags = values.map((each) => (each.startsWith("-") ? each : `--set=${each}`));
+export function template(values: readonly string[], chart = CHART): KubectlResult {
+  const flags = values.map((value) => (value.startsWith("-") ? value : `--set=${value}`));
   return helm("template", "kvorum", chart, `--namespace=${NAMESPACE}`, KUBE_VERSION, ...flags);
 }

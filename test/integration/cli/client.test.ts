@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { startDev } from "../../support/installed-kvorum.ts";
@@ -23,7 +23,7 @@ function kvorum(args: readonly string[], { input = "", env = {} } = {}) {
 }
 
 /** One member, started with `kvorum etcd`. */
-async function member(scheme = "http", ...flags: readonly string[]) {
+async function startMember(scheme = "http", ...flags: readonly string[]) {
   const [client, peer] = await freePorts(2);
   const url = `${scheme}://127.0.0.1:${String(client)}`;
   const urls = [
@@ -40,7 +40,7 @@ async function member(scheme = "http", ...flags: readonly string[]) {
 }
 
 test("put, get and del print what etcdctl prints", async () => {
-  const url = await member();
+  const url = await startMember();
   const env = { ETCDCTL_ENDPOINTS: url };
   expect(kvorum(["--endpoints", url, "put", "a/1", "one"])).toBe("OK\n");
   expect(kvorum(["put", "a/2", `--endpoints=${url}`], { input: "from\nstdin" })).toBe("OK\n");
@@ -54,7 +54,7 @@ test("put, get and del print what etcdctl prints", async () => {
 });
 
 test("a variable for etcdctl's output causes a warning, and one that chooses the cluster is refused", async () => {
-  const env = { ...process.env, ETCDCTL_ENDPOINTS: await member() };
+  const env = { ...process.env, ETCDCTL_ENDPOINTS: await startMember() };
   const run = (variables: object, ...args: string[]) =>
     spawnSync(KVORUM, args, { env: { ...env, ...variables }, encoding: "utf8" });
   expect(run({ ETCDCTL_WRITE_OUT: "table" }, "put", "a", "1")).toMatchObject({
@@ -74,8 +74,8 @@ test("a variable for etcdctl's output causes a warning, and one that chooses the
 });
 
 test("a loopback endpoint is not sent to the user's HTTP proxy", async () => {
-  const [url, [closed]] = [await member(), await freePorts(1)];
-  const env = { ETCDCTL_ENDPOINTS: url, https_proxy: `http://127.0.0.1:${String(closed)}`, no_proxy: "" };
+  const [url, [closedPort]] = [await startMember(), await freePorts(1)];
+  const env = { ETCDCTL_ENDPOINTS: url, https_proxy: `http://127.0.0.1:${String(closedPort)}`, no_proxy: "" };
   expect(kvorum(["put", "k", "v"], { env })).toBe("OK\n");
 });
 
@@ -85,7 +85,7 @@ test("a launcher that is called by a relative path works with CDPATH set", () =>
 });
 
 test("watch prints each event under a prefix", async () => {
-  const env = { ETCDCTL_ENDPOINTS: await member() };
+  const env = { ETCDCTL_ENDPOINTS: await startMember() };
   const watch = spawn(KVORUM, ["watch", "--prefix", "w/"], { env: { ...process.env, ...env } });
   onTestFinished(() => void watch.kill());
   let output = "";
@@ -97,10 +97,10 @@ test("watch prints each event under a prefix", async () => {
 });
 
 test("status lists the endpoints that respond, and fails for one that does not", async () => {
-  const [url, [closed]] = [await member(), await freePorts(1)];
-  const output = kvorum(["status", `--endpoints=${url},127.0.0.1:${String(closed)}`]);
+  const [url, [closedPort]] = [await startMember(), await freePorts(1)];
+  const output = kvorum(["status", `--endpoints=${url},127.0.0.1:${String(closedPort)}`]);
   expect(output).toMatch(new RegExp(`^exit 1: ENDPOINT .*\n${url} +[0-9a-f]+ +leader +3\\.7`));
-  expect(output).toMatch(new RegExp(`\nError: 127.0.0.1:${String(closed)}: connection refused.*\n$`));
+  expect(output).toMatch(new RegExp(`\nError: 127.0.0.1:${String(closedPort)}: connection refused.*\n$`));
   expect(output).not.toContain("kvorum dev");
 });
 
@@ -118,7 +118,7 @@ test("a request to a cluster without a quorum names the missing leader in one li
 });
 
 test("a failure to read the value or to write the output is one line", async () => {
-  const env = { ...process.env, ETCDCTL_ENDPOINTS: await member() };
+  const env = { ...process.env, ETCDCTL_ENDPOINTS: await startMember() };
   const stderrOf = (line: string) => spawnSync("sh", ["-c", line, KVORUM], { env, encoding: "utf8" }).stderr;
   const full = "Error: cannot write to standard output: no space left on device\n";
   expect(stderrOf('"$0" put k v >/dev/full')).toBe(full);
@@ -148,22 +148,30 @@ test("kvorum dev outlives its terminal under nohup, and its members do not outli
 });
 
 test("the TLS and user flags are etcdctl's", async () => {
-  const authority = await TestAuthority.make(tempFolder(), "ca");
-  const [server, own] = [await authority.issue("server", ["127.0.0.1"]), await authority.issue("nobody", [])];
-  const url = await member(
+  const testCA = await TestCA.make(tempFolder(), "ca");
+  const [server, clientCertificate] = [await testCA.issue("server", ["127.0.0.1"]), await testCA.issue("nobody", [])];
+  const url = await startMember(
     "https",
     `--cert-file=${server.certFile}`,
     `--key-file=${server.keyFile}`,
-    `--trusted-ca-file=${authority.caFile}`,
+    `--trusted-ca-file=${testCA.caFile}`,
   );
-  const tls = { ca: readFileSync(authority.caFile), cert: readFileSync(own.certFile), key: readFileSync(own.keyFile) };
+  const tls = {
+    ca: readFileSync(testCA.caFile),
+    cert: readFileSync(clientCertificate.certFile),
+    key: readFileSync(clientCertificate.keyFile),
+  };
   const client = new Client({ endpoints: [url], tls });
   onTestFinished(() => client.close());
   await client.auth.userAdd({ name: "root", password: "se:cret" });
   await client.auth.userGrantRole({ user: "root", role: "root" });
   await client.auth.authEnable({});
-  const env = { ETCDCTL_ENDPOINTS: url.replace("https://", ""), ETCDCTL_CERT: own.certFile, ETCDCTL_KEY: own.keyFile };
-  const ca = `--cacert=${authority.caFile}`;
+  const env = {
+    ETCDCTL_ENDPOINTS: url.replace("https://", ""),
+    ETCDCTL_CERT: clientCertificate.certFile,
+    ETCDCTL_KEY: clientCertificate.keyFile,
+  };
+  const ca = `--cacert=${testCA.caFile}`;
   expect(kvorum(["put", "k", "v", ca, "--user=root:se:cret"], { env })).toBe("OK\n");
   expect(kvorum(["get", "--insecure-skip-tls-verify", "k", "--user=root", "--password=se:cret"], { env })).toBe(
     "k\nv\n",

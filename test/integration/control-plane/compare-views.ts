@@ -18,7 +18,7 @@ const REGISTRY_END = "/registry0";
 export interface Comparison {
   readonly resource: string;
   readonly objects: number;
-  readonly wrong: readonly string[];
+  readonly mismatches: readonly string[];
 }
 
 /**
@@ -31,11 +31,12 @@ export async function compareWatcher(api: KubeApi, { resource, state }: Resource
     await sleep(PAUSE_MS);
     const quorum = viewOf(list);
     const cached = viewOf(await api.list(resource.path, "?resourceVersion=0"));
-    const wrong = [
+    const mismatches = [
       ...differences(quorum, state.view, ["the list", "the watcher"]),
       ...differences(quorum, cached, ["the list", "the cache"]),
     ];
-    if (wrong.length === 0 || attempt === ATTEMPTS) return { resource: resource.name, objects: quorum.size, wrong };
+    if (mismatches.length === 0 || attempt === ATTEMPTS)
+      return { resource: resource.name, objects: quorum.size, mismatches };
   }
 }
 
@@ -49,27 +50,29 @@ export async function compareMembers(
   const expected = new Map(
     list.items.map((item) => [`${resource.registry}${keyOf(item)}`, item.metadata.resourceVersion]),
   );
-  const wrong: string[] = [];
+  const mismatches: string[] = [];
   for (const member of members) {
-    const keys = await keysAt(member, BigInt(list.metadata.resourceVersion), resource.registry);
-    wrong.push(...differences(expected, keys, ["the list", member.name]));
+    const keys = await readKeysAtRevision(member, BigInt(list.metadata.resourceVersion), resource.registry);
+    mismatches.push(...differences(expected, keys, ["the list", member.name]));
   }
-  return { resource: resource.name, objects: expected.size, wrong };
+  return { resource: resource.name, objects: expected.size, mismatches };
 }
 
 /** All keys of the API server on each member, by serializable reads at one revision. */
 export async function compareAllKeys(members: readonly ClusterMember[], revision: bigint): Promise<Comparison> {
   const [first, ...others] = members;
   if (!first) throw new Error("there are no members");
-  const expected = await keysAt(first, revision, REGISTRY);
-  const wrong: string[] = [];
+  const expected = await readKeysAtRevision(first, revision, REGISTRY);
+  const mismatches: string[] = [];
   for (const other of others)
-    wrong.push(...differences(expected, await keysAt(other, revision, REGISTRY), [first.name, other.name]));
-  return { resource: REGISTRY, objects: expected.size, wrong };
+    mismatches.push(
+      ...differences(expected, await readKeysAtRevision(other, revision, REGISTRY), [first.name, other.name]),
+    );
+  return { resource: REGISTRY, objects: expected.size, mismatches };
 }
 
 /** The keys below a prefix with the revisions of their last change, read on this member alone once it has that revision. */
-async function keysAt(member: ClusterMember, revision: bigint, prefix: string): Promise<View> {
+async function readKeysAtRevision(member: ClusterMember, revision: bigint, prefix: string): Promise<View> {
   const view = new Map<string, string>();
   const rangeEnd = prefix === REGISTRY ? bytes(REGISTRY_END) : bytes(`${prefix.slice(0, -1)}0`);
   let key = bytes(prefix);

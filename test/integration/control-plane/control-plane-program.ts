@@ -17,8 +17,8 @@ export class ControlPlaneProgram {
   readonly name: string;
   readonly logPath: string;
   readonly #child: ChildProcess;
-  readonly #mark: string | undefined;
-  #isEnded = false;
+  readonly #identity: string | undefined;
+  #hasExited = false;
 
   constructor(folder: string, name: string, flags: readonly string[]) {
     this.name = name;
@@ -29,9 +29,9 @@ export class ControlPlaneProgram {
     running.add(this.#child);
     this.#child.once("exit", () => {
       running.delete(this.#child);
-      this.#isEnded = true;
+      this.#hasExited = true;
     });
-    this.#mark = processIdentity(this.#child.pid ?? 0);
+    this.#identity = processIdentity(this.#child.pid ?? 0);
   }
 
   get pid(): number {
@@ -44,15 +44,15 @@ export class ControlPlaneProgram {
 
   /** Whether it is still the process that was started. */
   get isOriginal(): boolean {
-    return !this.#isEnded && this.#mark !== undefined && processIdentity(this.pid) === this.#mark;
+    return !this.#hasExited && this.#identity !== undefined && processIdentity(this.pid) === this.#identity;
   }
 
   async stop(): Promise<void> {
-    if (this.#isEnded) return;
-    const ended = new Promise((resolve) => this.#child.once("exit", resolve));
+    if (this.#hasExited) return;
+    const exited = new Promise((resolve) => this.#child.once("exit", resolve));
     this.#child.kill("SIGTERM");
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), STOP_TIMEOUT_MS);
-    await ended;
+    await exited;
     clearTimeout(timer);
   }
 }

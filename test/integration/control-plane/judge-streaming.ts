@@ -1,15 +1,15 @@
 import { KUBERNETES_MINOR } from "../../../tools/kubernetes/binaries.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import type { KubeApi } from "./kube-api.ts";
-import { linesOf } from "./log-counts.ts";
+import { matchingLines } from "./log-counts.ts";
 import { metricSum, metricValues } from "./metric-values.ts";
 
 /** Whether the API server reads by KV/RangeStream: it would fall back to pages without an error. */
-export async function judgeStreaming(verdicts: Verdicts, api: KubeApi, log: string): Promise<void> {
+export async function verifyStreaming(verdicts: Verdicts, api: KubeApi, log: string): Promise<void> {
   if (KUBERNETES_MINOR === "1.34") return console.log("     Kubernetes 1.34 does not stream");
   const requests = metricValues(await api.text("GET", "/metrics"), "etcd_requests_total");
   const streams = metricSum(requests, 'operation="listStream"');
-  const { length } = linesOf(log, "fell back to pages", Infinity);
+  const { length } = matchingLines(log, "fell back to pages", Infinity);
   verdicts.check(
     streams > 0 && length === 0,
     `the API server streamed ${String(streams)} lists, and fell back ${String(length)} times`,

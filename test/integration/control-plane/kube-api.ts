@@ -77,9 +77,9 @@ export class KubeApi {
     const signal = AbortSignal.timeout(options.timeoutMs ?? CALL_TIMEOUT_MS);
     try {
       const response = await this.#send(method, path, options, signal);
-      const text = await textOf(response);
+      const text = await readBody(response);
       const status = response.statusCode ?? 0;
-      if (status < 200 || status > 299) throw new KubeFailure(status, messageIn(text));
+      if (status < 200 || status > 299) throw new KubeFailure(status, parseErrorMessage(text));
       return text;
     } catch (error) {
       throw error instanceof KubeFailure ? error : new KubeFailure(0, (error as Error).message, { cause: error });
@@ -98,7 +98,7 @@ export class KubeApi {
   async *watch(path: string, signal: AbortSignal): AsyncGenerator<KubeEvent> {
     const response = await this.#send("GET", path, {}, signal);
     const status = response.statusCode ?? 0;
-    if (status !== 200) throw new KubeFailure(status, messageIn(await textOf(response)));
+    if (status !== 200) throw new KubeFailure(status, parseErrorMessage(await readBody(response)));
     for await (const line of createInterface({ input: response })) yield JSON.parse(line) as KubeEvent;
   }
 
@@ -122,14 +122,14 @@ export class KubeApi {
   }
 }
 
-async function textOf(response: IncomingMessage): Promise<string> {
+async function readBody(response: IncomingMessage): Promise<string> {
   response.setEncoding("utf8");
   let text = "";
   for await (const chunk of response) text += chunk as string;
   return text;
 }
 
-function messageIn(text: string): string {
+function parseErrorMessage(text: string): string {
   try {
     return (JSON.parse(text) as { readonly message?: string }).message ?? text;
   } catch {

@@ -27,7 +27,7 @@ export function logCounts(log: string): Readonly<Record<LogKind, number>> {
 }
 
 /** The first lines of one kind, to be read when it must not be there. */
-export function linesOf(log: string, kind: LogKind, limit = 3): readonly string[] {
+export function matchingLines(log: string, kind: LogKind, limit = 3): readonly string[] {
   return log
     .split("\n")
     .filter((line) => PATTERNS[kind].test(line))

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster, ClusterMember } from "../../support/cluster.ts";
 
 const FIRST_KILL_MS = 20_000;
-const AWAY_MS = 10_000;
+const DOWNTIME_MS = 10_000;
 const READY_TIMEOUT_MS = 60_000;
 const LEADER_TIMEOUT_MS = 30_000;
 
@@ -20,7 +20,7 @@ export class MemberKiller {
   readonly #everyMs: number;
   readonly #kills: Kill[] = [];
   readonly #stop = new AbortController();
-  #turn = 0;
+  #nextIndex = 0;
   #running: Promise<void> = Promise.resolve();
 
   constructor(cluster: Cluster, everyMs: number) {
@@ -56,11 +56,11 @@ export class MemberKiller {
     }
   }
 
-  async #kill(wantsLeader: boolean): Promise<void> {
+  async #kill(shouldKillLeader: boolean): Promise<void> {
     const leader = await this.#cluster.leader(LEADER_TIMEOUT_MS).catch(() => undefined);
-    const victim = (wantsLeader ? leader : undefined) ?? this.#nextInTurn(leader);
+    const victim = (shouldKillLeader ? leader : undefined) ?? this.#nextFollower(leader);
     await victim.kill();
-    await sleep(AWAY_MS);
+    await sleep(DOWNTIME_MS);
     const startMs = performance.now();
     victim.start();
     await victim.ready(READY_TIMEOUT_MS);
@@ -72,9 +72,9 @@ export class MemberKiller {
   }
 
   /** One that follows, if it is known who leads. */
-  #nextInTurn(leader: ClusterMember | undefined): ClusterMember {
+  #nextFollower(leader: ClusterMember | undefined): ClusterMember {
     const { members } = this.#cluster;
-    const victim = this.#cluster.member(this.#turn++ % members.length);
-    return victim === leader ? this.#cluster.member(this.#turn++ % members.length) : victim;
+    const victim = this.#cluster.member(this.#nextIndex++ % members.length);
+    return victim === leader ? this.#cluster.member(this.#nextIndex++ % members.length) : victim;
   }
 }

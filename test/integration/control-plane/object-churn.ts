@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import { KubeFailure, type KubeApi, type KubeObject } from "./kube-api.ts";
-import { ObjectModel, type Known, type ObjectState } from "./object-model.ts";
+import { ObjectModel, type StateOrAbsent, type ObjectState } from "./object-model.ts";
 import type { WriteTimes } from "./write-times.ts";
 
 const RETRY_PAUSE_MS = 100;
@@ -62,21 +62,21 @@ export class ObjectChurn {
   }
 
   /** Reads every object that was ever written, at a quorum, and lists what nobody wrote. */
-  async judge(): Promise<{ readonly objects: number; readonly wrong: readonly string[] }> {
+  async verify(): Promise<{ readonly objects: number; readonly mismatches: readonly string[] }> {
     const { api, namespace } = this.#options;
-    const wrong: string[] = [];
+    const mismatches: string[] = [];
     for (const key of this.#model.keys) {
-      const complaint = this.#model.found(key, await this.#read(key));
-      if (complaint !== undefined) wrong.push(complaint);
+      const problem = this.#model.recordRead(key, await this.#read(key));
+      if (problem !== undefined) mismatches.push(problem);
     }
     for (const kind of KINDS) {
       const { items } = await api.list(`/api/v1/namespaces/${namespace}/${kind}`);
       const names = items.map(({ metadata }) => metadata.name).filter((name) => name.startsWith("churn-"));
       for (const name of names) {
-        if (!this.#model.keys.includes(`${kind}/${name}`)) wrong.push(`${kind}/${name}: nobody wrote it`);
+        if (!this.#model.keys.includes(`${kind}/${name}`)) mismatches.push(`${kind}/${name}: nobody wrote it`);
       }
     }
-    return { objects: this.#model.keys.length, wrong };
+    return { objects: this.#model.keys.length, mismatches };
   }
 
   async #write(writer: number, random: Random): Promise<void> {
@@ -91,72 +91,72 @@ export class ObjectChurn {
   }
 
   async #change(key: string, kind: Kind, isDeletion: boolean): Promise<void> {
-    if (!this.#model.isCertain(key)) return this.#settle(key);
-    const now = this.#model.possible(key)[0] ?? "absent";
+    if (!this.#model.isCertain(key)) return this.#resolveUncertainWrite(key);
+    const current = this.#model.possibleStates(key)[0] ?? "absent";
     const content = `write ${String(++this.#writes)} `.padEnd(VALUE_BYTES, ".");
-    const wanted: Known = isDeletion && now !== "absent" ? "absent" : { content };
-    const beganMs = performance.now();
+    const desired: StateOrAbsent = isDeletion && current !== "absent" ? "absent" : { content };
+    const startMs = performance.now();
     try {
-      this.#model.acknowledged(key, await this.#send(key, kind, now, wanted));
-      this.#options.times.acknowledged(beganMs, performance.now());
+      this.#model.recordAcknowledged(key, await this.#send(key, kind, current, desired));
+      this.#options.times.record(startMs, performance.now());
     } catch (error) {
       const failure = asFailure(error);
       if (failure.isUncertain) {
         this.#unanswered++;
-        this.#model.unanswered(key, wanted);
+        this.#model.recordUnanswered(key, desired);
       } else if (failure.status === NOT_FOUND || failure.status === CONFLICT) {
         // Nobody else writes it and its state was known.
-        this.#violation(
-          `${key}: ${wanted === "absent" ? "its deletion" : "its write"} over ${JSON.stringify(now).slice(0, 80)} was refused: ${failure.message}`,
+        this.#recordViolation(
+          `${key}: ${desired === "absent" ? "its deletion" : "its write"} over ${JSON.stringify(current).slice(0, 80)} was refused: ${failure.message}`,
         );
-        this.#model.unanswered(key, wanted);
+        this.#model.recordUnanswered(key, desired);
       }
       await sleep(RETRY_PAUSE_MS);
     }
   }
 
-  async #send(key: string, kind: Kind, now: Known, wanted: Known): Promise<Known> {
+  async #send(key: string, kind: Kind, current: StateOrAbsent, desired: StateOrAbsent): Promise<StateOrAbsent> {
     const { api, namespace } = this.#options;
-    const folder = `/api/v1/namespaces/${namespace}/${kind}`;
+    const collectionPath = `/api/v1/namespaces/${namespace}/${kind}`;
     const name = nameOf(key);
-    if (wanted === "absent") {
-      await api.call("DELETE", `${folder}/${name}`, { body: deleteOptions(now) });
+    if (desired === "absent") {
+      await api.call("DELETE", `${collectionPath}/${name}`, { body: deleteOptions(current) });
       return "absent";
     }
-    const body = objectBody(kind, name, wanted.content, now);
+    const body = objectBody(kind, name, desired.content, current);
     const written =
-      now === "absent"
-        ? await api.call("POST", folder, { body })
-        : await api.call("PUT", `${folder}/${name}`, { body });
-    return { content: wanted.content, resourceVersion: written.metadata.resourceVersion };
+      current === "absent"
+        ? await api.call("POST", collectionPath, { body })
+        : await api.call("PUT", `${collectionPath}/${name}`, { body });
+    return { content: desired.content, resourceVersion: written.metadata.resourceVersion };
   }
 
   /** Reads what an unanswered write has left, and takes up from there: the next write names the version that was read. */
-  async #settle(key: string): Promise<void> {
+  async #resolveUncertainWrite(key: string): Promise<void> {
     try {
       const found = await this.#read(key);
-      const complaint = this.#model.found(key, found);
-      if (complaint !== undefined) this.#violation(complaint);
+      const problem = this.#model.recordRead(key, found);
+      if (problem !== undefined) this.#recordViolation(problem);
       if (this.#model.isCertain(key)) return;
       // It may still take effect. A write over what was read decides: if it is acknowledged, the other one never will be.
-      await this.#decide(key, found);
+      await this.#overwrite(key, found);
     } catch (error) {
       if (!(error instanceof KubeFailure)) throw error;
     }
     await sleep(RETRY_PAUSE_MS);
   }
 
-  async #decide(key: string, found: Known): Promise<void> {
+  async #overwrite(key: string, found: StateOrAbsent): Promise<void> {
     const kind = KINDS.find((candidate) => key.startsWith(candidate)) ?? "secrets";
-    const wanted = { content: `write ${String(++this.#writes)} `.padEnd(VALUE_BYTES, ".") };
+    const desired = { content: `write ${String(++this.#writes)} `.padEnd(VALUE_BYTES, ".") };
     try {
-      this.#model.acknowledged(key, await this.#send(key, kind, found, wanted));
+      this.#model.recordAcknowledged(key, await this.#send(key, kind, found, desired));
     } catch (error) {
-      if (asFailure(error).isUncertain) this.#model.unanswered(key, wanted);
+      if (asFailure(error).isUncertain) this.#model.recordUnanswered(key, desired);
     }
   }
 
-  async #read(key: string): Promise<Known> {
+  async #read(key: string): Promise<StateOrAbsent> {
     const { api, namespace } = this.#options;
     for (;;) {
       try {
@@ -168,8 +168,8 @@ export class ObjectChurn {
     }
   }
 
-  #violation(sentence: string): void {
-    if (this.#violations.length < MAX_VIOLATIONS) this.#violations.push(sentence);
+  #recordViolation(message: string): void {
+    if (this.#violations.length < MAX_VIOLATIONS) this.#violations.push(message);
   }
 }
 
@@ -182,8 +182,8 @@ function nameOf(key: string): string {
   return key.slice(key.indexOf("/") + 1);
 }
 
-function objectBody(kind: Kind, name: string, content: string, now: Known): unknown {
-  const version = now === "absent" ? undefined : now.resourceVersion;
+function objectBody(kind: Kind, name: string, content: string, current: StateOrAbsent): unknown {
+  const version = current === "absent" ? undefined : current.resourceVersion;
   const isSecret = kind === "secrets";
   return {
     apiVersion: "v1",
@@ -193,8 +193,8 @@ function objectBody(kind: Kind, name: string, content: string, now: Known): unkn
   };
 }
 
-function deleteOptions(now: Known): unknown {
-  const resourceVersion = now === "absent" ? undefined : now.resourceVersion;
+function deleteOptions(current: StateOrAbsent): unknown {
+  const resourceVersion = current === "absent" ? undefined : current.resourceVersion;
   return { apiVersion: "v1", kind: "DeleteOptions", preconditions: { resourceVersion } };
 }
 

@@ -4,7 +4,7 @@ export interface ObjectState {
   readonly resourceVersion?: string;
 }
 /** An object's state, or that there is none. */
-export type Known = ObjectState | "absent";
+export type StateOrAbsent = ObjectState | "absent";
 
 /**
  * What one writer knows of its objects from the answers that it got. After an answer there is one state; after a write
@@ -12,7 +12,7 @@ export type Known = ObjectState | "absent";
  * changes, so a write whose answer was lost cannot take effect after the next acknowledged one.
  */
 export class ObjectModel {
-  readonly #possible = new Map<string, readonly Known[]>();
+  readonly #possible = new Map<string, readonly StateOrAbsent[]>();
 
   /** Every object that was ever written. */
   get keys(): readonly string[] {
@@ -20,42 +20,42 @@ export class ObjectModel {
   }
 
   /** What it may be; the newest last. */
-  possible(key: string): readonly Known[] {
+  possibleStates(key: string): readonly StateOrAbsent[] {
     return this.#possible.get(key) ?? ["absent"];
   }
 
   isCertain(key: string): boolean {
-    return this.possible(key).length === 1;
+    return this.possibleStates(key).length === 1;
   }
 
   /** A write was acknowledged: this is what is there. */
-  acknowledged(key: string, state: Known): void {
+  recordAcknowledged(key: string, state: StateOrAbsent): void {
     this.#possible.set(key, [state]);
   }
 
   /** A write had no answer: this may be there as well. */
-  unanswered(key: string, state: Known): void {
-    this.#possible.set(key, [...this.possible(key), state]);
+  recordUnanswered(key: string, state: StateOrAbsent): void {
+    this.#possible.set(key, [...this.possibleStates(key), state]);
   }
 
   /** A read found this. Gives what is wrong with it; what was possible before it is not any more. */
-  found(key: string, state: Known): string | undefined {
-    const possible = this.possible(key);
-    const at = possible.findIndex((candidate) => isSame(candidate, state));
-    if (at < 0)
-      return `${key}: found ${told(state)}, possible ${possible.length === 1 ? "was" : "were"} ${possible.map(told).join(" or ")}`;
-    this.#possible.set(key, [state, ...possible.slice(at + 1)]);
+  recordRead(key: string, state: StateOrAbsent): string | undefined {
+    const possible = this.possibleStates(key);
+    const index = possible.findIndex((candidate) => isSame(candidate, state));
+    if (index < 0)
+      return `${key}: found ${describeState(state)}, possible ${possible.length === 1 ? "was" : "were"} ${possible.map(describeState).join(" or ")}`;
+    this.#possible.set(key, [state, ...possible.slice(index + 1)]);
     return undefined;
   }
 }
 
-function isSame(expected: Known, found: Known): boolean {
-  if (expected === "absent" || found === "absent") return expected === found;
+function isSame(expected: StateOrAbsent, actual: StateOrAbsent): boolean {
+  if (expected === "absent" || actual === "absent") return expected === actual;
   const { content, resourceVersion } = expected;
-  return content === found.content && (resourceVersion === undefined || resourceVersion === found.resourceVersion);
+  return content === actual.content && (resourceVersion === undefined || resourceVersion === actual.resourceVersion);
 }
 
-function told(state: Known): string {
+function describeState(state: StateOrAbsent): string {
   if (state === "absent") return "nothing";
   const content = state.content.length > 40 ? `${state.content.slice(0, 40)}…` : state.content;
   return `"${content}" at ${state.resourceVersion ?? "an unknown version"}`;

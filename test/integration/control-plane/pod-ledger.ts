@@ -1,41 +1,41 @@
 /** What is remembered of a pod whose status the API server acknowledged. */
-type Fate = "running" | "deleting" | "deleted";
+type PodState = "running" | "deleting" | "deleted";
 
 /** Every pod that was acknowledged as running, and what its kubelet asked for afterwards. */
 export class PodLedger {
-  readonly #fates = new Map<string, { readonly name: string; readonly fate: Fate }>();
+  readonly #pods = new Map<string, { readonly name: string; readonly state: PodState }>();
 
   get started(): number {
-    return this.#fates.size;
+    return this.#pods.size;
   }
 
   /** How many are gone for good. */
-  get deletedForGood(): number {
-    return [...this.#fates.values()].filter(({ fate }) => fate === "deleted").length;
+  get deletedCount(): number {
+    return [...this.#pods.values()].filter(({ state }) => state === "deleted").length;
   }
 
   /** The API server has acknowledged that it runs. */
-  running(uid: string, name: string): void {
-    if (!this.#fates.has(uid)) this.#fates.set(uid, { name, fate: "running" });
+  recordRunning(uid: string, name: string): void {
+    if (!this.#pods.has(uid)) this.#pods.set(uid, { name, state: "running" });
   }
 
   /** Its final deletion is asked for: from now on it may be gone. */
-  deleting(uid: string, name: string): void {
-    this.#fates.set(uid, { name, fate: "deleting" });
+  recordDeleting(uid: string, name: string): void {
+    this.#pods.set(uid, { name, state: "deleting" });
   }
 
   /** The deletion was acknowledged. */
-  gone(uid: string, name: string): void {
-    this.#fates.set(uid, { name, fate: "deleted" });
+  recordDeleted(uid: string, name: string): void {
+    this.#pods.set(uid, { name, state: "deleted" });
   }
 
   /** Pods that are not there though nobody finally deleted them, and pods that are there though they were deleted. */
-  judge(present: ReadonlySet<string>): readonly string[] {
-    const wrong: string[] = [];
-    for (const [uid, { name, fate }] of this.#fates) {
-      if (fate === "running" && !present.has(uid)) wrong.push(`pod ${name} was lost`);
-      if (fate === "deleted" && present.has(uid)) wrong.push(`pod ${name} came back`);
+  verify(present: ReadonlySet<string>): readonly string[] {
+    const problems: string[] = [];
+    for (const [uid, { name, state }] of this.#pods) {
+      if (state === "running" && !present.has(uid)) problems.push(`pod ${name} was lost`);
+      if (state === "deleted" && present.has(uid)) problems.push(`pod ${name} came back`);
     }
-    return wrong;
+    return problems;
   }
 }

@@ -83,10 +83,11 @@ export class ResourceWatcher {
     const seconds = WATCH_SECONDS_MIN + this.#random.below(WATCH_SECONDS_SPREAD);
     const query = `?watch=true&allowWatchBookmarks=true&resourceVersion=${this.state.resourceVersion}&timeoutSeconds=${String(seconds)}`;
     this.#watches++;
-    for await (const event of this.#api.watch(`${this.resource.path}${query}`, this.#stop.signal)) this.#take(event);
+    for await (const event of this.#api.watch(`${this.resource.path}${query}`, this.#stop.signal))
+      this.#handleEvent(event);
   }
 
-  #take(event: KubeEvent): void {
+  #handleEvent(event: KubeEvent): void {
     const { type, object } = event;
     if (type === "ERROR") throw new KubeFailure(object.code ?? 0, object.message ?? "the watch broke");
     this.state.event(event);

@@ -51,8 +51,8 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
   const { api } = plane;
   const nodes = new SimulatedNodes(api, options.nodes);
   // Two of them: how many watches there are must not decide the sizes of the rounds.
-  const [sizes, lengths] = [seededRandom(options.seed), seededRandom(options.seed + 1)];
-  const watchers = WATCHED_RESOURCES.map((resource) => watcherOf(api, resource, lengths, nodes));
+  const [sizeRandom, watchTimeoutRandom] = [seededRandom(options.seed), seededRandom(options.seed + 1)];
+  const watchers = WATCHED_RESOURCES.map((resource) => createWatcher(api, resource, watchTimeoutRandom, nodes));
   for (const watcher of watchers) watcher.start();
   for (const name of Object.values(NAMESPACES)) {
     await api.call("POST", "/api/v1/namespaces", { body: { metadata: { name } } });
@@ -65,7 +65,7 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
     { timeoutMs: NAMESPACE_TIMEOUT_MS },
   );
   const times = new WriteTimes();
-  const scaling = new ScalingRounds({ api, namespace: NAMESPACES.scaled, random: sizes, times: new WriteTimes() });
+  const scaling = new ScalingRounds({ api, namespace: NAMESPACES.scaled, random: sizeRandom, times: new WriteTimes() });
   await scaling.create(options.deployments);
   await scaling.settled();
   const churn = new ObjectChurn({
@@ -92,7 +92,7 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
   };
 }
 
-function watcherOf(api: KubeApi, resource: WatchedResource, random: Random, nodes: SimulatedNodes) {
+function createWatcher(api: KubeApi, resource: WatchedResource, random: Random, nodes: SimulatedNodes) {
   const onObject = (...[pod, isDeleted]: Parameters<SimulatedNodes["observe"]>): void => nodes.observe(pod, isDeleted);
   return new ResourceWatcher(api, resource, { random, ...(resource.name === "pods" && { onObject }) });
 }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../server/base/prng.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { KubeFailure, type KubeApi } from "./kube-api.ts";
-import { DEPLOYMENT_LABEL, unsettled } from "./settled.ts";
+import { DEPLOYMENT_LABEL, unsettledReasons } from "./settled.ts";
 import type { WriteTimes } from "./write-times.ts";
 
 const RETRY_PAUSE_MS = 200;
@@ -19,7 +19,7 @@ export class ScalingRounds {
   readonly #random: Random;
   readonly #times: WriteTimes;
   /** The size that was acknowledged last. */
-  readonly #wanted = new Map<string, number>();
+  readonly #desired = new Map<string, number>();
 
   constructor(options: {
     readonly api: KubeApi;
@@ -35,24 +35,26 @@ export class ScalingRounds {
 
   /** How many pods run when all is settled. */
   get pods(): number {
-    return [...this.#wanted.values()].reduce((sum, replicas) => sum + replicas, 0);
+    return [...this.#desired.values()].reduce((sum, replicas) => sum + replicas, 0);
   }
 
   async create(count: number): Promise<void> {
     for (let n = 0; n < count; n++) {
       const name = `scaled-${String(n).padStart(2, "0")}`;
-      await this.#insist(() => this.#api.call("POST", this.#deployments, { body: deploymentBody(name) }));
-      this.#wanted.set(name, 0);
+      await this.#retryUntilAcknowledged(() =>
+        this.#api.call("POST", this.#deployments, { body: deploymentBody(name) }),
+      );
+      this.#desired.set(name, 0);
     }
   }
 
   /** Gives every deployment another size; resolves when all have it, with the milliseconds that it took. */
   async round(maxReplicas: number): Promise<number> {
     const startMs = performance.now();
-    const names = [...this.#wanted.keys()];
-    for (let at = 0; at < names.length; at += PARALLEL) {
+    const names = [...this.#desired.keys()];
+    for (let offset = 0; offset < names.length; offset += PARALLEL) {
       await Promise.all(
-        names.slice(at, at + PARALLEL).map((name) => this.#scale(name, this.#random.below(maxReplicas + 1))),
+        names.slice(offset, offset + PARALLEL).map((name) => this.#scale(name, this.#random.below(maxReplicas + 1))),
       );
     }
     await this.settled();
@@ -61,30 +63,32 @@ export class ScalingRounds {
 
   /** Resolves when every deployment is as it was acknowledged last and its pods run. */
   async settled(): Promise<void> {
-    let waits: readonly string[] = [];
+    let reasons: readonly string[] = [];
     try {
       await waitUntil(
         "the deployments are settled",
-        async () => (waits = await this.#unsettled()).length === 0 || undefined,
+        async () => (reasons = await this.#pendingReasons()).length === 0 || undefined,
         {
           timeoutMs: SETTLE_TIMEOUT_MS,
           everyMs: POLL_MS,
         },
       );
     } catch (error) {
-      throw new Error(`the deployments are not settled: ${waits.slice(0, 5).join("; ")}`, { cause: error });
+      throw new Error(`the deployments are not settled: ${reasons.slice(0, 5).join("; ")}`, { cause: error });
     }
   }
 
-  async #unsettled(): Promise<readonly string[]> {
+  async #pendingReasons(): Promise<readonly string[]> {
     const { items: deployments } = await this.#api.list(this.#deployments);
     const { items: pods } = await this.#api.list(`/api/v1/namespaces/${this.#namespace}/pods`);
-    return unsettled(this.#wanted, deployments, pods);
+    return unsettledReasons(this.#desired, deployments, pods);
   }
 
   async #scale(name: string, replicas: number): Promise<void> {
-    await this.#insist(() => this.#api.mergePatch(`${this.#deployments}/${name}/scale`, { spec: { replicas } }));
-    this.#wanted.set(name, replicas);
+    await this.#retryUntilAcknowledged(() =>
+      this.#api.mergePatch(`${this.#deployments}/${name}/scale`, { spec: { replicas } }),
+    );
+    this.#desired.set(name, replicas);
   }
 
   get #deployments(): string {
@@ -92,12 +96,12 @@ export class ScalingRounds {
   }
 
   /** Until it is acknowledged. */
-  async #insist(call: () => Promise<unknown>): Promise<void> {
+  async #retryUntilAcknowledged(call: () => Promise<unknown>): Promise<void> {
     for (;;) {
-      const beganMs = performance.now();
+      const startMs = performance.now();
       try {
         await call();
-        this.#times.acknowledged(beganMs, performance.now());
+        this.#times.record(startMs, performance.now());
         return;
       } catch (error) {
         if (!(error instanceof KubeFailure)) throw error;

@@ -4,8 +4,8 @@ import type { KubeObject } from "./kube-api.ts";
 export const DEPLOYMENT_LABEL = "deployment";
 
 /** What a round of scaling still waits for; empty once every deployment is as wanted and its pods run. */
-export function unsettled(
-  wanted: ReadonlyMap<string, number>,
+export function unsettledReasons(
+  desired: ReadonlyMap<string, number>,
   deployments: readonly KubeObject[],
   pods: readonly KubeObject[],
 ): readonly string[] {
@@ -15,19 +15,19 @@ export function unsettled(
     if (name === undefined || status?.phase !== "Running" || metadata.deletionTimestamp !== undefined) continue;
     running.set(name, (running.get(name) ?? 0) + 1);
   }
-  const found = new Map(deployments.map((deployment) => [deployment.metadata.name, deployment]));
-  const waits: string[] = [];
-  for (const [name, replicas] of wanted) {
-    const deployment = found.get(name);
-    const figures = deployment
+  const deploymentsByName = new Map(deployments.map((deployment) => [deployment.metadata.name, deployment]));
+  const reasons: string[] = [];
+  for (const [name, replicas] of desired) {
+    const deployment = deploymentsByName.get(name);
+    const counts = deployment
       ? [deployment.spec?.replicas ?? 1, deployment.status?.readyReplicas ?? 0, running.get(name) ?? 0]
       : [];
     const { metadata, status } = deployment ?? {};
     const isObserved = (status?.observedGeneration ?? 0) >= (metadata?.generation ?? 0);
-    if (figures.length === 0) waits.push(`${name} is not there`);
-    else if (!isObserved) waits.push(`${name}: its newest generation was not observed`);
-    else if (figures.some((figure) => figure !== replicas))
-      waits.push(`${name}: wanted ${String(replicas)}; spec, ready, running are ${figures.join(", ")}`);
+    if (counts.length === 0) reasons.push(`${name} is not there`);
+    else if (!isObserved) reasons.push(`${name}: its newest generation was not observed`);
+    else if (counts.some((count) => count !== replicas))
+      reasons.push(`${name}: wanted ${String(replicas)}; spec, ready, running are ${counts.join(", ")}`);
   }
-  return waits;
+  return reasons;
 }

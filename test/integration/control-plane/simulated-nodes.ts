@@ -32,11 +32,11 @@ export class SimulatedNodes {
 
   async start(): Promise<void> {
     for (const name of this.#names) {
-      await this.#insist(() => this.#api.call("POST", "/api/v1/nodes", { body: nodeBody(name) }), CONFLICT);
+      await this.#retry(() => this.#api.call("POST", "/api/v1/nodes", { body: nodeBody(name) }), CONFLICT);
       const body = { metadata: { name }, spec: leaseSpec(name) };
-      await this.#insist(() => this.#api.call("POST", LEASES, { body }), CONFLICT);
+      await this.#retry(() => this.#api.call("POST", LEASES, { body }), CONFLICT);
     }
-    this.#leases = this.#renew();
+    this.#leases = this.#renewLeases();
   }
 
   /** Begins nothing any more; resolves when nothing is under way. */
@@ -54,25 +54,25 @@ export class SimulatedNodes {
       return;
     }
     this.#pods.set(uid, pod);
-    if (wants(pod) !== "nothing") this.#waiting.add(uid);
-    this.#next();
+    if (requiredAction(pod) !== "nothing") this.#waiting.add(uid);
+    this.#processQueue();
   }
 
-  #next(): void {
+  #processQueue(): void {
     for (const uid of this.#waiting) {
       if (this.#active >= MAX_ACTIONS || this.#isStopped) return;
       this.#waiting.delete(uid);
       const pod = this.#pods.get(uid);
-      if (pod) void this.#act(pod);
+      if (pod) void this.#syncPod(pod);
     }
   }
 
-  async #act(pod: KubeObject): Promise<void> {
+  async #syncPod(pod: KubeObject): Promise<void> {
     this.#active++;
     try {
-      const want = wants(pod);
-      if (want === "start") await this.#startPod(pod);
-      else if (want === "delete") await this.#deletePod(pod);
+      const action = requiredAction(pod);
+      if (action === "start") await this.#startPod(pod);
+      else if (action === "delete") await this.#deletePod(pod);
     } catch (error) {
       if (!(error instanceof KubeFailure)) throw error;
       // What is gone or another pod by now has no need of it; otherwise again, with what is newest then.
@@ -82,25 +82,25 @@ export class SimulatedNodes {
       }
     } finally {
       this.#active--;
-      this.#next();
+      this.#processQueue();
     }
   }
 
   async #startPod(pod: KubeObject): Promise<void> {
     const { uid } = pod.metadata;
-    const found = await this.#api.mergePatch(`${pathOf(pod)}/status`, { metadata: { uid }, status: runningStatus() });
-    this.ledger.running(uid, found.metadata.name);
+    const patched = await this.#api.mergePatch(`${pathOf(pod)}/status`, { metadata: { uid }, status: runningStatus() });
+    this.ledger.recordRunning(uid, patched.metadata.name);
   }
 
   async #deletePod(pod: KubeObject): Promise<void> {
     const { uid, name } = pod.metadata;
-    this.ledger.deleting(uid, name);
+    this.ledger.recordDeleting(uid, name);
     const body = { apiVersion: "v1", kind: "DeleteOptions", gracePeriodSeconds: 0, preconditions: { uid } };
     await this.#api.call("DELETE", pathOf(pod), { body });
-    this.ledger.gone(uid, name);
+    this.ledger.recordDeleted(uid, name);
   }
 
-  async #renew(): Promise<void> {
+  async #renewLeases(): Promise<void> {
     for (let round = 0; !this.#isStopped; round++) {
       for (const name of this.#names) {
         if (this.#isStopped) return;
@@ -111,13 +111,13 @@ export class SimulatedNodes {
     }
   }
 
-  async #insist(call: () => Promise<unknown>, fine: number): Promise<void> {
+  async #retry(call: () => Promise<unknown>, acceptedStatus: number): Promise<void> {
     for (;;) {
       try {
         await call();
         return;
       } catch (error) {
-        if (error instanceof KubeFailure && error.status === fine) return;
+        if (error instanceof KubeFailure && error.status === acceptedStatus) return;
         if (this.#isStopped) throw error;
         await sleep(RETRY_PAUSE_MS);
       }
@@ -125,7 +125,7 @@ export class SimulatedNodes {
   }
 }
 
-function wants({ metadata, spec, status }: KubeObject): "start" | "delete" | "nothing" {
+function requiredAction({ metadata, spec, status }: KubeObject): "start" | "delete" | "nothing" {
   if (spec?.nodeName === undefined) return "nothing";
   if (metadata.deletionTimestamp !== undefined) return "delete";
   return status?.phase === "Running" ? "nothing" : "start";

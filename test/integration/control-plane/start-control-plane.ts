@@ -1,7 +1,7 @@
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import type { ClientTls } from "../../support/etcd-client.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { waitUntil } from "../../support/wait-until.ts";
@@ -37,9 +37,9 @@ export interface ControlPlane {
 
 /** One certificate for the members and their clients. */
 export async function makeStoreCertificate(folder: string): Promise<ClientTls> {
-  const authority = await TestAuthority.make(folder, "store");
-  const files = await authority.issue("member", ["127.0.0.1", "localhost"]);
-  return { caFile: authority.caFile, ...files };
+  const ca = await TestCA.make(folder, "store");
+  const files = await ca.issue("member", ["127.0.0.1", "localhost"]);
+  return { caFile: ca.caFile, ...files };
 }
 
 /** Resolves once it is ready. */
@@ -47,21 +47,25 @@ export async function startApiServer(options: ControlPlaneOptions, flags: readon
   const { folder } = options;
   const [port = 0] = await freePorts(1);
   const url = `https://127.0.0.1:${String(port)}`;
-  const authority = await TestAuthority.make(folder, "kubernetes");
-  const { certFile, keyFile } = await authority.issue("apiserver", ["127.0.0.1", "localhost"], "kube-apiserver");
-  const serving = [`--tls-cert-file=${certFile}`, `--tls-private-key-file=${keyFile}`, `--secure-port=${String(port)}`];
+  const ca = await TestCA.make(folder, "kubernetes");
+  const { certFile, keyFile } = await ca.issue("apiserver", ["127.0.0.1", "localhost"], "kube-apiserver");
+  const servingFlags = [
+    `--tls-cert-file=${certFile}`,
+    `--tls-private-key-file=${keyFile}`,
+    `--secure-port=${String(port)}`,
+  ];
   const tokens = writeTokens(folder);
   const accountKey = writeAccountKey(folder);
   const apiServer = new ControlPlaneProgram(folder, "kube-apiserver", [
-    ...serving,
+    ...servingFlags,
     ...apiServerFlags(options, accountKey),
     ...flags,
   ]);
-  const api = new KubeApi({ url, caFile: authority.caFile, token: tokens.admin });
-  await untilReady(api, apiServer);
+  const api = new KubeApi({ url, caFile: ca.caFile, token: tokens.admin });
+  await waitUntilReady(api, apiServer);
   const kubeconfig = (user: User): string =>
-    writeKubeconfig(folder, { url, caFile: authority.caFile, user, token: tokens[user] });
-  return { api, apiServer, kubeconfig, accountKey, caFile: authority.caFile };
+    writeKubeconfig(folder, { url, caFile: ca.caFile, user, token: tokens[user] });
+  return { api, apiServer, kubeconfig, accountKey, caFile: ca.caFile };
 }
 
 /** Starts all three; resolves once the API server is ready. */
@@ -89,13 +93,13 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
   return { api, apiServer, controllerManager, scheduler };
 }
 
-async function untilReady(api: KubeApi, apiServer: ControlPlaneProgram): Promise<void> {
-  const answer = await waitUntil(
+async function waitUntilReady(api: KubeApi, apiServer: ControlPlaneProgram): Promise<void> {
+  const result = await waitUntil(
     "the API server is ready",
     async () => (apiServer.isOriginal ? await api.text("GET", "/readyz") : "ended"),
     { timeoutMs: START_TIMEOUT_MS, everyMs: 250 },
   );
-  if (answer === "ended") throw new Error(`the API server ended:\n${apiServer.log.split("\n").slice(-20).join("\n")}`);
+  if (result === "ended") throw new Error(`the API server ended:\n${apiServer.log.split("\n").slice(-20).join("\n")}`);
 }
 
 function apiServerFlags(

@@ -5,7 +5,7 @@ export interface WatchedResource {
   readonly registry: string;
 }
 
-const of = (name: string, group = "/api/v1", registry = name): WatchedResource => ({
+const watchedResource = (name: string, group = "/api/v1", registry = name): WatchedResource => ({
   name,
   path: `${group}/${name}`,
   registry: `/registry/${registry}/`,
@@ -13,15 +13,15 @@ const of = (name: string, group = "/api/v1", registry = name): WatchedResource =
 
 /** Everything that the run changes; events have no watch cache, so their watch is one of the store itself. */
 export const WATCHED_RESOURCES: readonly WatchedResource[] = [
-  of("pods"),
-  of("nodes", "/api/v1", "minions"),
-  of("configmaps"),
-  of("secrets"),
-  of("events"),
-  of("namespaces"),
-  of("serviceaccounts"),
-  of("services", "/api/v1", "services/specs"),
-  of("deployments", "/apis/apps/v1"),
-  of("replicasets", "/apis/apps/v1"),
-  of("leases", "/apis/coordination.k8s.io/v1"),
+  watchedResource("pods"),
+  watchedResource("nodes", "/api/v1", "minions"),
+  watchedResource("configmaps"),
+  watchedResource("secrets"),
+  watchedResource("events"),
+  watchedResource("namespaces"),
+  watchedResource("serviceaccounts"),
+  watchedResource("services", "/api/v1", "services/specs"),
+  watchedResource("deployments", "/apis/apps/v1"),
+  watchedResource("replicasets", "/apis/apps/v1"),
+  watchedResource("leases", "/apis/coordination.k8s.io/v1"),
 ];

@@ -35,7 +35,7 @@ export class WatchedState {
   list({ metadata, items }: KubeList): void {
     const resourceVersion = Number(metadata.resourceVersion);
     if (resourceVersion < this.#last.resourceVersion)
-      this.#violation(`after ${this.resourceVersion} came a list of ${metadata.resourceVersion}`);
+      this.#recordViolation(`after ${this.resourceVersion} came a list of ${metadata.resourceVersion}`);
     this.#last = { resourceVersion, type: "BOOKMARK" };
     this.#objects.clear();
     for (const item of items) this.#objects.set(keyOf(item), item.metadata.resourceVersion);
@@ -44,13 +44,13 @@ export class WatchedState {
   /** Takes one event of a watch that began at `resourceVersion`. */
   event({ type, object }: KubeEvent): void {
     if (type === "ERROR") return;
-    this.#judgeOrder(type, Number(object.metadata.resourceVersion));
+    this.#checkOrder(type, Number(object.metadata.resourceVersion));
     if (type === "BOOKMARK") return;
     this.#events++;
     const key = keyOf(object);
     const isKnown = this.#objects.has(key);
     if (isKnown === (type === "ADDED"))
-      this.#violation(
+      this.#recordViolation(
         `${type} of ${key} at ${object.metadata.resourceVersion}, which ${isKnown ? "was" : "was not"} there`,
       );
     if (type === "DELETED") this.#objects.delete(key);
@@ -58,18 +58,18 @@ export class WatchedState {
   }
 
   /** Versions grow. Only a lease that ends deletes several objects at once: those events share one. */
-  #judgeOrder(type: KubeEvent["type"], resourceVersion: number): void {
+  #checkOrder(type: KubeEvent["type"], resourceVersion: number): void {
     const last = this.#last;
     const mayBeEqual = type === "BOOKMARK" || (type === "DELETED" && last.type === "DELETED");
     if (resourceVersion < last.resourceVersion || (resourceVersion === last.resourceVersion && !mayBeEqual))
-      this.#violation(
+      this.#recordViolation(
         `after ${String(last.resourceVersion)} (${last.type}) came ${type} of ${String(resourceVersion)}`,
       );
     this.#last = { resourceVersion, type };
   }
 
-  #violation(sentence: string): void {
-    if (this.#violations.length < MAX_VIOLATIONS) this.#violations.push(sentence);
+  #recordViolation(message: string): void {
+    if (this.#violations.length < MAX_VIOLATIONS) this.#violations.push(message);
   }
 }
 
@@ -84,10 +84,10 @@ export function viewOf({ items }: KubeList): View {
 }
 
 /** Where two views differ, in words; `names` say whose they are. */
-export function differences(one: View, other: View, names: readonly [one: string, other: string]): readonly string[] {
-  const keys = [...new Set([...one.keys(), ...other.keys()])].toSorted();
-  const told = (view: View, key: string): string => view.get(key) ?? "nothing";
+export function differences(left: View, right: View, names: readonly [left: string, right: string]): readonly string[] {
+  const keys = [...new Set([...left.keys(), ...right.keys()])].toSorted();
+  const versionIn = (view: View, key: string): string => view.get(key) ?? "nothing";
   return keys
-    .filter((key) => one.get(key) !== other.get(key))
-    .map((key) => `${key}: ${names[0]} has ${told(one, key)}, ${names[1]} ${told(other, key)}`);
+    .filter((key) => left.get(key) !== right.get(key))
+    .map((key) => `${key}: ${names[0]} has ${versionIn(left, key)}, ${names[1]} ${versionIn(right, key)}`);
 }

@@ -16,7 +16,7 @@ type Operation = MessageInitShape<typeof RequestOpSchema>;
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 
 /** A request that is well-formed, allowed, and dear. */
-export interface DearRequest {
+export interface ExpensiveRequest {
   readonly name: string;
   /** Resolves with what came of it, in a word or the server's own. `url` is that of the client's member. */
   send(client: EtcdClient, url: string): Promise<string>;
@@ -28,52 +28,52 @@ export const KEYS = 50_000;
 const LEASED_KEYS = 20_000;
 const LEASE = 77n;
 const TIMEOUT_MS = 120_000;
-const PUTS_AT_ONCE = 100;
+const PUTS_PER_TXN = 100;
 const VALUE = "v".repeat(100);
 
-const all = { key: bytes("key/"), rangeEnd: bytes("key0") };
+const allKeys = { key: bytes("key/"), rangeEnd: bytes("key0") };
 
 /** Puts the keys, a hundred a transaction. */
 export async function fill(cluster: Cluster): Promise<void> {
   const { client } = await cluster.leader();
   await client.call(Lease.method.leaseGrant, { ID: LEASE, TTL: 3600n });
-  const batches = Array.from({ length: KEYS / PUTS_AT_ONCE }, (_, batch) => batch);
+  const batches = Array.from({ length: KEYS / PUTS_PER_TXN }, (_, batch) => batch);
   await Promise.all(
     Array.from({ length: 8 }, async () => {
       for (let batch = batches.pop(); batch !== undefined; batch = batches.pop()) {
-        const success = Array.from({ length: PUTS_AT_ONCE }, (_, at) => keyPut(PUTS_AT_ONCE * batch + at));
+        const success = Array.from({ length: PUTS_PER_TXN }, (_, index) => keyPut(PUTS_PER_TXN * batch + index));
         await client.call(KV.method.txn, { success }, TIMEOUT_MS);
       }
     }),
   );
 }
 
-function keyPut(at: number): Operation {
-  return put(`key/${String(at).padStart(6, "0")}`, VALUE, at < LEASED_KEYS ? LEASE : 0n);
+function keyPut(index: number): Operation {
+  return put(`key/${String(index).padStart(6, "0")}`, VALUE, index < LEASED_KEYS ? LEASE : 0n);
 }
 
 /** In their order: the last ones leave no keys. */
-export function dearRequests(): readonly DearRequest[] {
+export function expensiveRequests(): readonly ExpensiveRequest[] {
   const everyValue = {
-    ...all,
+    ...allKeys,
     target: Target.VALUE,
     result: Result.NOT_EQUAL,
     targetUnion: { case: "value", value: bytes("x") },
   } as const;
   const everyRevision = {
-    ...all,
+    ...allKeys,
     target: Target.MOD,
     result: Result.GREATER,
     targetUnion: { case: "modRevision", value: 1n },
   } as const;
   return [
     txn("15,000 puts and 15,000 deletes, nested", {
-      success: nested([32, 32], 30, (at) =>
-        at % 2 === 0 ? put(`txn/${String(at)}`, "") : remove(`gone/${String(at)}`),
+      success: nested([32, 32], 30, (index) =>
+        index % 2 === 0 ? put(`txn/${String(index)}`, "") : remove(`gone/${String(index)}`),
       ),
     }),
     txn("a transaction beyond the limit of a request", {
-      success: nested([40, 40], 40, (at) => remove(`${"long".repeat(4)}/${String(at)}`)),
+      success: nested([40, 40], 40, (index) => remove(`${"long".repeat(4)}/${String(index)}`)),
     }),
     txn("32 ranges over all keys", { success: times(32, () => range()) }),
     txn("128 counts of all keys", { success: times(128, () => range({ countOnly: true })) }),
@@ -85,7 +85,7 @@ export function dearRequests(): readonly DearRequest[] {
     call("all keys sorted by value", (client) =>
       client.call(
         KV.method.range,
-        { ...all, sortOrder: Order.DESCEND, sortTarget: SortTarget.VALUE, limit: 10n },
+        { ...allKeys, sortOrder: Order.DESCEND, sortTarget: SortTarget.VALUE, limit: 10n },
         TIMEOUT_MS,
       ),
     ),
@@ -94,38 +94,38 @@ export function dearRequests(): readonly DearRequest[] {
     ),
     call("3000 keys of 16 KiB on a lease, put and revoked", (client) => leaseLongKeys(client, 3000, 16_400)),
     call("all keys deleted, and wanted back", (client) =>
-      client.call(KV.method.deleteRange, { ...all, prevKv: true }, TIMEOUT_MS),
+      client.call(KV.method.deleteRange, { ...allKeys, prevKv: true }, TIMEOUT_MS),
     ),
-    call("a range over keys that are deleted", (client) => client.call(KV.method.range, all, TIMEOUT_MS)),
+    call("a range over keys that are deleted", (client) => client.call(KV.method.range, allKeys, TIMEOUT_MS)),
   ];
 }
 
 /** They differ only at their ends. */
 async function leaseLongKeys(client: EtcdClient, count: number, length: number): Promise<void> {
   const { ID } = await client.call(Lease.method.leaseGrant, { TTL: 3600n }, TIMEOUT_MS);
-  for (let at = 0; at < count; at += 10) {
-    const success = Array.from({ length: 10 }, (_, i) => put(String(at + i).padStart(length, "z"), "", ID));
+  for (let index = 0; index < count; index += 10) {
+    const success = Array.from({ length: 10 }, (_, i) => put(String(index + i).padStart(length, "z"), "", ID));
     await client.call(KV.method.txn, { success }, TIMEOUT_MS);
   }
   await client.call(Lease.method.leaseRevoke, { ID }, TIMEOUT_MS);
 }
 
 /** A transaction as such a request. */
-export function txn(name: string, request: Txn): DearRequest {
+export function txn(name: string, request: Txn): ExpensiveRequest {
   return call(name, (client) => client.call(KV.method.txn, request, TIMEOUT_MS));
 }
 
 /** Any call as one. */
-export function call(name: string, send: (client: EtcdClient) => Promise<unknown>): DearRequest {
+export function call(name: string, send: (client: EtcdClient) => Promise<unknown>): ExpensiveRequest {
   return { name, send: (client) => send(client).then(() => "answered", details) };
 }
 
 /** A tree of transactions with so many branches at each level, and so many operations in each of the last. */
-function nested(levels: readonly number[], leaves: number, leaf: (at: number) => Operation): Operation[] {
-  let at = 0;
+function nested(levels: readonly number[], leaves: number, leaf: (index: number) => Operation): Operation[] {
+  let index = 0;
   const build = ([width, ...deeper]: readonly number[]): Operation[] =>
     width === undefined
-      ? times(leaves, () => leaf(at++))
+      ? times(leaves, () => leaf(index++))
       : times(width, () => ({ request: { case: "requestTxn", value: { success: build(deeper) } } }));
   return build(levels);
 }
@@ -143,5 +143,5 @@ function remove(key: string): Operation {
 }
 
 function range(extra: object = {}): Operation {
-  return { request: { case: "requestRange", value: { ...all, ...extra } } };
+  return { request: { case: "requestRange", value: { ...allKeys, ...extra } } };
 }

@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DearRequest } from "./dear-requests.ts";
+import type { ExpensiveRequest } from "./dear-requests.ts";
 
 const CONNECTIONS = 60;
 const FLOOD_MS = 3000;
@@ -9,7 +9,7 @@ const FLOOD_MS = 3000;
  * Sixty connections that say the same small thing over HTTP, each again as soon as it is answered. Alone it takes a millisecond
  * or two; together they must not take every turn of the event loop.
  */
-export function floods(): readonly DearRequest[] {
+export function floods(): readonly ExpensiveRequest[] {
   return [
     flood("texts that are hardly base64", "/v3/kv/put", `{"key":"${"\\n".repeat(8000)}!"}`),
     flood("transactions of empty compares", "/v3/kv/txn", `{"compare":[${"{},".repeat(5400)}{}]}`),
@@ -17,7 +17,7 @@ export function floods(): readonly DearRequest[] {
   ];
 }
 
-function flood(name: string, path: string, body?: string): DearRequest {
+function flood(name: string, path: string, body?: string): ExpensiveRequest {
   return {
     name: `${String(CONNECTIONS)} connections with ${name}`,
     async send(_client, url) {
@@ -25,7 +25,7 @@ function flood(name: string, path: string, body?: string): DearRequest {
       const statuses = new Set<number | undefined>();
       const endMs = performance.now() + FLOOD_MS;
       const repeat = async (): Promise<void> => {
-        while (performance.now() < endMs) statuses.add(await statusOf(new URL(path, url), agent, body));
+        while (performance.now() < endMs) statuses.add(await requestStatus(new URL(path, url), agent, body));
       };
       await Promise.race([Promise.all(Array.from({ length: CONNECTIONS }, repeat)), sleep(2 * FLOOD_MS)]);
       agent.destroy();
@@ -34,7 +34,7 @@ function flood(name: string, path: string, body?: string): DearRequest {
   };
 }
 
-function statusOf(url: URL, agent: Agent, body: string | undefined): Promise<number | undefined> {
+function requestStatus(url: URL, agent: Agent, body: string | undefined): Promise<number | undefined> {
   return new Promise((resolve) => {
     const exchange = request(url, { agent, method: body === undefined ? "GET" : "POST" }, (response) => {
       response.resume();

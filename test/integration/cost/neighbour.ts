@@ -2,15 +2,15 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import { EtcdClient } from "../../support/etcd-client.ts";
 
 /** How far apart its calls begin, and how long it goes on after the request: what comes later may still be held up by it. */
-const EVERY_MS = 20;
-const AFTER_MS = 500;
+const INTERVAL_MS = 20;
+const LINGER_MS = 500;
 const TIMEOUT_MS = 120_000;
 
 /**
  * A client that minds its own business: it puts and gets a key through each member in turn, and measures how long it waits. It has
  * a thread of its own, so that only the servers can keep it waiting.
  */
-export class Neighbour {
+export class LatencyProbe {
   readonly #worker: Worker;
 
   constructor(urls: readonly string[]) {
@@ -34,16 +34,17 @@ if (!isMainThread && parentPort) {
   const clients = (workerData as readonly string[]).map((url) => new EtcdClient(url));
   const calls: Promise<void>[] = [];
   let longestMs = 0;
-  const call = async (at: number): Promise<void> => {
-    const client = clients[at % clients.length] as EtcdClient;
+  const call = async (index: number): Promise<void> => {
+    const client = clients[index % clients.length] as EtcdClient;
     const startMs = performance.now();
     const key = Buffer.from("neighbour");
-    const answer = at % 2 === 0 ? client.put("neighbour", String(at), TIMEOUT_MS) : client.range({ key }, TIMEOUT_MS);
+    const response =
+      index % 2 === 0 ? client.put("neighbour", String(index), TIMEOUT_MS) : client.range({ key }, TIMEOUT_MS);
     // A call that fails has waited for that long, too.
-    await answer.catch(() => undefined);
+    await response.catch(() => undefined);
     longestMs = Math.max(longestMs, performance.now() - startMs);
   };
-  const timer = setInterval(() => calls.push(call(calls.length)), EVERY_MS);
+  const timer = setInterval(() => calls.push(call(calls.length)), INTERVAL_MS);
   port.once("message", () => {
     setTimeout(() => {
       clearInterval(timer);
@@ -51,6 +52,6 @@ if (!isMainThread && parentPort) {
         port.postMessage(longestMs);
         for (const client of clients) client.close();
       });
-    }, AFTER_MS);
+    }, LINGER_MS);
   });
 }

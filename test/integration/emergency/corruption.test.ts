@@ -23,8 +23,10 @@ async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; d
   const leader = await cluster.leader();
   const damaged = cluster.members.find((member) => member !== leader) ?? leader;
   await waitUntil("the follower has it all", async () => {
-    const [all, has] = await Promise.all([leader.client.status(), damaged.client.status()]);
-    return all.header !== undefined && has.header?.revision === all.header.revision ? true : undefined;
+    const [leaderStatus, followerStatus] = await Promise.all([leader.client.status(), damaged.client.status()]);
+    return leaderStatus.header !== undefined && followerStatus.header?.revision === leaderStatus.header.revision
+      ? true
+      : undefined;
   });
   const id = (await damaged.client.status()).header?.memberId ?? 0n;
   await damaged.stop();
@@ -38,8 +40,8 @@ test("a member whose data is another raises the alarm, and keys are served no mo
   await damaged.ready();
   const leader = await cluster.leader();
   const { alarms } = await waitUntil("the alarm", async () => {
-    const answer = await leader.client.call(Maintenance.method.alarm, { action: AlarmAction.GET });
-    return answer.alarms.length > 0 ? answer : undefined;
+    const response = await leader.client.call(Maintenance.method.alarm, { action: AlarmAction.GET });
+    return response.alarms.length > 0 ? response : undefined;
   });
   expect(alarms).toMatchObject([{ alarm: AlarmType.CORRUPT, memberID: id }]);
   for (const member of cluster.members) {

@@ -9,11 +9,11 @@ import { waitUntil } from "../../support/wait-until.ts";
 /** Three members; those named, or all, have a bug that keeps them from applying a put of "poison". */
 async function clusterWithBug(member?: string): Promise<Cluster> {
   const { command, ...binary } = serverBinary("source");
-  const plant = `file://${join(repositoryRoot, "test/support/planted-failure.ts")}`;
+  const preloadUrl = `file://${join(repositoryRoot, "test/support/planted-failure.ts")}`;
   const [node, ...rest] = command;
-  const planted = member === undefined ? plant : `${plant}?member=${member}`;
+  const memberPreloadUrl = member === undefined ? preloadUrl : `${preloadUrl}?member=${member}`;
   const cluster = await Cluster.create({
-    binary: { ...binary, command: [node, "--import", planted, ...rest] },
+    binary: { ...binary, command: [node, "--import", memberPreloadUrl, ...rest] },
     size: 3,
   });
   onTestFinished(() => cluster.destroy());
@@ -25,14 +25,14 @@ async function clusterWithBug(member?: string): Promise<Cluster> {
 test("an entry that no member can apply changes nothing, is answered so, and all go on, also after a restart", async () => {
   const cluster = await clusterWithBug();
   const { client } = cluster.member(0);
-  const refused: unknown = await client.put("poison", "1").catch((error: unknown) => error);
-  expect(details(refused)).toContain("cannot be applied because of a bug");
+  const rejection: unknown = await client.put("poison", "1").catch((error: unknown) => error);
+  expect(details(rejection)).toContain("cannot be applied because of a bug");
   await client.put("b", "2");
   expect(cluster.members.every((member) => member.isRunning)).toBe(true);
-  const errorsOf = async (): Promise<readonly string[][]> =>
+  const statusErrors = async (): Promise<readonly string[][]> =>
     Promise.all(cluster.members.map(async (member) => (await member.client.status()).errors));
   await waitUntil("all say so", async () =>
-    (await errorsOf()).every(([error = ""]) => /entry \d+ could not be applied/.test(error)) ? true : undefined,
+    (await statusErrors()).every(([error = ""]) => /entry \d+ could not be applied/.test(error)) ? true : undefined,
   );
   for (const member of cluster.members) await member.kill();
   await cluster.start();
@@ -46,11 +46,11 @@ test("a member that is alone with it ends and has written nothing of it, and the
   const { client } = cluster.member(0);
   // Through whoever leads then, if it was the one that ends.
   await waitUntil("the key is written", () => client.put("poison", "1").catch(() => undefined), { timeoutMs: 60_000 });
-  const odd = cluster.member(1);
-  await odd.ended();
-  expect(odd.lastLog()).toMatch(/the other members applied entry \d+, but this member failed to apply it/);
+  const faultyMember = cluster.member(1);
+  await faultyMember.ended();
+  expect(faultyMember.lastLog()).toMatch(/the other members applied entry \d+, but this member failed to apply it/);
   await waitUntil("the others go on", () => client.put("b", "2").catch(() => undefined));
-  odd.start();
-  await odd.ended();
-  expect(odd.lastLog()).toMatch(/the other members applied entry \d+/);
+  faultyMember.start();
+  await faultyMember.ended();
+  expect(faultyMember.lastLog()).toMatch(/the other members applied entry \d+/);
 });

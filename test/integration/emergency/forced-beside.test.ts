@@ -2,23 +2,26 @@ import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-const REFUTED = "a peer reports this member as removed, but the majority does not";
+const DISPUTED_REMOVAL_LOG = "a peer reports this member as removed, but the majority does not";
 
 test("--force-new-cluster is refused on a former leader whose log is longer, and older, than a running member's", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
-  const former = await cluster.leader();
-  const [holder, lost] = cluster.members.filter((member) => member !== former) as [ClusterMember, ClusterMember];
-  await Promise.all([holder.kill(), lost.kill()]);
-  await Promise.allSettled(Array.from({ length: 50 }, () => former.client.put("never committed", "", 500)));
-  await former.kill();
-  for (const member of [holder, lost]) member.start();
-  await holder.ready();
-  await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
+  const formerLeader = await cluster.leader();
+  const [survivor, lost] = cluster.members.filter((member) => member !== formerLeader) as [
+    ClusterMember,
+    ClusterMember,
+  ];
+  await Promise.all([survivor.kill(), lost.kill()]);
+  await Promise.allSettled(Array.from({ length: 50 }, () => formerLeader.client.put("never committed", "", 500)));
+  await formerLeader.kill();
+  for (const member of [survivor, lost]) member.start();
+  await survivor.ready();
+  await expect.poll(() => survivor.client.put("acknowledged", "")).toBeDefined();
   await lost.kill();
-  former.start("--force-new-cluster");
-  await expect(former.ready()).rejects.toThrow("use the flag on that member instead");
+  formerLeader.start("--force-new-cluster");
+  await expect(formerLeader.ready()).rejects.toThrow("use the flag on that member instead");
 });
 
 test("--force-new-cluster is refused beside a majority; one that was out of reach can be restarted one by one, and after it in a blackout", async () => {
@@ -37,7 +40,7 @@ test("--force-new-cluster is refused beside a majority; one that was out of reac
   forced.start("--force-new-cluster");
   await forced.ready();
   for (const member of [second, third]) member.signal("SIGCONT");
-  await Promise.all([second, third].map((member) => member.logged(REFUTED, 20_000)));
+  await Promise.all([second, third].map((member) => member.logged(DISPUTED_REMOVAL_LOG, 20_000)));
   await second.kill();
   // Longer than a member without a leader has patience.
   await new Promise((resolve) => setTimeout(resolve, 6000));

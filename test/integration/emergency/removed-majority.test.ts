@@ -13,7 +13,7 @@ async function kill(members: readonly ClusterMember[]): Promise<void> {
   await Promise.all(members.map((member) => member.kill()));
 }
 
-async function endAsRemoved(members: readonly ClusterMember[]): Promise<void> {
+async function expectExitAsRemoved(members: readonly ClusterMember[]): Promise<void> {
   await Promise.all(members.map((member) => member.ended()));
   for (const member of members) {
     expect(member.exit).toBe(0);
@@ -38,14 +38,14 @@ test("two of three that ended as removed and start first after a blackout elect 
   const driver = new MembershipDriver(cluster);
   await driver.promote(await driver.addLearner());
   start(removed);
-  await endAsRemoved(removed);
+  await expectExitAsRemoved(removed);
 
   await kill(cluster.members);
   start(removed);
   await Promise.all(removed.map((member) => member.logged("until they are reachable again", 20_000)));
   for (const { client } of removed) await expect(client.put("a second history", "", 2000)).rejects.toThrow();
   await cluster.start();
-  await endAsRemoved(removed);
+  await expectExitAsRemoved(removed);
 
   await kill(cluster.members);
   for (const { dataDir } of removed) rmSync(join(dataDir, "member", "removed.json"));

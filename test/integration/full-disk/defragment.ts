@@ -2,7 +2,7 @@ import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/cluster.ts";
 import { bytes, details } from "../../support/etcd-client.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
-import { fillUp, leaveInodes, makeRoom, mount } from "./small-disk.ts";
+import { fillDisk, leaveInodes, removeFiller, mount } from "./small-disk.ts";
 
 const DISK_MIB = 512;
 const KEYS = 6000;
@@ -11,30 +11,30 @@ const WRITERS = 16;
 const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
 /** A defragmentation finds no room for what it writes: its caller hears of it, and the member goes on. */
-export async function defragmentsWithoutRoom(cluster: Cluster, verdicts: Verdicts): Promise<void> {
-  const what = "a defragmentation without room";
+export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
+  const label = "a defragmentation without room";
   const member = cluster.member(0);
   mount(member, DISK_MIB);
   await cluster.start();
   await putAll(member);
   for (const leaveMib of [4, 1, 0]) {
-    fillUp(member, leaveMib);
-    const answer = await defragment(member);
-    const rest = `${String(leaveMib)} MiB left`;
-    verdicts.check(answer !== "done", `${what}, ${rest}: the caller is told: ${answer}`);
+    fillDisk(member, leaveMib);
+    const result = await defragment(member);
+    const freeSpace = `${String(leaveMib)} MiB left`;
+    verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller is told: ${result}`);
     await member.client.put(`after-${String(leaveMib)}`, VALUE);
-    verdicts.check(member.isRunning, `${what}, ${rest}: the member goes on and takes writes`);
-    makeRoom(member);
+    verdicts.check(member.isRunning, `${label}, ${freeSpace}: the member goes on and takes writes`);
+    removeFiller(member);
   }
   leaveInodes(member, 1);
-  const answer = await defragment(member);
-  verdicts.check(answer !== "done" && member.isRunning, `${what}, one inode left: the member goes on: ${answer}`);
+  const result = await defragment(member);
+  verdicts.check(result !== "done" && member.isRunning, `${label}, one inode left: the member goes on: ${result}`);
   leaveInodes(member, 10_000);
-  verdicts.check((await defragment(member)) === "done", `${what}: it succeeds once there is room`);
+  verdicts.check((await defragment(member)) === "done", `${label}: it succeeds once there is room`);
   await member.kill();
   await cluster.start();
   const { count } = await member.client.range({ key: bytes("\0"), rangeEnd: bytes("\0"), countOnly: true }, 30_000);
-  verdicts.check(Number(count) === KEYS + 3, `${what}: every key is there after a restart: ${String(count)}`);
+  verdicts.check(Number(count) === KEYS + 3, `${label}: every key is there after a restart: ${String(count)}`);
 }
 
 async function defragment(member: ClusterMember): Promise<string> {

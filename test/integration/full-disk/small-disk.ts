@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { ClusterMember } from "../../support/cluster.ts";
 
 export const MIB = 1024 * 1024;
-const FILLER = "somebody-elses-file";
+const FILLER_FILE = "somebody-elses-file";
 
 /** Data dirs that are mounted. */
 const mounted = new Set<string>();
@@ -39,11 +39,11 @@ export function freeMib({ dataDir }: ClusterMember): number {
 }
 
 /** Somebody else fills the disk up to a rest, while the member writes, too: in steps, as long as one fits. */
-export function fillUp(member: ClusterMember, leaveMib: number): void {
-  const file = openSync(join(member.dataDir, FILLER), "a");
-  const step = new Uint8Array(MIB / 4);
+export function fillDisk(member: ClusterMember, leaveMib: number): void {
+  const file = openSync(join(member.dataDir, FILLER_FILE), "a");
+  const chunk = new Uint8Array(MIB / 4);
   try {
-    while (freeMib(member) > leaveMib) writeSync(file, step);
+    while (freeMib(member) > leaveMib) writeSync(file, chunk);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
   } finally {
@@ -52,6 +52,6 @@ export function fillUp(member: ClusterMember, leaveMib: number): void {
 }
 
 /** And makes room again. */
-export function makeRoom({ dataDir }: ClusterMember): void {
-  rmSync(join(dataDir, FILLER), { force: true });
+export function removeFiller({ dataDir }: ClusterMember): void {
+  rmSync(join(dataDir, FILLER_FILE), { force: true });
 }

@@ -5,7 +5,7 @@ import type { Cluster, ClusterMember } from "../../support/cluster.ts";
 import { hashAgreement, hashText } from "../../support/hash-agreement.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { fillUp, freeMib, mount } from "./small-disk.ts";
+import { fillDisk, freeMib, mount } from "./small-disk.ts";
 
 const DISK_MIB = 400;
 /** What was received and what is made of it do not fit side by side: 64 MB each. */
@@ -14,38 +14,42 @@ const KEYS = 4000;
 const VALUE = "v".repeat(16 * 1024);
 const WRITERS = 16;
 /** Less than the database has, by far. */
-const LEFT_MIB = 24;
-const HANG_UPS = 12;
+const FREE_MIB = 24;
+const DISCONNECTING_CLIENTS = 12;
 
 /** Databases leave members whose disks have no room for them: to a follower that was away, to clients, to clients that hang up. */
-export async function streamsWithoutRoom(cluster: Cluster, verdicts: Verdicts): Promise<void> {
-  const what = "members without room for a copy of their database";
+export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
+  const label = "members without room for a copy of their database";
   for (const member of cluster.members.slice(0, 2)) mount(member, DISK_MIB);
-  const away = cluster.member(2);
-  mount(away, FOLLOWER_DISK_MIB);
+  const laggingFollower = cluster.member(2);
+  mount(laggingFollower, FOLLOWER_DISK_MIB);
   await cluster.start();
-  await away.kill();
+  await laggingFollower.kill();
   await putAll(cluster.member(0));
-  for (const member of cluster.members.slice(0, 2)) fillUp(member, LEFT_MIB);
-  away.start();
-  await away.logged("applied snapshot");
+  for (const member of cluster.members.slice(0, 2)) fillDisk(member, FREE_MIB);
+  laggingFollower.start();
+  await laggingFollower.logged("applied snapshot");
   const agreement = await hashAgreement(cluster.members);
-  verdicts.check(agreement.isEqual, `${what}: a follower that was away gets it ${hashText(agreement)}`);
+  verdicts.check(agreement.isEqual, `${label}: a follower that was away gets it ${hashText(agreement)}`);
   const leader = await cluster.leader();
   const file = join(cluster.folder, "saved.db");
-  verdicts.check((await save(leader, file)) === 0, `${what}: etcdctl snapshot save`);
-  const before = freeMib(leader);
-  const exits = await Promise.all(
-    Array.from({ length: HANG_UPS }, (_, i) => save(leader, `${file}.${String(i)}`, i * 40)),
+  verdicts.check((await save(leader, file)) === 0, `${label}: etcdctl snapshot save`);
+  const freeMibBefore = freeMib(leader);
+  const exitCodes = await Promise.all(
+    Array.from({ length: DISCONNECTING_CLIENTS }, (_, i) => save(leader, `${file}.${String(i)}`, i * 40)),
   );
-  await waitUntil("what was read for them is closed", () => (freeMib(leader) > before - 2 ? true : undefined), {});
+  await waitUntil(
+    "what was read for them is closed",
+    () => (freeMib(leader) > freeMibBefore - 2 ? true : undefined),
+    {},
+  );
   verdicts.check(
     true,
-    `${what}: ${String(exits.filter((exit) => exit !== 0).length)} clients hung up and left nothing`,
+    `${label}: ${String(exitCodes.filter((exitCode) => exitCode !== 0).length)} clients hung up and left nothing`,
   );
   verdicts.check(
     cluster.members.every(({ isRunning }) => isRunning),
-    `${what}: nobody ends`,
+    `${label}: nobody ends`,
   );
 }
 

@@ -4,21 +4,21 @@ import type { Random } from "../../../server/base/prng.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
-import { mutated } from "./mutate.ts";
+import { mutate } from "./mutate.ts";
 import { sampleMessage } from "./sample-message.ts";
-import { inParallel, Tally } from "./tally.ts";
+import { inParallel, FuzzStats } from "./tally.ts";
 
 const METHODS: readonly DescMethod[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election].flatMap(
   ({ methods }) => methods,
 );
 /** What anybody may do while authentication is on, as at etcd: sent only if it cannot be read. */
-const UNGUARDED = new Set(["LeaseGrant", "LeaseKeepAlive", "Alarm", "Lock", "Campaign", "Authenticate"]);
-const WIDTH = 64;
+const UNAUTHENTICATED_METHODS = new Set(["LeaseGrant", "LeaseKeepAlive", "Alarm", "Lock", "Campaign", "Authenticate"]);
+const CONCURRENCY = 64;
 /** A stream that goes on has answered all that it has to by then. */
 const STREAM_MS = 30;
 const TIMEOUT_MS = 20_000;
 /** Headers that a client should not send; one call in so many has one of them. */
-const ODD_HEADERS: readonly Readonly<Record<string, string>>[] = [
+const UNUSUAL_HEADERS: readonly Readonly<Record<string, string>>[] = [
   { "grpc-timeout": "-1S" },
   { "grpc-timeout": "99999999H" },
   { "grpc-timeout": "1n" },
@@ -33,37 +33,38 @@ const ODD_HEADERS: readonly Readonly<Record<string, string>>[] = [
   { "content-type": "application/grpc+json" },
   { "content-type": "text/plain" },
 ];
-const ODD_HEADER = 8;
+const UNUSUAL_HEADER_ONE_IN = 8;
 /** One in so many has a frame around its message that lies. */
-const LYING_FRAME = 10;
+const CORRUPT_FRAME_ONE_IN = 10;
 
 /** Calls every method with messages that are wrong in some way, over gRPC's frames. */
-export async function fuzzGrpc(url: string, count: number, random: Random): Promise<Tally> {
-  const tally = new Tally();
+export async function fuzzGrpc(url: string, count: number, random: Random): Promise<FuzzStats> {
+  const stats = new FuzzStats();
   let session: ClientHttp2Session | undefined;
-  const usable = (): ClientHttp2Session => {
+  const openSession = (): ClientHttp2Session => {
     if (session && !session.closed && !session.destroyed) return session;
     session = connect(url);
     session.on("error", () => undefined);
     return session;
   };
-  await inParallel(count, WIDTH, async () => {
+  await inParallel(count, CONCURRENCY, async () => {
     const method = METHODS[random.below(METHODS.length)];
     if (!method) return;
-    const body = mutated(toBinary(method.input, sampleMessage(method.input, random)), random);
-    if (UNGUARDED.has(method.name) && isMessage(method, body)) {
-      tally.leftOut++;
+    const body = mutate(toBinary(method.input, sampleMessage(method.input, random)), random);
+    if (UNAUTHENTICATED_METHODS.has(method.name) && isDecodable(method, body)) {
+      stats.skipped++;
       return;
     }
-    tally.sent++;
-    const odd = random.below(ODD_HEADER) === 0 ? ODD_HEADERS[random.below(ODD_HEADERS.length)] : undefined;
-    await call(usable(), { method, frame: framed(body, random), headers: odd ?? {} }, tally);
+    stats.sent++;
+    const extraHeaders =
+      random.below(UNUSUAL_HEADER_ONE_IN) === 0 ? UNUSUAL_HEADERS[random.below(UNUSUAL_HEADERS.length)] : undefined;
+    await call(openSession(), { method, frame: frameMessage(body, random), headers: extraHeaders ?? {} }, stats);
   });
   session?.destroy();
-  return tally;
+  return stats;
 }
 
-function isMessage({ input }: DescMethod, body: Uint8Array): boolean {
+function isDecodable({ input }: DescMethod, body: Uint8Array): boolean {
   try {
     fromBinary(input, body);
     return true;
@@ -72,11 +73,11 @@ function isMessage({ input }: DescMethod, body: Uint8Array): boolean {
   }
 }
 
-function framed(body: Uint8Array, random: Random): Buffer {
+function frameMessage(body: Uint8Array, random: Random): Buffer {
   const frame = Buffer.alloc(5 + body.length);
   frame.writeUInt32BE(body.length, 1);
   frame.set(body, 5);
-  return random.below(LYING_FRAME) === 0 ? Buffer.from(mutated(frame, random)) : frame;
+  return random.below(CORRUPT_FRAME_ONE_IN) === 0 ? Buffer.from(mutate(frame, random)) : frame;
 }
 
 interface Call {
@@ -85,22 +86,26 @@ interface Call {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-function call(session: ClientHttp2Session, { method, frame, headers: odd }: Call, tally: Tally): Promise<void> {
+function call(
+  session: ClientHttp2Session,
+  { method, frame, headers: extraHeaders }: Call,
+  stats: FuzzStats,
+): Promise<void> {
   return new Promise((resolve) => {
     const stream = session.request({
       ":method": "POST",
       ":path": `/${method.parent.typeName}/${method.name}`,
       "content-type": "application/grpc",
       te: "trailers",
-      ...odd,
+      ...extraHeaders,
     });
-    const isEndless = method.methodKind !== "unary";
+    const isStreaming = method.methodKind !== "unary";
     const timer = setTimeout(
       () => {
-        if (!isEndless) tally.unanswered++;
+        if (!isStreaming) stats.unanswered++;
         stream.close(constants.NGHTTP2_CANCEL);
       },
-      isEndless ? STREAM_MS : TIMEOUT_MS,
+      isStreaming ? STREAM_MS : TIMEOUT_MS,
     );
     let status = "cut";
     stream.on("response", (headers) => {
@@ -112,7 +117,7 @@ function call(session: ClientHttp2Session, { method, frame, headers: odd }: Call
     stream.on("error", () => undefined);
     stream.on("close", () => {
       clearTimeout(timer);
-      tally.onAnswer(status);
+      stats.recordOutcome(status);
       resolve();
     });
     stream.resume();

@@ -1,5 +1,5 @@
 import { Agent, request } from "node:http";
-import type { Tally } from "./tally.ts";
+import type { FuzzStats } from "./tally.ts";
 
 const TIMEOUT_MS = 20_000;
 
@@ -15,37 +15,37 @@ export interface PlainRequest {
 export class PlainSender {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
   readonly #url: URL;
-  readonly #tally: Tally;
+  readonly #stats: FuzzStats;
 
-  constructor(url: string, tally: Tally) {
+  constructor(url: string, stats: FuzzStats) {
     this.#url = new URL(url);
-    this.#tally = tally;
+    this.#stats = stats;
   }
 
   /** Streams are left after `patienceMs`, whatever they have said. */
-  send({ method, path, headers = {}, body }: PlainRequest, patienceMs?: number): Promise<void> {
-    const tally = this.#tally;
-    tally.sent++;
+  send({ method, path, headers = {}, body }: PlainRequest, streamTimeoutMs?: number): Promise<void> {
+    const stats = this.#stats;
+    stats.sent++;
     return new Promise((resolve) => {
       let outcome = "cut";
       const { hostname, port } = this.#url;
-      const sent = request({ agent: this.#agent, hostname, port, method, path, headers });
+      const outgoing = request({ agent: this.#agent, hostname, port, method, path, headers });
       const timer = setTimeout(() => {
-        if (patienceMs === undefined) tally.unanswered++;
-        sent.destroy();
-      }, patienceMs ?? TIMEOUT_MS);
-      sent.on("response", (response) => {
+        if (streamTimeoutMs === undefined) stats.unanswered++;
+        outgoing.destroy();
+      }, streamTimeoutMs ?? TIMEOUT_MS);
+      outgoing.on("response", (response) => {
         outcome = `status ${String(response.statusCode)}`;
         response.on("error", () => undefined);
         response.resume();
       });
-      sent.on("error", () => undefined);
-      sent.on("close", () => {
+      outgoing.on("error", () => undefined);
+      outgoing.on("close", () => {
         clearTimeout(timer);
-        tally.onAnswer(outcome);
+        stats.recordOutcome(outcome);
         resolve();
       });
-      sent.end(body);
+      outgoing.end(body);
     });
   }
 

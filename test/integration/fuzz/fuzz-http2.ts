@@ -2,25 +2,25 @@ import { connect } from "node:net";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import { END_HEADERS, END_STREAM, FRAME, frame, callHeaders, PREFACE } from "../../support/http2-frames.ts";
-import { mutated } from "./mutate.ts";
-import { inParallel, Tally } from "./tally.ts";
+import { mutate } from "./mutate.ts";
+import { inParallel, FuzzStats } from "./tally.ts";
 
-const WIDTH = 48;
+const CONCURRENCY = 48;
 /** Whatever there is to say has been said by then. */
-const PATIENCE_MS = 15;
+const RESPONSE_WAIT_MS = 15;
 
 /** Opens connections whose first bytes are HTTP/2 with mistakes: in one frame, in all, or in the preface. */
-export async function fuzzHttp2(url: string, count: number, random: Random): Promise<Tally> {
-  const tally = new Tally();
+export async function fuzzHttp2(url: string, count: number, random: Random): Promise<FuzzStats> {
+  const stats = new FuzzStats();
   const { hostname, port } = new URL(url);
-  await inParallel(count, WIDTH, async () => {
-    tally.sent++;
-    tally.onAnswer(await converse(hostname, Number(port), conversation(random)));
+  await inParallel(count, CONCURRENCY, async () => {
+    stats.sent++;
+    stats.recordOutcome(await sendBytes(hostname, Number(port), mutatedFrames(random)));
   });
-  return tally;
+  return stats;
 }
 
-function conversation(random: Random): Uint8Array {
+function mutatedFrames(random: Random): Uint8Array {
   const frames = [
     frame(FRAME.settings, 0, 0, Buffer.from("000300000064", "hex")),
     frame(FRAME.headers, END_HEADERS, 1, callHeaders("/etcdserverpb.KV/Range")),
@@ -33,17 +33,20 @@ function conversation(random: Random): Uint8Array {
     frame(FRAME.reset, 0, 3, Buffer.from("00000008", "hex")),
     frame(FRAME.goAway, 0, 0, Buffer.alloc(8)),
   ];
-  const wrong = random.below(frames.length + 2);
-  if (wrong === frames.length) return mutated(concatBytes([PREFACE, ...frames]), random);
-  if (wrong > frames.length) return concatBytes([mutated(PREFACE, random), ...frames]);
-  return concatBytes([PREFACE, ...frames.map((bytes, at) => (at === wrong ? mutated(bytes, random) : bytes))]);
+  const mutatedIndex = random.below(frames.length + 2);
+  if (mutatedIndex === frames.length) return mutate(concatBytes([PREFACE, ...frames]), random);
+  if (mutatedIndex > frames.length) return concatBytes([mutate(PREFACE, random), ...frames]);
+  return concatBytes([
+    PREFACE,
+    ...frames.map((bytes, index) => (index === mutatedIndex ? mutate(bytes, random) : bytes)),
+  ]);
 }
 
-function converse(host: string, port: number, bytes: Uint8Array): Promise<string> {
+function sendBytes(host: string, port: number, bytes: Uint8Array): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
     let outcome = "silence";
-    const timer = setTimeout(() => socket.destroy(), PATIENCE_MS);
+    const timer = setTimeout(() => socket.destroy(), RESPONSE_WAIT_MS);
     socket.on("connect", () => socket.write(bytes));
     socket.on("data", () => {
       outcome = "answered";

@@ -2,11 +2,11 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { Random } from "../../../server/base/prng.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { PlainSender } from "./fuzz-http1.ts";
-import { mutated } from "./mutate.ts";
+import { mutate } from "./mutate.ts";
 import { sampleJson } from "./sample-message.ts";
-import { inParallel, Tally } from "./tally.ts";
+import { inParallel, FuzzStats } from "./tally.ts";
 
-const WIDTH = 32;
+const CONCURRENCY = 32;
 const STREAM_MS = 30;
 /** Methods by their path; those that anybody may use to change something are left to the other kinds. */
 const PATHS: readonly (readonly [path: string, method: DescMethod])[] = [
@@ -35,7 +35,7 @@ const PATHS: readonly (readonly [path: string, method: DescMethod])[] = [
   ["auth/role/grant", Auth.method.roleGrantPermission],
 ];
 /** Texts that are put into the middle of one. */
-const PIECES = [
+const FRAGMENTS = [
   "[".repeat(5000),
   '{"a":'.repeat(2000),
   "1e999",
@@ -49,25 +49,25 @@ const PIECES = [
 ];
 
 /** Posts JSON that is wrong in some way to the gateway. */
-export async function fuzzJson(url: string, count: number, random: Random): Promise<Tally> {
-  const tally = new Tally();
-  const sender = new PlainSender(url, tally);
-  await inParallel(count, WIDTH, async () => {
+export async function fuzzJson(url: string, count: number, random: Random): Promise<FuzzStats> {
+  const stats = new FuzzStats();
+  const sender = new PlainSender(url, stats);
+  await inParallel(count, CONCURRENCY, async () => {
     const [path, method] = PATHS[random.below(PATHS.length)] ?? [];
     if (path === undefined || !method) return;
     const text = Buffer.from(JSON.stringify(sampleJson(method.input, random, 0)));
-    const body = random.below(5) === 0 ? withPiece(text, random) : mutated(text, random);
+    const body = random.below(5) === 0 ? insertFragment(text, random) : mutate(text, random);
     await sender.send(
       { method: "POST", path: `/v3/${path}`, body },
       method.methodKind === "unary" ? undefined : STREAM_MS,
     );
   });
   sender.close();
-  return tally;
+  return stats;
 }
 
-function withPiece(text: Buffer, random: Random): Buffer {
-  const at = random.below(text.length + 1);
-  const piece = Buffer.from(PIECES[random.below(PIECES.length)] ?? "");
-  return Buffer.concat([text.subarray(0, at), piece, text.subarray(at)]);
+function insertFragment(text: Buffer, random: Random): Buffer {
+  const offset = random.below(text.length + 1);
+  const fragment = Buffer.from(FRAGMENTS[random.below(FRAGMENTS.length)] ?? "");
+  return Buffer.concat([text.subarray(0, offset), fragment, text.subarray(offset)]);
 }

@@ -5,12 +5,12 @@ import { EntryType, MessageType, type Message } from "../../../server/proto/raft
 import { makeMessage } from "../../../server/raft/make-message.ts";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
 import { PlainSender, type PlainRequest } from "./fuzz-http1.ts";
-import { mutated } from "./mutate.ts";
-import { inParallel, Tally } from "./tally.ts";
+import { mutate } from "./mutate.ts";
+import { inParallel, FuzzStats } from "./tally.ts";
 
-const WIDTH = 32;
+const CONCURRENCY = 32;
 const STREAM_MS = 30;
-const STRANGER: NodeId = 99n;
+const UNKNOWN_PEER_ID: NodeId = 99n;
 const TYPES = [
   MessageType.Heartbeat,
   MessageType.App,
@@ -25,24 +25,24 @@ export async function fuzzPeer(
   { selfId, clusterId }: { readonly selfId: NodeId; readonly clusterId: ClusterId },
   count: number,
   random: Random,
-): Promise<Tally> {
-  const tally = new Tally();
-  const sender = new PlainSender(url, tally);
+): Promise<FuzzStats> {
+  const stats = new FuzzStats();
+  const sender = new PlainSender(url, stats);
   const headers = raftHeaders({
-    selfId: STRANGER,
+    selfId: UNKNOWN_PEER_ID,
     clusterId,
     etcdVersion: "3.6.16",
     localPeerUrls: ["http://127.0.0.1:9"],
   });
-  await inParallel(count, WIDTH, async () => {
-    const raft = mutated(encodeMessage(sampleRaftMessage(selfId, random)), random);
+  await inParallel(count, CONCURRENCY, async () => {
+    const raft = mutate(encodeMessage(sampleRaftMessage(selfId, random)), random);
     const requests: readonly (() => PlainRequest)[] = [
       () => ({ method: "POST", path: "/raft", headers, body: raft }),
       () => ({ method: "POST", path: "/raft", headers, body: raft }),
       () => ({ method: "POST", path: "/raft/snapshot", headers, body: snapshotBody(raft, random) }),
-      () => ({ method: "POST", path: "/leases", body: mutated(Buffer.from("0807", "hex"), random) }),
-      () => ({ method: "POST", path: "/leases/internal", body: mutated(Buffer.from("0a0408071001", "hex"), random) }),
-      () => ({ method: "GET", path: "/members/hashkv", body: mutated(Buffer.from('{"revision":1}'), random) }),
+      () => ({ method: "POST", path: "/leases", body: mutate(Buffer.from("0807", "hex"), random) }),
+      () => ({ method: "POST", path: "/leases/internal", body: mutate(Buffer.from("0a0408071001", "hex"), random) }),
+      () => ({ method: "GET", path: "/members/hashkv", body: mutate(Buffer.from('{"revision":1}'), random) }),
       () => ({ method: "POST", path: `/members/promote/${mutatedText("12345", random)}`, body: new Uint8Array() }),
       () => ({
         method: "GET",
@@ -54,13 +54,13 @@ export async function fuzzPeer(
       () => ({ method: "POST", path: "/raft", headers: brokenHeaders(headers, random), body: raft }),
       () => ({ method: "GET", path: "/version", body: new Uint8Array() }),
     ];
-    const made = requests[random.below(requests.length)]?.();
-    if (!made) return;
-    if (made.path.startsWith("/raft") && isReadable(raft)) tally.leftOut++;
-    else await sender.send(made, made.path.startsWith("/raft/s") ? STREAM_MS : undefined);
+    const request = requests[random.below(requests.length)]?.();
+    if (!request) return;
+    if (request.path.startsWith("/raft") && isDecodable(raft)) stats.skipped++;
+    else await sender.send(request, request.path.startsWith("/raft/s") ? STREAM_MS : undefined);
   });
   sender.close();
-  return tally;
+  return stats;
 }
 
 function sampleRaftMessage(to: NodeId, random: Random): Message {
@@ -69,7 +69,7 @@ function sampleRaftMessage(to: NodeId, random: Random): Message {
   return makeMessage({
     type,
     to,
-    from: STRANGER,
+    from: UNKNOWN_PEER_ID,
     term: random.below(5),
     logTerm: 1,
     index: random.below(100),
@@ -85,7 +85,7 @@ function snapshotBody(message: Uint8Array, random: Random): Uint8Array {
   return Buffer.concat([length, message, Buffer.alloc(random.below(64), 1)]);
 }
 
-function isReadable(bytes: Uint8Array): boolean {
+function isDecodable(bytes: Uint8Array): boolean {
   try {
     decodeMessage(bytes);
     return true;
@@ -102,5 +102,5 @@ function brokenHeaders(headers: Readonly<Record<string, string>>, random: Random
 
 /** Such as Node's client lets pass. */
 function mutatedText(text: string, random: Random): string {
-  return encodeURIComponent(Buffer.from(mutated(Buffer.from(text), random)).toString("latin1")).slice(0, 200);
+  return encodeURIComponent(Buffer.from(mutate(Buffer.from(text), random)).toString("latin1")).slice(0, 200);
 }

@@ -42,7 +42,7 @@ export class GuardedMember {
 
   /** All that may not change, as text: data, leases, members, alarms, users, roles. */
   async state(): Promise<string> {
-    const answers = [
+    const responses = [
       [KV.method.range, await this.#call(KV.method.range, { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) })],
       [Maintenance.method.hashKV, await this.#call(Maintenance.method.hashKV, {})],
       [Maintenance.method.alarm, await this.#call(Maintenance.method.alarm, {})],
@@ -53,7 +53,7 @@ export class GuardedMember {
       [Auth.method.roleList, await this.#call(Auth.method.roleList, {})],
     ] as const;
     return (
-      answers
+      responses
         .map(([method, message]) => JSON.stringify(toJson(method.output as DescMessage, message)))
         .join("\n")
         // Who leads may have been elected anew; that is no change of what is stored.
@@ -76,14 +76,14 @@ export class GuardedMember {
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
   ): Promise<MessageShape<O>> {
-    const token = await this.#raw(Auth.method.authenticate, { name: "root", password: PASSWORD }).then(
-      (answer) => answer.token,
+    const token = await this.#unaryCall(Auth.method.authenticate, { name: "root", password: PASSWORD }).then(
+      (response) => response.token,
       () => undefined,
     );
-    return this.#raw(method, request, token);
+    return this.#unaryCall(method, request, token);
   }
 
-  #raw<I extends DescMessage, O extends DescMessage>(
+  #unaryCall<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     token?: string,

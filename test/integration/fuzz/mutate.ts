@@ -2,7 +2,7 @@ import { concatBytes } from "../../../server/base/bytes.ts";
 import type { Random } from "../../../server/base/prng.ts";
 
 /** Numbers at which decoders go wrong: lengths, counts and signs. */
-const TELLING = [
+const BOUNDARY_VALUES = [
   "00",
   "01",
   "7f",
@@ -21,8 +21,8 @@ type Change = (bytes: Uint8Array, random: Random) => Uint8Array;
 
 const flipBit: Change = (bytes, random) => {
   const changed = bytes.slice();
-  const at = random.below(Math.max(1, bytes.length));
-  changed[at] = (changed[at] ?? 0) ^ (1 << random.below(8));
+  const offset = random.below(Math.max(1, bytes.length));
+  changed[offset] = (changed[offset] ?? 0) ^ (1 << random.below(8));
   return changed;
 };
 const setByte: Change = (bytes, random) => {
@@ -31,19 +31,19 @@ const setByte: Change = (bytes, random) => {
   return changed;
 };
 const insert: Change = (bytes, random) => {
-  const at = random.below(bytes.length + 1);
+  const offset = random.below(bytes.length + 1);
   const piece = Uint8Array.from({ length: 1 + random.below(8) }, () => random.below(256));
-  return concatBytes([bytes.subarray(0, at), piece, bytes.subarray(at)]);
+  return concatBytes([bytes.subarray(0, offset), piece, bytes.subarray(offset)]);
 };
-const insertTelling: Change = (bytes, random) => {
-  const at = random.below(bytes.length + 1);
-  const piece = Buffer.from(TELLING[random.below(TELLING.length)] ?? "", "hex");
-  return concatBytes([bytes.subarray(0, at), piece, bytes.subarray(at + random.below(2) * piece.length)]);
+const insertBoundaryValue: Change = (bytes, random) => {
+  const offset = random.below(bytes.length + 1);
+  const piece = Buffer.from(BOUNDARY_VALUES[random.below(BOUNDARY_VALUES.length)] ?? "", "hex");
+  return concatBytes([bytes.subarray(0, offset), piece, bytes.subarray(offset + random.below(2) * piece.length)]);
 };
-const cut: Change = (bytes, random) => bytes.slice(0, random.below(bytes.length + 1));
+const truncate: Change = (bytes, random) => bytes.slice(0, random.below(bytes.length + 1));
 const drop: Change = (bytes, random) => {
-  const at = random.below(bytes.length + 1);
-  return concatBytes([bytes.subarray(0, at), bytes.subarray(at + 1 + random.below(8))]);
+  const offset = random.below(bytes.length + 1);
+  return concatBytes([bytes.subarray(0, offset), bytes.subarray(offset + 1 + random.below(8))]);
 };
 const repeat: Change = (bytes, random) => {
   const from = random.below(bytes.length + 1);
@@ -55,12 +55,12 @@ const repeat: Change = (bytes, random) => {
   ]);
 };
 
-const CHANGES: readonly Change[] = [flipBit, setByte, insert, insertTelling, cut, drop, repeat];
+const CHANGES: readonly Change[] = [flipBit, setByte, insert, insertBoundaryValue, truncate, drop, repeat];
 
 /** A valid input made wrong, or not: one to four changes, each from the seed. */
-export function mutated(bytes: Uint8Array, random: Random): Uint8Array {
+export function mutate(bytes: Uint8Array, random: Random): Uint8Array {
   let changed = bytes;
-  for (let left = 1 + random.below(MAX_CHANGES); left > 0; left--) {
+  for (let remaining = 1 + random.below(MAX_CHANGES); remaining > 0; remaining--) {
     const change = CHANGES[random.below(CHANGES.length)];
     if (change) changed = change(changed, random);
   }

@@ -5,7 +5,7 @@ import type { Random } from "../../../server/base/prng.ts";
 /** Messages within messages, at most. */
 const MAX_DEPTH = 4;
 const INTEGERS = ["0", "1", "-1", "7", "1000", "9223372036854775807", "-9223372036854775808"];
-const TEXTS = ["", "a", "root", "http://127.0.0.1:9", "é\u{1f600}", "x".repeat(300)];
+const STRINGS = ["", "a", "root", "http://127.0.0.1:9", "é\u{1f600}", "x".repeat(300)];
 
 /** A valid message with some of its fields set, the rest left out. */
 export function sampleMessage(desc: DescMessage, random: Random): Message {
@@ -59,8 +59,8 @@ function pick(list: readonly string[], random: Random): string {
 }
 
 const SCALARS = new Map<ScalarType, (random: Random) => JsonValue>([
-  [ScalarType.STRING, (random) => pick(TEXTS, random)],
-  [ScalarType.BYTES, (random) => Buffer.from(pick(TEXTS, random)).toString("base64")],
+  [ScalarType.STRING, (random) => pick(STRINGS, random)],
+  [ScalarType.BYTES, (random) => Buffer.from(pick(STRINGS, random)).toString("base64")],
   [ScalarType.BOOL, (random) => random.below(2) === 1],
   [ScalarType.INT64, (random) => pick(INTEGERS, random)],
   [ScalarType.UINT64, (random) => pick(INTEGERS, random).replace("-", "")],

@@ -1,13 +1,13 @@
 /** What became of the inputs of one kind. */
-export class Tally {
+export class FuzzStats {
   sent = 0;
   /** Valid after all, and not to be sent: they could change something without anybody's right to do so. */
-  leftOut = 0;
+  skipped = 0;
   /** Not even the beginning of an answer in time. */
   unanswered = 0;
   readonly #outcomes = new Map<string, number>();
 
-  onAnswer(outcome: string): void {
+  recordOutcome(outcome: string): void {
     this.#outcomes.set(outcome, (this.#outcomes.get(outcome) ?? 0) + 1);
   }
 
@@ -16,18 +16,18 @@ export class Tally {
     const parts = [...this.#outcomes]
       .toSorted(([, a], [, b]) => b - a)
       .map(([outcome, count]) => `${outcome}: ${String(count)}`);
-    return `${String(this.sent)} sent, ${String(this.leftOut)} left out (${parts.join(", ")})`;
+    return `${String(this.sent)} sent, ${String(this.skipped)} left out (${parts.join(", ")})`;
   }
 }
 
 /** Runs `count` cases, so many at a time. */
-export async function inParallel(count: number, width: number, run: () => Promise<void>): Promise<void> {
-  let left = count;
+export async function inParallel(count: number, concurrency: number, run: () => Promise<void>): Promise<void> {
+  let remaining = count;
   const worker = async (): Promise<void> => {
-    while (left > 0) {
-      left--;
+    while (remaining > 0) {
+      remaining--;
       await run();
     }
   };
-  await Promise.all(Array.from({ length: width }, worker));
+  await Promise.all(Array.from({ length: concurrency }, worker));
 }

@@ -7,9 +7,9 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 /** More than all buffers on the way hold, so that a member which does not read it never sees what follows. */
-const REST = " ".repeat(300_000);
-const ELECTION = '{"name":"YQ=="}';
-const VERSION = "GET /version HTTP/1.1\r\nHost: a\r\n\r\n";
+const PADDING = " ".repeat(300_000);
+const ELECTION_BODY = '{"name":"YQ=="}';
+const VERSION_REQUEST = "GET /version HTTP/1.1\r\nHost: a\r\n\r\n";
 
 function post(path: string, body: string): string {
   return `POST /v3/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${String(body.length)}\r\n\r\n${body}`;
@@ -26,7 +26,7 @@ function frame(text: string): string {
 }
 
 /** Closes the sending side, and waits until the member has closed its own or has reset the connection. */
-function hangUp(socket: Socket): Promise<void> {
+function disconnect(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.end().once("close", () => resolve()));
 }
 
@@ -45,53 +45,53 @@ describe("with a running member", () => {
   }
 
   /** Sends the first text, and the second when an answer has come. */
-  async function converse(first: string, second = ""): Promise<{ socket: Socket; statuses: () => string[] }> {
+  async function sendRequests(first: string, second = ""): Promise<{ socket: Socket; statuses: () => string[] }> {
     const port = Number(new URL(cluster.member(0).clientUrl).port);
     const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true }).on("error", () => undefined);
     onTestFinished(() => void socket.destroy());
-    let answers = "";
-    socket.setEncoding("latin1").on("data", (text: string) => (answers += text));
+    let responses = "";
+    socket.setEncoding("latin1").on("data", (text: string) => (responses += text));
     socket.write(first, "latin1");
     if (second !== "") {
       await once(socket, "data");
       socket.write(second, "latin1");
     }
-    return { socket, statuses: () => answers.match(/(?<=HTTP\/1\.1 )\d+/g) ?? [] };
+    return { socket, statuses: () => responses.match(/(?<=HTTP\/1\.1 )\d+/g) ?? [] };
   }
 
   test.each([
-    ["a request with much behind it", post("kv/range", `{"key":"YQ=="}${REST}`), "200"],
-    ["a body that is no JSON", post("kv/put", `x ${REST}`), "400"],
+    ["a request with much behind it", post("kv/range", `{"key":"YQ=="}${PADDING}`), "200"],
+    ["a body that is no JSON", post("kv/put", `x ${PADDING}`), "400"],
     ["a body that is too large", post("kv/put", `{"key":"YQ==","value":"${"A".repeat(9_000_000)}"}`), "429"],
   ])("the connection serves on after %s", async (__, request, status) => {
-    const { statuses } = await converse(request, VERSION);
+    const { statuses } = await sendRequests(request, VERSION_REQUEST);
     await expect.poll(statuses).toEqual([status, "200"]);
   });
 
   test.each([
     ["a refused upgrade", upgrade("nothing"), "x"],
-    ["a WebSocket right behind a GET", VERSION.replace("version", "health") + upgrade("watch"), ""],
-    ["a stream of one request with much behind it", post("election/observe", ELECTION + REST), ""],
+    ["a WebSocket right behind a GET", VERSION_REQUEST.replace("version", "health") + upgrade("watch"), ""],
+    ["a stream of one request with much behind it", post("election/observe", ELECTION_BODY + PADDING), ""],
     [
       "a WebSocket for one request that is sent many at once",
       upgrade("election/observe"),
-      frame(ELECTION).repeat(20_000),
+      frame(ELECTION_BODY).repeat(20_000),
     ],
   ])("a client that hangs up leaves no socket: %s", async (__, first, second) => {
     const before = new Set(sockets());
     const added = (): readonly string[] => sockets().filter((socket) => !before.has(socket));
-    const { socket } = await converse(first, second);
-    await hangUp(socket);
+    const { socket } = await sendRequests(first, second);
+    await disconnect(socket);
     await expect.poll(added).toEqual([]);
   });
 
   test("requests before a half-close are answered, whenever it comes", async () => {
-    const probe = await converse(VERSION.replace("version", "health"));
-    await hangUp(probe.socket);
+    const probe = await sendRequests(VERSION_REQUEST.replace("version", "health"));
+    await disconnect(probe.socket);
     expect(probe.statuses()).toEqual(["200"]);
-    const { socket, statuses } = await converse(VERSION.repeat(60));
+    const { socket, statuses } = await sendRequests(VERSION_REQUEST.repeat(60));
     await once(socket, "data");
-    await hangUp(socket);
+    await disconnect(socket);
     expect(statuses()).toHaveLength(60);
   });
 });
@@ -99,13 +99,13 @@ describe("with a running member", () => {
 test("a probe that hangs up leaves no socket while the member waits for its cluster", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 2 });
   onTestFinished(() => cluster.destroy());
-  const lonely = cluster.member(0);
-  lonely.start();
+  const member = cluster.member(0);
+  member.start();
   const probe = await waitUntil("its client port is open", async () => {
-    const socket = connect(Number(new URL(lonely.clientUrl).port), "127.0.0.1").on("error", () => undefined);
+    const socket = connect(Number(new URL(member.clientUrl).port), "127.0.0.1").on("error", () => undefined);
     await once(socket, "connect");
     return socket.resume();
   });
-  probe.write(VERSION);
-  await hangUp(probe);
+  probe.write(VERSION_REQUEST);
+  await disconnect(probe);
 });

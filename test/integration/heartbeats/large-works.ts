@@ -8,15 +8,15 @@ import {
 import { bytes, type EtcdClient } from "../../support/etcd-client.ts";
 import { filledKey } from "../../support/fill-keys.ts";
 import { mebibytes } from "../../support/process-stats.ts";
-import { call, txn, type DearRequest } from "../cost/dear-requests.ts";
+import { call, txn, type ExpensiveRequest } from "../cost/dear-requests.ts";
 
 const TIMEOUT_MS = 120_000;
 const LOGINS = 300;
 
 /** What is dear because of so many filled keys, in its order. */
-export function largeWorks(keys: number): readonly DearRequest[] {
-  const some = { key: filledKey(0), rangeEnd: filledKey(keys / 20) };
-  const fifth = { key: filledKey(0), rangeEnd: filledKey(keys / 5) };
+export function largeWorkloads(keys: number): readonly ExpensiveRequest[] {
+  const comparedRange = { key: filledKey(0), rangeEnd: filledKey(keys / 20) };
+  const deletedRange = { key: filledKey(0), rangeEnd: filledKey(keys / 5) };
   const value = {
     target: Compare_CompareTarget.VALUE,
     result: Compare_CompareResult.NOT_EQUAL,
@@ -25,18 +25,18 @@ export function largeWorks(keys: number): readonly DearRequest[] {
   return [
     { name: "a snapshot", send: snapshot },
     txn(`8 compares of ${String(keys / 20)} values, and a put`, {
-      compare: Array.from({ length: 8 }, () => ({ ...some, ...value })),
+      compare: Array.from({ length: 8 }, () => ({ ...comparedRange, ...value })),
       success: [{ request: { case: "requestPut", value: { key: bytes("after") } } }],
     }),
-    call(`${String(keys / 5)} keys deleted`, (client) => client.call(KV.method.deleteRange, fifth, TIMEOUT_MS)),
-    call("a range over those", (client) => client.call(KV.method.range, fifth, TIMEOUT_MS)),
+    call(`${String(keys / 5)} keys deleted`, (client) => client.call(KV.method.deleteRange, deletedRange, TIMEOUT_MS)),
+    call("a range over those", (client) => client.call(KV.method.range, deletedRange, TIMEOUT_MS)),
   ];
 }
 
 /** It switches auth on, so it comes last. */
-export function logins(): DearRequest {
+export function logins(): ExpensiveRequest {
   return call(`${String(LOGINS)} logins at once`, async (client) => {
-    const [password, names] = ["secret", Array.from({ length: LOGINS }, (_, at) => `user ${String(at)}`)];
+    const [password, names] = ["secret", Array.from({ length: LOGINS }, (_, index) => `user ${String(index)}`)];
     await Promise.all(
       ["root", ...names].map((name) => client.call(Auth.method.userAdd, { name, password }, TIMEOUT_MS)),
     );

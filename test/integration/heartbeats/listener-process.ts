@@ -7,7 +7,7 @@ import { isLinkHeartbeat, MessageDecoder } from "../../../server/transport/messa
  * Opens a learner's stream to a leader and times the heartbeats on it. It is to be started by `fork`, with the stream's URL and
  * headers. It says "ready" at the first heartbeat, and answers every message with what it has heard since the last one.
  */
-export interface Heard {
+export interface HeartbeatStats {
   readonly longestGapMs: number;
   /** How long this process itself did not run at most: the machine stood still. */
   readonly ownDelayMs: number;
@@ -42,7 +42,7 @@ process.on("message", () => {
   // One that never ends counts, too.
   endGap();
   const ownDelayMs = Math.max(0, delay.max / NANOSECONDS_PER_MS - RESOLUTION_MS);
-  process.send?.({ longestGapMs, ownDelayMs, terms: terms.size } satisfies Heard);
+  process.send?.({ longestGapMs, ownDelayMs, terms: terms.size } satisfies HeartbeatStats);
   longestGapMs = 0;
   delay.reset();
 });

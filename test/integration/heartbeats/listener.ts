@@ -5,9 +5,9 @@ import { hexId } from "../../../server/base/ids.ts";
 import { Cluster } from "../../../server/proto/gen/rpc_pb.js";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
 import type { ClusterMember } from "../../support/cluster.ts";
-import { runFirst } from "../../support/run-first.ts";
+import { raisePriority } from "../../support/run-first.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import type { Heard } from "./listener-process.ts";
+import type { HeartbeatStats } from "./listener-process.ts";
 
 /** Nobody listens there: the learner never answers, so it is sent nothing but heartbeats. */
 const PEER_URL = "http://127.0.0.1:1";
@@ -32,15 +32,15 @@ export class Listener {
       JSON.stringify({ ...raftHeaders(identity), "X-Raft-To": hexId(header.memberId) }),
     ]);
     await once(child, "message", { signal: AbortSignal.timeout(30_000) });
-    if (child.pid !== undefined) runFirst(child.pid);
+    if (child.pid !== undefined) raisePriority(child.pid);
     return new Listener(child);
   }
 
   /** What it has heard since it was last asked. */
-  async ask(): Promise<Heard> {
-    const answer = once(this.#process, "message");
+  async takeStats(): Promise<HeartbeatStats> {
+    const response = once(this.#process, "message");
     this.#process.send("what have you heard?");
-    return ((await answer) as [Heard])[0];
+    return ((await response) as [HeartbeatStats])[0];
   }
 
   stop(): void {

@@ -3,20 +3,20 @@ import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/etcd-client.ts";
 import { GreedyHost, GREETING, rawCall, WEBSOCKET_REQUEST, type RawCall } from "../../support/greedy-host.ts";
 import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "../../support/http2-frames.ts";
-import type { DearRequest } from "../cost/dear-requests.ts";
+import type { ExpensiveRequest } from "../cost/dear-requests.ts";
 
 const FLOOD_MS = 3000;
 const WATCHERS = 18_000;
 
 /** Connections that send as fast as they can and read nothing, and then hang up. */
-export function unreadFloods(): readonly DearRequest[] {
+export function unreadFloods(): readonly ExpensiveRequest[] {
   const progress = rawCall(Watch.method.watch, { requestUnion: { case: "progressRequest", value: {} } });
   return [
     flood("requests for progress", (host) => {
-      host.call(1, 1, joined(Array.from({ length: 500_000 }, () => progress)));
+      host.call(1, 1, concatCalls(Array.from({ length: 500_000 }, () => progress)));
     }),
     flood("18,000 watchers that are cancelled", (host) => {
-      host.call(1, 1, joined(watchersCancelled()));
+      host.call(1, 1, concatCalls(createAndCancelWatchers()));
     }),
     flood("pings", (host) => {
       host.send(1, Buffer.concat([GREETING, Buffer.alloc(17_000_000, frame(FRAME.ping, 0, 0, new Uint8Array(8)))]));
@@ -25,8 +25,8 @@ export function unreadFloods(): readonly DearRequest[] {
       host.send(1, Buffer.concat([WEBSOCKET_REQUEST, Buffer.alloc(14_000_000, "89810000000020", "hex")]));
     }),
     flood("WebSocket messages of 7 MiB", (host) => {
-      const head = Buffer.from("81ff000000000070000000000000", "hex");
-      host.send(6, Buffer.concat([WEBSOCKET_REQUEST, head, Buffer.alloc(7 * 1024 * 1024, '"').fill("[", 0, 1)]));
+      const frameHeader = Buffer.from("81ff000000000070000000000000", "hex");
+      host.send(6, Buffer.concat([WEBSOCKET_REQUEST, frameHeader, Buffer.alloc(7 * 1024 * 1024, '"').fill("[", 0, 1)]));
     }),
     flood("calls that are reset at once", (host) => {
       host.send(1, resetCalls(100_000));
@@ -37,7 +37,7 @@ export function unreadFloods(): readonly DearRequest[] {
   ];
 }
 
-function flood(name: string, begin: (host: GreedyHost) => void): DearRequest {
+function flood(name: string, begin: (host: GreedyHost) => void): ExpensiveRequest {
   return {
     name: `unread: ${name}`,
     async send(_client, url) {
@@ -50,8 +50,8 @@ function flood(name: string, begin: (host: GreedyHost) => void): DearRequest {
   };
 }
 
-function watchersCancelled(): readonly RawCall[] {
-  const ids = Array.from({ length: WATCHERS }, (_, at) => BigInt(at + 1));
+function createAndCancelWatchers(): readonly RawCall[] {
+  const ids = Array.from({ length: WATCHERS }, (_, index) => BigInt(index + 1));
   const { watch } = Watch.method;
   const key = bytes("watched");
   return [
@@ -60,7 +60,7 @@ function watchersCancelled(): readonly RawCall[] {
   ];
 }
 
-function joined(requests: readonly RawCall[]): RawCall {
+function concatCalls(requests: readonly RawCall[]): RawCall {
   return { path: requests[0]?.path ?? "", body: Buffer.concat(requests.map((request) => request.body)) };
 }
 

@@ -16,30 +16,30 @@ function hold(options: Partial<HeldFilesOptions> = {}) {
 }
 
 test("tables and logs are held, and nothing else; a deleted one until the next look", async () => {
-  const { folder, files, opened } = hold();
+  const { folder, files, opened: listOpenFiles } = hold();
   await files.refresh();
   rmSync(join(folder, "000009.ldb"));
-  expect(opened()).toEqual(["000009.ldb (deleted)", "000010.log", "1000000.ldb"]);
+  expect(listOpenFiles()).toEqual(["000009.ldb (deleted)", "000010.log", "1000000.ldb"]);
   await files.refresh();
-  expect(opened()).toEqual(["000010.log", "1000000.ldb"]);
+  expect(listOpenFiles()).toEqual(["000010.log", "1000000.ldb"]);
   await files.stop();
-  expect(opened()).toEqual([]);
+  expect(listOpenFiles()).toEqual([]);
 });
 
 test("of too many the newest are held, and it looks by itself again and again", async () => {
-  const { folder, opened } = hold({ maxFiles: 2, refreshIntervalMs: 5 });
-  await expect.poll(opened).toEqual(["000010.log", "1000000.ldb"]);
+  const { folder, opened: listOpenFiles } = hold({ maxFiles: 2, refreshIntervalMs: 5 });
+  await expect.poll(listOpenFiles).toEqual(["000010.log", "1000000.ldb"]);
   writeFileSync(join(folder, "1000001.ldb"), "");
-  await expect.poll(opened).toEqual(["1000000.ldb", "1000001.ldb"]);
+  await expect.poll(listOpenFiles).toEqual(["1000000.ldb", "1000001.ldb"]);
 });
 
 test("nothing is held on a disk with little room, nor of a folder that is gone", async () => {
-  const tight = hold({ minFreeBytes: Infinity });
-  await tight.files.refresh();
-  expect(tight.opened()).toEqual([]);
-  const { folder, files, opened } = hold();
+  const lowSpace = hold({ minFreeBytes: Infinity });
+  await lowSpace.files.refresh();
+  expect(lowSpace.opened()).toEqual([]);
+  const { folder, files, opened: listOpenFiles } = hold();
   await files.refresh();
   rmSync(folder, { recursive: true });
   await files.refresh();
-  expect(opened()).toEqual([]);
+  expect(listOpenFiles()).toEqual([]);
 });

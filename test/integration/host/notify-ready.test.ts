@@ -15,18 +15,21 @@ function collectingLogger() {
 test.each([
   ["in the file system", () => join(tempFolder(), "notify")],
   ["with an abstract name", () => `@kvorum-test-${String(process.pid)}`],
-])("a service manager that listens %s is told once, and no child can speak for the member", async (_where, place) => {
-  const address = place();
-  const heard = await serviceManager(address);
-  vi.stubEnv("NOTIFY_SOCKET", address);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const { lines, logger } = collectingLogger();
-  await notifyReady(logger);
-  expect(await heard()).toBe("READY=1");
-  expect(process.env["NOTIFY_SOCKET"]).toBeUndefined();
-  await notifyReady(logger);
-  expect(lines).toEqual(["successfully notified init daemon"]);
-});
+])(
+  "a service manager that listens %s is told once, and no child can speak for the member",
+  async (_where, makeAddress) => {
+    const address = makeAddress();
+    const receivedMessage = await serviceManager(address);
+    vi.stubEnv("NOTIFY_SOCKET", address);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { lines, logger } = collectingLogger();
+    await notifyReady(logger);
+    expect(await receivedMessage()).toBe("READY=1");
+    expect(process.env["NOTIFY_SOCKET"]).toBeUndefined();
+    await notifyReady(logger);
+    expect(lines).toEqual(["successfully notified init daemon"]);
+  },
+);
 
 test("where nobody can tell the service manager, one line says so", async () => {
   vi.stubEnv("NOTIFY_SOCKET", "/nowhere/notify");

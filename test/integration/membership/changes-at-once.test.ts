@@ -12,7 +12,9 @@ const HEALTHY_AFTER_MS = 5500;
 const CALL_TIMEOUT_MS = 15_000;
 const { memberAdd, memberRemove } = ClusterService.method;
 
-async function started(size: number): Promise<{ readonly cluster: Cluster; readonly leaderFirst: ClusterMember[] }> {
+async function startCluster(
+  size: number,
+): Promise<{ readonly cluster: Cluster; readonly leaderFirst: ClusterMember[] }> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -28,35 +30,35 @@ async function idOf({ client }: ClusterMember): Promise<bigint> {
 test.each([2, 3])(
   "%d members are not all removed, however quickly that is asked for; who stays serves",
   async (size) => {
-    const { cluster, leaderFirst } = await started(size);
+    const { cluster, leaderFirst } = await startCluster(size);
     await leaderFirst[0]!.client.put("key", "value");
     const ids = await Promise.all(leaderFirst.map(idOf));
-    const asked = leaderFirst[0]!.client;
-    await Promise.allSettled(ids.map((ID) => asked.call(memberRemove, { ID }, CALL_TIMEOUT_MS)));
+    const leaderClient = leaderFirst[0]!.client;
+    await Promise.allSettled(ids.map((ID) => leaderClient.call(memberRemove, { ID }, CALL_TIMEOUT_MS)));
     const listed = await new MembershipDriver(cluster).list();
-    const staying = leaderFirst.filter((_, at) => listed.some(({ ID }) => ID === ids[at]));
-    expect(staying.length).toBeGreaterThan(0);
-    const { kvs } = await staying[0]!.client.range({ key: Buffer.from("key") });
+    const remaining = leaderFirst.filter((_, index) => listed.some(({ ID }) => ID === ids[index]));
+    expect(remaining.length).toBeGreaterThan(0);
+    const { kvs } = await remaining[0]!.client.range({ key: Buffer.from("key") });
     expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual(["value"]);
-    await staying[0]!.client.put("key", "again");
+    await remaining[0]!.client.put("key", "again");
   },
 );
 
 test.each([
   ["the leader", (members: readonly ClusterMember[]) => members[0]!],
-  ["a member each", (members: readonly ClusterMember[], at: number) => members[at]!],
-])("three members that are added at once through %s do not stop the others", async (_, through) => {
-  const { cluster, leaderFirst } = await started(3);
+  ["a member each", (members: readonly ClusterMember[], index: number) => members[index]!],
+])("three members that are added at once through %s do not stop the others", async (_, pickMember) => {
+  const { cluster, leaderFirst } = await startCluster(3);
   const ports = await freePorts(3);
-  const answers = await Promise.all(
-    ports.map((port, at) =>
-      through(leaderFirst, at)
+  const results = await Promise.all(
+    ports.map((port, index) =>
+      pickMember(leaderFirst, index)
         .client.call(memberAdd, { peerURLs: [`http://127.0.0.1:${String(port)}`] }, CALL_TIMEOUT_MS)
         .then(() => "added", details),
     ),
   );
   // Three that run are a quorum of five, and none of six.
-  expect(answers.filter((answer) => answer === "added").length, answers.join("; ")).toBe(2);
+  expect(results.filter((result) => result === "added").length, results.join("; ")).toBe(2);
   await cluster.member(0).client.put("after", "");
 });
 

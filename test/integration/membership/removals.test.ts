@@ -8,7 +8,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { timeLimit } from "../../support/time-limit.ts";
 
 /** An election takes one second at least, and a request that is lost ends after seven. */
-const SOON_MS = timeLimit(2000);
+const MAX_LATENCY_MS = timeLimit(2000);
 const CALL_TIMEOUT_MS = 12_000;
 /** Whoever is connected for less does not count when a removal is judged (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;
@@ -27,32 +27,36 @@ afterAll(() => cluster.destroy());
 
 const { memberRemove } = ClusterService.method;
 
-function remove(at: ClusterMember, id: bigint): Promise<unknown> {
-  return at.client.call(memberRemove, { ID: id }, CALL_TIMEOUT_MS);
+function remove(member: ClusterMember, id: bigint): Promise<unknown> {
+  return member.client.call(memberRemove, { ID: id }, CALL_TIMEOUT_MS);
 }
 
 /** Everybody writes all the time while something is done; says which writes at those who stay failed or took long. */
-async function lateWrites(staying: readonly ClusterMember[], run: () => Promise<unknown>): Promise<readonly string[]> {
-  const late: string[] = [];
-  const over = new AbortController();
+async function findSlowWrites(
+  remaining: readonly ClusterMember[],
+  run: () => Promise<unknown>,
+): Promise<readonly string[]> {
+  const slowWrites: string[] = [];
+  const stopWriters = new AbortController();
   const write = async ({ name, client }: ClusterMember): Promise<void> => {
-    while (!over.signal.aborted) {
+    while (!stopWriters.signal.aborted) {
       const startMs = performance.now();
       const failure = await client.put(name, "", CALL_TIMEOUT_MS).then(() => "", details);
-      const tookMs = performance.now() - startMs;
-      if (failure !== "" || tookMs > SOON_MS) late.push(`${name}: ${tookMs.toFixed()} ms ${failure}`);
+      const durationMs = performance.now() - startMs;
+      if (failure !== "" || durationMs > MAX_LATENCY_MS)
+        slowWrites.push(`${name}: ${durationMs.toFixed()} ms ${failure}`);
       await sleep(5);
     }
   };
-  const writers = staying.flatMap((member) => [write(member), write(member), write(member)]);
+  const writers = remaining.flatMap((member) => [write(member), write(member), write(member)]);
   try {
     await run();
     await sleep(500);
   } finally {
-    over.abort();
+    stopWriters.abort();
     await Promise.all(writers);
   }
-  return late;
+  return slowWrites;
 }
 
 async function forget(member: ClusterMember): Promise<void> {
@@ -63,29 +67,29 @@ async function forget(member: ClusterMember): Promise<void> {
 
 test("a leader and a follower that are removed at once are gone soon, and no write is lost on its way", async () => {
   const leader = await cluster.leader();
-  const [follower, ...staying] = cluster.members.filter((member) => member !== leader);
-  if (!follower || !staying[0]) throw new Error("there are five members");
+  const [follower, ...remaining] = cluster.members.filter((member) => member !== leader);
+  if (!follower || !remaining[0]) throw new Error("there are five members");
   const [leaderId, followerId] = [await driver.idOf(leader), await driver.idOf(follower)];
   const startMs = performance.now();
-  const late = await lateWrites(staying, () =>
-    Promise.all([remove(leader, leaderId), remove(staying[0] as ClusterMember, followerId)]),
+  const slowWrites = await findSlowWrites(remaining, () =>
+    Promise.all([remove(leader, leaderId), remove(remaining[0] as ClusterMember, followerId)]),
   );
-  expect(performance.now() - startMs).toBeLessThan(2 * SOON_MS);
-  expect(late).toEqual([]);
+  expect(performance.now() - startMs).toBeLessThan(2 * MAX_LATENCY_MS);
+  expect(slowWrites).toEqual([]);
   expect(await driver.list()).toHaveLength(3);
   await Promise.all([forget(leader), forget(follower)]);
 });
 
 test("a leader can be removed while an administrator moves its office elsewhere", async () => {
   const leader = await cluster.leader();
-  const staying = cluster.members.filter((member) => member !== leader);
-  const [leaderId, targetID] = [await driver.idOf(leader), await driver.idOf(staying[1] as ClusterMember)];
-  const late = await lateWrites(staying, () =>
+  const remaining = cluster.members.filter((member) => member !== leader);
+  const [leaderId, targetID] = [await driver.idOf(leader), await driver.idOf(remaining[1] as ClusterMember)];
+  const slowWrites = await findSlowWrites(remaining, () =>
     Promise.all([
       leader.client.call(Maintenance.method.moveLeader, { targetID }, CALL_TIMEOUT_MS),
       remove(leader, leaderId),
     ]),
   );
-  expect(late).toEqual([]);
+  expect(slowWrites).toEqual([]);
   expect(await driver.list()).toHaveLength(2);
 });

@@ -18,7 +18,7 @@ const DASHBOARD_LIBRARY = "github.com/grafana/grafonnet/gen/grafonnet-v10.0.0";
 
 /** One expression of etcd's alerts or dashboards. */
 export interface MixinExpression {
-  readonly of: string;
+  readonly origin: string;
   readonly text: string;
 }
 
@@ -45,7 +45,7 @@ export class Mixin {
     const { groups } = this.#render('(import "mixin.libsonnet").prometheusAlerts') as {
       readonly groups: readonly { readonly rules: readonly { readonly alert: string; readonly expr: string }[] }[];
     };
-    return groups.flatMap(({ rules }) => rules.map(({ alert, expr }) => ({ of: `alert ${alert}`, text: expr })));
+    return groups.flatMap(({ rules }) => rules.map(({ alert, expr }) => ({ origin: `alert ${alert}`, text: expr })));
   }
 
   /** Of the present dashboard and of the one for older Grafanas. */
@@ -55,9 +55,9 @@ export class Mixin {
     writeFileSync(join(library, "main.libsonnet"), QUERIES_ONLY);
     const config = '(import "config.libsonnet")._config';
     const variables = '{ datasource: { name: "datasource" }, cluster: { name: "cluster" } }';
-    const present = this.#render(`(import "dashboards/targets.libsonnet")(${variables}, ${config})`);
+    const current = this.#render(`(import "dashboards/targets.libsonnet")(${variables}, ${config})`);
     const older = this.#render('((import "mixin.libsonnet") + { _config+:: { grafana7x: true } }).grafanaDashboards');
-    return [...queriesIn(present, "dashboard"), ...queriesIn(older, "dashboard for Grafana 7")];
+    return [...queriesIn(current, "dashboard"), ...queriesIn(older, "dashboard for Grafana 7")];
   }
 
   #render(program: string): unknown {
@@ -66,6 +66,6 @@ export class Mixin {
   }
 }
 
-function queriesIn(value: unknown, of: string): readonly MixinExpression[] {
-  return expressionsIn(value, VARIABLES).map((text) => ({ of, text }));
+function queriesIn(value: unknown, origin: string): readonly MixinExpression[] {
+  return expressionsIn(value, VARIABLES).map((text) => ({ origin, text }));
 }

@@ -14,30 +14,30 @@ const KEY = "ns/x/uid/b/snapshot.db";
 const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/count-cipher-bytes.mjs")).href;
 
 test("the library's own cipher opens a backup that the built program has encrypted and read back", async () => {
-  const [store, work, identity] = [tempFolder(), tempFolder(), await generateIdentity()];
-  writeFileSync(join(work, "key.txt"), identity);
+  const [store, workFolder, identity] = [tempFolder(), tempFolder(), await generateIdentity()];
+  writeFileSync(join(workFolder, "key.txt"), identity);
   const { endpoint } = await snapshotMember();
   const countFile = join(tempFolder(), "cipher-bytes.json");
   const env = { ...process.env, NODE_OPTIONS: `--import=${COUNTER}`, CIPHER_BYTES_FILE: countFile };
   const args = [
     "backup-upload",
     `--store=file://${store}`,
-    `--encryption-key-file=${join(work, "key.txt")}`,
+    `--encryption-key-file=${join(workFolder, "key.txt")}`,
     `--key=${KEY}`,
     "--backup=b",
     "--cluster-uid=uid",
     "--external",
     `--endpoint=${endpoint}`,
-    `--work-folder=${work}`,
+    `--work-folder=${workFolder}`,
   ];
   await promisify(execFile)(join(repositoryRoot, "dist/bin/kvorum-operator"), args, { env });
   const decrypter = new Decrypter();
   decrypter.addIdentity(identity);
-  const plain = await decrypter.decrypt(readFileSync(join(store, KEY)));
-  expect(Buffer.compare(plain, goldenFile("snapshots/keys100.db"))).toBe(0);
+  const plaintext = await decrypter.decrypt(readFileSync(join(store, KEY)));
+  expect(Buffer.compare(plaintext, goldenFile("snapshots/keys100.db"))).toBe(0);
   // Both ciphers write the same bytes, so only the count shows that the build uses the native one.
   expect(JSON.parse(readFileSync(countFile, "utf8"))).toEqual({
-    createCipheriv: plain.length,
-    createDecipheriv: plain.length,
+    createCipheriv: plaintext.length,
+    createDecipheriv: plaintext.length,
   });
 });

@@ -11,28 +11,28 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 test("a rehearsal passes, and names a wrong hash and a member that cannot start", async () => {
-  const own = await ArchivedCluster.start(serverBinary("kvorum"));
-  await own.client.kv.put({ key: Buffer.from("a"), value: Buffer.from("1") });
-  const { key, revision, hashKV } = await own.backUp();
+  const cluster = await ArchivedCluster.start(serverBinary("kvorum"));
+  await cluster.client.kv.put({ key: Buffer.from("a"), value: Buffer.from("1") });
+  const { key, revision, hashKV } = await cluster.backUp();
   const keepFolder = tempFolder();
   await verifyBackup({
-    store: own.store,
-    keyFile: own.keyFile,
-    dependencies: own.world,
+    store: cluster.store,
+    keyFile: cluster.keyFile,
+    dependencies: cluster.world,
     key,
-    workFolder: own.folder,
+    workFolder: cluster.folder,
     keepFolder,
   });
   const rehearse = async (hash, ...serverFlags) => {
     const [clientPort, peerPort] = await freePorts(2);
-    const source = [
+    const sourceFlags = [
       `--store=file://${keepFolder}`,
       `--key=${fetchedSnapshotPath(key)}`,
       `--revision=${revision}`,
       `--hash-kv=${hash}`,
     ];
-    const place = [`--data-dir=${tempFolder()}`, `--client-port=${clientPort}`, `--peer-port=${peerPort}`];
-    const args = ["rehearse", ...source, ...place, "--", ...serverFlags];
+    const memberFlags = [`--data-dir=${tempFolder()}`, `--client-port=${clientPort}`, `--peer-port=${peerPort}`];
+    const args = ["rehearse", ...sourceFlags, ...memberFlags, "--", ...serverFlags];
     const program = join(repositoryRoot, "dist/bin/kvorum-operator");
     const output = await new Promise((resolve) =>
       execFile(program, args, { timeout: 20_000 }, (_, stdout) => resolve(stdout)),

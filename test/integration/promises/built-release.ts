@@ -6,10 +6,10 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Release } from "./releases.ts";
 
 /** Returns a folder with the release's sources, dependencies and `dist`. It is built once, in the cache folder. */
-export function builtRelease({ name, commit, install }: Release): string {
+export function ensureReleaseBuilt({ name, commit, install }: Release): string {
   const folder = join(cacheFolder(), "releases", name);
-  const finished = join(folder, ".built");
-  if (existsSync(finished)) return folder;
+  const builtMarker = join(folder, ".built");
+  if (existsSync(builtMarker)) return folder;
   if (spawnSync("git", ["cat-file", "-e", commit], { cwd: repositoryRoot }).status !== 0) {
     throw new Error(`commit ${name} is not in this clone: run "git fetch --unshallow"`);
   }
@@ -23,6 +23,6 @@ export function builtRelease({ name, commit, install }: Release): string {
   const npm = (...args: readonly string[]): void => void execFileSync("npm", args, { cwd: folder, stdio: "inherit" });
   npm(install, "--no-audit", "--no-fund", "--loglevel=error");
   npm("run", "build", "--", "--no-check");
-  writeFileSync(finished, "");
+  writeFileSync(builtMarker, "");
   return folder;
 }

@@ -12,10 +12,10 @@ const UNLISTED = [
 /** The commands of a built tree, their flags, and the server's defaults, as their help lists them. */
 export async function commandInterfaces(root: string): Promise<readonly string[]> {
   const programs = readdirSync(join(root, "dist/bin")).map((name) => [name]);
-  return (await Promise.all([...programs, ...UNLISTED].map((words) => linesOf(root, words)))).flat();
+  return (await Promise.all([...programs, ...UNLISTED].map((words) => commandLines(root, words)))).flat();
 }
 
-async function linesOf(root: string, words: readonly string[]): Promise<readonly string[]> {
+async function commandLines(root: string, words: readonly string[]): Promise<readonly string[]> {
   const [program = "", ...subcommand] = words;
   const { stdout } = await promisify(execFile)(join(root, "dist/bin", program), [...subcommand, "--help"]);
   const command = words.join(" ");
@@ -29,7 +29,7 @@ async function linesOf(root: string, words: readonly string[]): Promise<readonly
   for (const [, gate] of stdout.matchAll(/^ {6}(\w+) \((?:alpha|beta)/gm)) lines.push(`feature-gate ${String(gate)}`);
   const listed = /^(?:Available )?Commands:\n((?: .*\n)+)/m.exec(stdout)?.[1] ?? "";
   for (const [, name = ""] of listed.matchAll(/^ {2}([a-z][\w-]*)/gm)) {
-    if (name !== "help") lines.push(...(await linesOf(root, [...words, name])));
+    if (name !== "help") lines.push(...(await commandLines(root, [...words, name])));
   }
   return lines;
 }

@@ -56,7 +56,7 @@ function crdLines({ spec: { names, versions } }: Crd): readonly string[] {
 function schemaLines(path: string, schema: Schema): readonly string[] {
   const { type = "any", properties = {}, items, additionalProperties: values } = schema;
   return [
-    ...[type].flat().map((each) => `${path} is ${each}`),
+    ...[type].flat().map((typeName) => `${path} is ${typeName}`),
     ...(schema.enum ?? []).map((value) => `${path} accepts ${JSON.stringify(value)}`),
     ...(schema.default === undefined ? [] : [`${path} defaults to ${JSON.stringify(schema.default)}`]),
     ...(schema.required ?? []).map((name) => `${path} requires ${name}`),

@@ -34,11 +34,11 @@ describe.each(RELEASES)("of $name", (release) => {
 
 test("a removal and a newly required field are breaks; an addition and a relaxation are not", () => {
   const released = ["flag etcd --old", "crd v1/A.spec is object", "crd v1/A.spec requires relaxed"];
-  const now = [
+  const currentLines = [
     "flag etcd --new",
     "crd v1/A.spec is object",
     "crd v1/A.spec requires b",
     "crd v1/A.spec.new requires c",
   ];
-  expect(brokenPromises(released, now)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
+  expect(brokenPromises(released, currentLines)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
 });

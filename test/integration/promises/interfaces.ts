@@ -30,12 +30,12 @@ export function listFile({ name }: Release): string {
 /** The interfaces of a release that are gone, and the inputs that have become required since. */
 export function brokenPromises(released: readonly string[], current: readonly string[]): readonly string[] {
   const [before, now] = [new Set(released), new Set(current)];
-  const gone = released.filter((line) => !now.has(line) && !line.includes(" requires "));
+  const removed = released.filter((line) => !now.has(line) && !line.includes(" requires "));
   const newlyRequired = current.filter((line) => {
     const [path = "", name] = line.split(" requires ");
     return (
       name !== undefined && !before.has(line) && before.has(`${path} is object`) && !/^crd [\w/]+\.status/.test(path)
     );
   });
-  return [...gone, ...newlyRequired].filter((line) => !DELIBERATE.some((pattern) => pattern.test(line)));
+  return [...removed, ...newlyRequired].filter((line) => !DELIBERATE.some((pattern) => pattern.test(line)));
 }

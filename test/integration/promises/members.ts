@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ClusterMember } from "../../support/cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { HandOperator } from "../../support/hand-operator.ts";
+import { ManualOperator } from "../../support/hand-operator.ts";
 import { atEnd } from "../../support/lifetime.ts";
 import { Pod, type PodCluster } from "../../support/pod.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -34,14 +34,14 @@ export async function runningMember(
 }
 
 /** The settings of pods that run the `kvorum member` of a built tree. */
-export function podCluster(root: string, { signer }: HandOperator): PodCluster {
+export function podCluster(root: string, { signer }: ManualOperator): PodCluster {
   const command = [join(root, "dist/bin/kvorum")];
   const lacksProbePorts = !readFileSync(join(root, "server/cli/member.ts"), "utf8").includes("--health-port");
   return { clusterUid: CLUSTER_UID, publicKey: signer.publicKey, folder: tempFolder(), command, lacksProbePorts };
 }
 
 /** Starts `kvorum member` and gives it the permit for a new cluster. */
-export async function foundedPod(root: string, operator = new HandOperator(CLUSTER_UID, () => [])): Promise<Pod> {
+export async function bootstrapPod(root: string, operator = new ManualOperator(CLUSTER_UID, () => [])): Promise<Pod> {
   const pod = await Pod.create(podCluster(root, operator), "x-0", "first");
   killAtEnd(pod.server);
   await pod.start();

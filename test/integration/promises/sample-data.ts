@@ -7,8 +7,8 @@ export const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 /** Writes keys with a history, a deletion, a compaction, a lease, a user and a role. `name` keeps several rounds apart. */
 export async function writeSample(client: EtcdClient, name: string): Promise<void> {
   const keyOf = (index: number): Buffer => Buffer.from(`${name}/${String(index)}`);
-  for (let at = 0; at < 150; at++) {
-    await client.call(KV.method.put, { key: keyOf(at % 50), value: Buffer.alloc(at * 100, at) }, TIMEOUT_MS);
+  for (let round = 0; round < 150; round++) {
+    await client.call(KV.method.put, { key: keyOf(round % 50), value: Buffer.alloc(round * 100, round) }, TIMEOUT_MS);
   }
   const { header } = await client.call(KV.method.deleteRange, { key: keyOf(1), rangeEnd: keyOf(2) }, TIMEOUT_MS);
   await client.call(KV.method.compact, { revision: (header?.revision ?? 0n) - 20n, physical: true }, TIMEOUT_MS);
@@ -21,7 +21,7 @@ export async function writeSample(client: EtcdClient, name: string): Promise<voi
 }
 
 /** What clients can see of the data: keys now and earlier, their hash, leases, users and roles. */
-export async function contentsOf(client: EtcdClient): Promise<unknown> {
+export async function readContents(client: EtcdClient): Promise<unknown> {
   const { header, kvs } = await client.call(KV.method.range, EVERY_KEY, TIMEOUT_MS);
   const revision = header?.revision ?? 0n;
   const earlier = await client.call(KV.method.range, { ...EVERY_KEY, revision: revision - 10n }, TIMEOUT_MS);

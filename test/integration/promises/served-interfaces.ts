@@ -10,7 +10,7 @@ import { freePorts } from "../../support/free-ports.ts";
 import { atEnd } from "../../support/lifetime.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { foundedPod, runningMember } from "./members.ts";
+import { bootstrapPod, runningMember } from "./members.ts";
 
 /** Routes that the sources do not spell out as one string. */
 const COMPOSED_PATHS = ["/health", "/livez", "/readyz", "/livez/serializable_read", "/debug/vars", "/v3beta/kv/range"];
@@ -19,9 +19,9 @@ const UNIMPLEMENTED = "12";
 
 /** The routes, gRPC methods and metrics that the programs of a built tree serve, found by running them. */
 export async function servedInterfaces(root: string): Promise<readonly string[]> {
-  const paths = pathsIn(root);
+  const paths = findPaths(root);
   const [methods, routes] = [paths.filter(isMethod), paths.filter((path) => !isMethod(path))];
-  const [member, pod, operator] = await Promise.all([runningMember(root), foundedPod(root), startOperator(root)]);
+  const [member, pod, operator] = await Promise.all([runningMember(root), bootstrapPod(root), startOperator(root)]);
   const proxy = await startProxy(root, member.clientUrl);
   await member.client.put("key", "value");
   return [
@@ -38,7 +38,7 @@ export async function servedInterfaces(root: string): Promise<readonly string[]>
 }
 
 /** Every string in the sources that looks like a path. Only the answers of the programs say which of them are routes. */
-function pathsIn(root: string): readonly string[] {
+function findPaths(root: string): readonly string[] {
   const sources = globSync(["server/**/*.ts", "operator/observability/*.ts"], { cwd: root });
   const found = sources.flatMap(
     (name) => readFileSync(join(root, name), "utf8").match(/(?<=")\/\w[\w./-]*(?=")/g) ?? [],
@@ -77,11 +77,11 @@ async function methodLines(url: string, methods: readonly string[]): Promise<rea
       te: "trailers",
     });
     let status: unknown;
-    const note = (headers: IncomingHttpHeaders): void => void (status ??= headers["grpc-status"]);
+    const recordStatus = (headers: IncomingHttpHeaders): void => void (status ??= headers["grpc-status"]);
     // One message of one byte, which no decoder accepts.
     call
-      .on("response", note)
-      .on("trailers", note)
+      .on("response", recordStatus)
+      .on("trailers", recordStatus)
       .resume()
       .end(Buffer.of(0, 0, 0, 0, 1, 0xff));
     await once(call, "close");

@@ -24,31 +24,31 @@ export interface Exchange {
 /** A valid exchange for every path of both ports, every kind of WebSocket, and every method over gRPC. */
 export function exchanges(): readonly Exchange[] {
   return [
-    ...[...GATEWAY_ROUTES.keys()].map((path) => client(`POST ${path}`, http("POST", path, '{"key":"Zm9v"}'))),
-    ...PROBES.map((path) => client(`GET ${path}`, http("GET", path))),
-    ...["/v3/watch", "/v3/kv/range"].map((path) => client(`WebSocket ${path}`, webSocket(path))),
+    ...[...GATEWAY_ROUTES.keys()].map((path) => clientExchange(`POST ${path}`, http("POST", path, '{"key":"Zm9v"}'))),
+    ...PROBES.map((path) => clientExchange(`GET ${path}`, http("GET", path))),
+    ...["/v3/watch", "/v3/kv/range"].map((path) => clientExchange(`WebSocket ${path}`, webSocket(path))),
     ...SERVICES.flatMap(({ typeName, methods }) =>
-      methods.map(({ name }) => client(`gRPC ${typeName}/${name}`, grpc(`/${typeName}/${name}`))),
+      methods.map(({ name }) => clientExchange(`gRPC ${typeName}/${name}`, grpc(`/${typeName}/${name}`))),
     ),
-    ...PEER_PATHS.map((path) => peer(`GET ${path}`, http("GET", path))),
-    ...PEER_POSTS.map((path) => peer(`POST ${path}`, http("POST", path, "\0".repeat(20)))),
+    ...PEER_PATHS.map((path) => peerExchange(`GET ${path}`, http("GET", path))),
+    ...PEER_POSTS.map((path) => peerExchange(`POST ${path}`, http("POST", path, "\0".repeat(20)))),
   ];
 }
 
-function client(name: string, bytes: Uint8Array): Exchange {
+function clientExchange(name: string, bytes: Uint8Array): Exchange {
   return { name, port: "client", bytes };
 }
 
-function peer(name: string, bytes: Uint8Array): Exchange {
+function peerExchange(name: string, bytes: Uint8Array): Exchange {
   return { name, port: "peer", bytes };
 }
 
 /** Sends the beginning of an exchange and hangs up: with an end, or without a word. */
-export async function cut(port: number, bytes: Uint8Array, isRude: boolean): Promise<void> {
+export async function sendAndDisconnect(port: number, bytes: Uint8Array, shouldReset: boolean): Promise<void> {
   await new Promise<void>((resolve) => {
     const socket = connect(port, "127.0.0.1", () => {
       socket.write(bytes, () => {
-        if (isRude) socket.resetAndDestroy();
+        if (shouldReset) socket.resetAndDestroy();
         else socket.destroy();
       });
     });
@@ -62,12 +62,15 @@ function http(method: string, path: string, body = ""): Uint8Array {
 }
 
 function webSocket(path: string): Uint8Array {
-  const head = ["Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13"];
+  const headers = ["Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13"];
   const key = `Sec-WebSocket-Key: ${randomBytes(16).toString("base64")}`;
   const request = Buffer.from('{"create_request":{"key":"Zm9v"}}');
   // A mask of zeros leaves the text as it is.
   const text = concatBytes([Buffer.from([0x81, 0x80 | request.length, 0, 0, 0, 0]), request]);
-  return concatBytes([Buffer.from(["GET " + path + " HTTP/1.1", "Host: a", ...head, key, "", ""].join("\r\n")), text]);
+  return concatBytes([
+    Buffer.from(["GET " + path + " HTTP/1.1", "Host: a", ...headers, key, "", ""].join("\r\n")),
+    text,
+  ]);
 }
 
 /** A call with the empty request, which is legal for all of them. */

@@ -27,23 +27,23 @@ beforeAll(async () => {
   cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
   await cluster.start();
   ({ client } = cluster.members[0]!);
-  for (let at = 0; at < KEYS; at++) await client.put(`s/${String(at).padStart(3, "0")}`, VALUE);
+  for (let index = 0; index < KEYS; index++) await client.put(`s/${String(index).padStart(3, "0")}`, VALUE);
 });
 
 afterAll(() => cluster.destroy());
 
-async function answerOf(request: Request): Promise<readonly RangeResponse[] | string> {
-  const pieces: RangeResponse[] = [];
+async function collectStream(request: Request): Promise<readonly RangeResponse[] | string> {
+  const chunks: RangeResponse[] = [];
   try {
-    for await (const { rangeResponse } of client.stream(KV.method.rangeStream, request)) pieces.push(rangeResponse!);
-    return pieces;
+    for await (const { rangeResponse } of client.stream(KV.method.rangeStream, request)) chunks.push(rangeResponse!);
+    return chunks;
   } catch (error) {
     const { code, details } = error as ServiceError;
-    return `${String(pieces.length)} messages, ${String(code)} ${details}`;
+    return `${String(chunks.length)} messages, ${String(code)} ${details}`;
   }
 }
 
-const MORE = "RangeStream does not support";
+const UNSUPPORTED = "RangeStream does not support";
 
 // The answers of etcd 3.7.4.
 const REFUSED: readonly (readonly [words: string, request: Request, refusal: string])[] = [
@@ -53,13 +53,13 @@ const REFUSED: readonly (readonly [words: string, request: Request, refusal: str
     { ...ALL, sortOrder: 9 as SortOrder },
     `${Code.INVALID_ARGUMENT} etcdserver: invalid sort option`,
   ],
-  ["descending", { ...ALL, sortOrder: SortOrder.DESCEND }, `${Code.UNIMPLEMENTED} ${MORE} custom sort orders`],
+  ["descending", { ...ALL, sortOrder: SortOrder.DESCEND }, `${Code.UNIMPLEMENTED} ${UNSUPPORTED} custom sort orders`],
   [
     "ascending by value",
     { ...ALL, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.VALUE },
-    `${Code.UNIMPLEMENTED} ${MORE} custom sort orders`,
+    `${Code.UNIMPLEMENTED} ${UNSUPPORTED} custom sort orders`,
   ],
-  ["a filter", { ...ALL, minModRevision: 5n }, `${Code.UNIMPLEMENTED} ${MORE} revision filters`],
+  ["a filter", { ...ALL, minModRevision: 5n }, `${Code.UNIMPLEMENTED} ${UNSUPPORTED} revision filters`],
   [
     "the future",
     { ...ALL, revision: 9999n },
@@ -68,19 +68,19 @@ const REFUSED: readonly (readonly [words: string, request: Request, refusal: str
 ];
 
 test.each(REFUSED)("%s is refused as by etcd", async (_, request, refusal) => {
-  expect(await answerOf(request)).toBe(`0 messages, ${refusal}`);
+  expect(await collectStream(request)).toBe(`0 messages, ${refusal}`);
 });
 
 test("a hundred megabytes come in pieces that any client takes, and say in the end what Range says", async () => {
-  const pieces = await answerOf({ ...ALL, limit: BigInt(KEYS - 1) });
-  if (typeof pieces === "string") throw new Error(pieces);
-  expect(pieces.flatMap(({ kvs }) => kvs.map(({ modRevision }) => modRevision))).toEqual(
-    Array.from({ length: KEYS - 1 }, (_, at) => BigInt(at + 2)),
+  const chunks = await collectStream({ ...ALL, limit: BigInt(KEYS - 1) });
+  if (typeof chunks === "string") throw new Error(chunks);
+  expect(chunks.flatMap(({ kvs }) => kvs.map(({ modRevision }) => modRevision))).toEqual(
+    Array.from({ length: KEYS - 1 }, (_, index) => BigInt(index + 2)),
   );
   const { header, more, count } = await client.range({ ...ALL, limit: 1n });
-  expect(pieces.at(-1)).toMatchObject({ header, more, count });
-  expect(pieces.slice(0, -1).filter((piece) => piece.header || piece.more || piece.count > 0n)).toEqual([]);
-  expect(Math.max(...pieces.map(({ kvs }) => kvs.length))).toBe(2);
+  expect(chunks.at(-1)).toMatchObject({ header, more, count });
+  expect(chunks.slice(0, -1).filter((chunk) => chunk.header || chunk.more || chunk.count > 0n)).toEqual([]);
+  expect(Math.max(...chunks.map(({ kvs }) => kvs.length))).toBe(2);
 });
 
 test("whoever reads nothing holds little memory, and its revision; a compaction waits for it, and other work does not", async () => {
@@ -91,13 +91,13 @@ test("whoever reads nothing holds little memory, and its revision; a compaction 
   const { header } = await client.put("s/150", "new");
   await client.call(KV.method.compact, { revision: header!.revision });
   await client.put("s/150", "newer");
-  const more = processMemory(pid).anonymous - before;
-  expect(more, mebibytes(more)).toBeLessThan(200 * 1024 * 1024);
+  const growthBytes = processMemory(pid).anonymous - before;
+  expect(growthBytes, mebibytes(growthBytes)).toBeLessThan(200 * 1024 * 1024);
   const [first, ...others] = streams as [AsyncGenerator<RangeStreamResponse>, ...AsyncGenerator<RangeStreamResponse>[]];
   for (const other of others) await other.return(undefined);
   const rest: RangeStreamResponse[] = [];
   for await (const message of first) rest.push(message);
   const values = rest.flatMap(({ rangeResponse }) => rangeResponse!.kvs.map(({ value }) => value.length));
   expect(new Set(values)).toEqual(new Set([VALUE.length]));
-  expect(await answerOf({ ...ALL, revision: 5n })).toContain("required revision has been compacted");
+  expect(await collectStream({ ...ALL, revision: 5n })).toContain("required revision has been compacted");
 });

@@ -14,13 +14,13 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 /** Far more than a member takes from a client that does not read its answers. */
 const REQUESTS = 1_000_000;
-const READ_AT_MOST = 100_000;
+const MAX_REQUESTS_READ = 100_000;
 
 function framed(requestUnion: WatchRequest["requestUnion"]): Buffer {
   const message = toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion }));
-  const head = Buffer.alloc(5);
-  head.writeUInt32BE(message.length, 1);
-  return Buffer.concat([head, message]);
+  const header = Buffer.alloc(5);
+  header.writeUInt32BE(message.length, 1);
+  return Buffer.concat([header, message]);
 }
 
 async function metric(endpoint: string, name: string): Promise<number> {
@@ -34,21 +34,21 @@ test("a client that asks a watch stream for its progress and reads no answer is 
   onTestFinished(() => session.destroy());
   session.on("error", () => undefined);
   const path = "/etcdserverpb.Watch/Watch";
-  const fixed = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
-  const stream = session.request(fixed).on("error", () => undefined);
+  const headers = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
+  const stream = session.request(headers).on("error", () => undefined);
   stream.write(framed({ case: "createRequest", value: create(WatchCreateRequestSchema) }));
-  const ask = framed({ case: "progressRequest", value: create(WatchProgressRequestSchema) });
-  stream.write(Buffer.concat(Array.from({ length: REQUESTS }, () => ask)));
+  const progressRequest = framed({ case: "progressRequest", value: create(WatchProgressRequestSchema) });
+  stream.write(Buffer.concat(Array.from({ length: REQUESTS }, () => progressRequest)));
   const received = 'grpc_server_msg_received_total{grpc_method="Watch"';
-  let before = -1;
-  let now = 0;
-  while (now !== before) {
-    before = now;
+  let previous = -1;
+  let current = 0;
+  while (current !== previous) {
+    previous = current;
     await new Promise((resolve) => setTimeout(resolve, 1000));
-    now = await metric(endpoint, received);
+    current = await metric(endpoint, received);
   }
-  expect(now).toBeGreaterThan(1000);
-  expect(now).toBeLessThan(READ_AT_MOST);
+  expect(current).toBeGreaterThan(1000);
+  expect(current).toBeLessThan(MAX_REQUESTS_READ);
 });
 
 test("a client that pings a WebSocket and reads no answer is not read any further", async () => {
@@ -58,16 +58,16 @@ test("a client that pings a WebSocket and reads no answer is not read any furthe
   const upgrade = ["Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: a"];
   socket.write(["GET /v3/watch HTTP/1.1", "Host: a", ...upgrade, "", ""].join("\r\n"));
   const ping = Buffer.concat([Buffer.from([0x89, 0xfd, 0, 0, 0, 0]), Buffer.alloc(125)]);
-  const many = Buffer.concat(Array.from({ length: 8000 }, () => ping));
+  const pings = Buffer.concat(Array.from({ length: 8000 }, () => ping));
   // The system's buffers take some megabytes on both sides; of hundreds most has to wait here.
-  for (let i = 0; i < 200; i++) socket.write(many);
-  let before = -1;
-  let left = socket.writableLength;
-  while (left !== before) {
-    before = left;
+  for (let i = 0; i < 200; i++) socket.write(pings);
+  let previous = -1;
+  let unsentBytes = socket.writableLength;
+  while (unsentBytes !== previous) {
+    previous = unsentBytes;
     await new Promise((resolve) => setTimeout(resolve, 1000));
-    left = socket.writableLength;
+    unsentBytes = socket.writableLength;
   }
-  expect(left).toBeGreaterThan(100 * many.length);
+  expect(unsentBytes).toBeGreaterThan(100 * pings.length);
   expect((await fetch(`${endpoint}/health`)).status).toBe(200);
 });

@@ -14,24 +14,24 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const GOLDENS = ["empty", "keys100", "compacted", "auth", "tree3"];
-const DAMAGES = 120;
+const VARIANTS = 120;
 const CLUSTER = { selfName: "a", token: "t", members: [{ name: "a", peerUrls: ["http://127.0.0.1:1"] }] };
 
 /** A golden cut short, with a bit turned over, or with a piece of it overwritten. */
-function* damaged(name: string): Generator<{ readonly what: string; readonly bytes: Uint8Array }> {
-  const whole = goldenFile(`snapshots/${name}.db`);
-  const random = seededRandom(whole.length);
-  for (let i = 0; i < DAMAGES; i++) {
-    const bytes = whole.slice();
-    const at = random.below(i % 2 === 0 ? whole.length : Math.min(whole.length, 16_384));
+function* damagedVariants(name: string): Generator<{ readonly description: string; readonly bytes: Uint8Array }> {
+  const original = goldenFile(`snapshots/${name}.db`);
+  const random = seededRandom(original.length);
+  for (let i = 0; i < VARIANTS; i++) {
+    const bytes = original.slice();
+    const offset = random.below(i % 2 === 0 ? original.length : Math.min(original.length, 16_384));
     if (i % 3 === 0) {
-      yield { what: `cut to ${at}`, bytes: bytes.subarray(0, at) };
+      yield { description: `cut to ${offset}`, bytes: bytes.subarray(0, offset) };
     } else if (i % 3 === 1) {
-      bytes[at] = (bytes[at] ?? 0) ^ (1 << random.below(8));
-      yield { what: `bit in ${at}`, bytes };
+      bytes[offset] = (bytes[offset] ?? 0) ^ (1 << random.below(8));
+      yield { description: `bit in ${offset}`, bytes };
     } else {
-      for (let b = at; b < Math.min(at + 300, whole.length); b++) bytes[b] = random.below(256);
-      yield { what: `overwritten from ${at}`, bytes };
+      for (let b = offset; b < Math.min(offset + 300, original.length); b++) bytes[b] = random.below(256);
+      yield { description: `overwritten from ${offset}`, bytes };
     }
   }
 }
@@ -56,7 +56,7 @@ test.each(GOLDENS)(
     const file = join(folder, "damaged.db");
     const root = join(folder, "made/data");
     const counts = { done: 0, refused: 0 };
-    for (const { what, bytes } of damaged(name)) {
+    for (const { description, bytes } of damagedVariants(name)) {
       writeFileSync(file, bytes);
       counts[await outcome(() => readStatus(file))]++;
       const target = {
@@ -67,14 +67,14 @@ test.each(GOLDENS)(
       };
       const options = { ...target, openStore: openLeveldownStore, file, cluster: CLUSTER, bumpRevision: 0 };
       // Every damage shows in the hash.
-      expect(await outcome(() => restoreSnapshot({ ...options, skipHashCheck: false })), what).toBe("refused");
-      expect(readdirSync(folder), what).toEqual(["damaged.db"]);
+      expect(await outcome(() => restoreSnapshot({ ...options, skipHashCheck: false })), description).toBe("refused");
+      expect(readdirSync(folder), description).toEqual(["damaged.db"]);
       const unchecked = await outcome(() => restoreSnapshot({ ...options, skipHashCheck: true }));
       counts[unchecked]++;
-      if (unchecked === "refused") expect(readdirSync(folder), what).toEqual(["damaged.db"]);
+      if (unchecked === "refused") expect(readdirSync(folder), description).toEqual(["damaged.db"]);
       else await nodeDisk.remove(join(folder, "made"));
     }
-    expect(counts.refused).toBeGreaterThan(DAMAGES / 3);
+    expect(counts.refused).toBeGreaterThan(VARIANTS / 3);
   },
 );
 

@@ -4,7 +4,7 @@ import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { testWorld } from "../../support/job-world.ts";
+import { testJobDependencies } from "../../support/job-world.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -25,7 +25,7 @@ test("a learner whose voters are gone gives a verified backup", async () => {
     isAlone: true,
     store: new VolumeStore(nodeDisk, tempFolder()),
     workFolder: tempFolder(),
-    dependencies: testWorld(),
+    dependencies: testJobDependencies(),
   });
   expect(manifest.revision).toBe(2);
 });

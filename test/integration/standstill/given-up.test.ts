@@ -13,13 +13,13 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-async function valueOf(member: ClusterMember, key: string): Promise<string> {
+async function readValue(member: ClusterMember, key: string): Promise<string> {
   const { kvs } = await member.client.range({ key: bytes(key) }, 60_000);
   return new TextDecoder().decode(kvs[0]?.value);
 }
 
 /** Writes with the members that run until one succeeds. */
-function putSoon(members: readonly ClusterMember[], key: string, value: string): Promise<unknown> {
+function putWithRetry(members: readonly ClusterMember[], key: string, value: string): Promise<unknown> {
   return waitUntil(`${key} is written`, async () => {
     for (const { client } of members) {
       if (await client.put(key, value, 1000).catch(() => undefined)) return true;
@@ -29,16 +29,17 @@ function putSoon(members: readonly ClusterMember[], key: string, value: string):
 }
 
 test("a write that failed while its member was alone is not done later, over a newer one", async () => {
-  const [alone, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
+  const [isolated, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
   for (const other of others) other.signal("SIGSTOP");
   // It may still have had a leader for the first of them; that one went to a log, or into a socket.
-  for (let i = 0; i < 4; i++) await expect(alone.client.put("x", `old ${String(i)}`, 1000)).rejects.toThrow("DEADLINE");
-  alone.signal("SIGSTOP");
+  for (let i = 0; i < 4; i++)
+    await expect(isolated.client.put("x", `old ${String(i)}`, 1000)).rejects.toThrow("DEADLINE");
+  isolated.signal("SIGSTOP");
   for (const other of others) other.signal("SIGCONT");
-  await putSoon(others, "x", "new");
-  alone.signal("SIGCONT");
-  await putSoon([alone], "y", "after");
-  expect(await valueOf(alone, "x")).toBe("new");
+  await putWithRetry(others, "x", "new");
+  isolated.signal("SIGCONT");
+  await putWithRetry([isolated], "y", "after");
+  expect(await readValue(isolated, "x")).toBe("new");
 });
 
 test("a write that a follower has sent to a leader that stood still is not done when that wakes", async () => {
@@ -49,8 +50,8 @@ test("a write that a follower has sent to a leader that stood still is not done 
     expect(follower.client.put("z", `old by ${follower.name}`, 500)).rejects.toThrow("DEADLINE"),
   );
   await Promise.all(failed);
-  await putSoon(others, "z", "new");
+  await putWithRetry(others, "z", "new");
   leader.signal("SIGCONT");
-  await putSoon([leader], "y", "after");
-  expect(await valueOf(leader, "z")).toBe("new");
+  await putWithRetry([leader], "y", "after");
+  expect(await readValue(leader, "z")).toBe("new");
 });

@@ -9,14 +9,22 @@ import { Cluster } from "../../support/cluster.ts";
 import { GreedyHost, rawCall } from "../../support/greedy-host.ts";
 import { processCpuSeconds, processMemory } from "../../support/process-stats.ts";
 import { serverBinary } from "../../support/server-binary.ts";
-import { CAN_WAIT, CANNOT_WAIT, KEY, MEGABYTE, putLarge, SMALL_MACHINE, WATCH } from "./greedy-clients.ts";
+import {
+  DEFERRABLE_LOADS,
+  NON_DEFERRABLE_LOADS,
+  KEY,
+  MEGABYTE,
+  putLarge,
+  SMALL_MACHINE,
+  WATCH,
+} from "./greedy-clients.ts";
 
 /** What clients may hold there, and the garbage of a heap that knows of no such limit. */
 const MAX_GROWTH_MEGABYTES = 500;
 /** How long a busy member is watched, in its own CPU time: a loaded machine sees as much as an idle one. */
 const WATCHED_CPU_SECONDS = 10;
 
-async function smallMember(greedyAddress?: string) {
+async function startSmallMember(greedyAddress?: string) {
   const cluster = await Cluster.create({
     binary: serverBinary("kvorum"),
     size: 1,
@@ -32,51 +40,57 @@ async function smallMember(greedyAddress?: string) {
 }
 
 /** The most memory that a process takes until it comes to rest, or has worked for long enough. */
-async function peakOf(pid: number): Promise<number> {
+async function measurePeakMemory(pid: number): Promise<number> {
   const start = processCpuSeconds(pid);
-  const worked: number[] = [];
-  let most = 0;
+  const cpuSamples: number[] = [];
+  let peakBytes = 0;
   for (;;) {
     await sleep(100);
-    most = Math.max(most, processMemory(pid).anonymous);
+    peakBytes = Math.max(peakBytes, processMemory(pid).anonymous);
     const seconds = processCpuSeconds(pid) - start;
-    if (seconds > WATCHED_CPU_SECONDS || seconds - (worked.at(-4) ?? -1) < 0.03) return most;
-    worked.push(seconds);
+    if (seconds > WATCHED_CPU_SECONDS || seconds - (cpuSamples.at(-4) ?? -1) < 0.03) return peakBytes;
+    cpuSamples.push(seconds);
   }
 }
 
-test.each(Object.entries(CAN_WAIT))("%s do not fill a member's memory, and others are served", async (_, greed) => {
-  const { member, host } = await smallMember();
-  const before = processMemory(member.pid).anonymous;
-  await greed(host, member.client);
-  expect(((await peakOf(member.pid)) - before) / MEGABYTE).toBeLessThan(MAX_GROWTH_MEGABYTES);
-  await member.client.range({ key: KEY }, 60_000);
-  expect(readFileSync(member.logPath, "utf8")).not.toContain(`"level":"error"`);
-});
+test.each(Object.entries(DEFERRABLE_LOADS))(
+  "%s do not fill a member's memory, and others are served",
+  async (_, applyLoad) => {
+    const { member, host } = await startSmallMember();
+    const before = processMemory(member.pid).anonymous;
+    await applyLoad(host, member.client);
+    expect(((await measurePeakMemory(member.pid)) - before) / MEGABYTE).toBeLessThan(MAX_GROWTH_MEGABYTES);
+    await member.client.range({ key: KEY }, 60_000);
+    expect(readFileSync(member.logPath, "utf8")).not.toContain(`"level":"error"`);
+  },
+);
 
-test.each(Object.entries(CANNOT_WAIT))("%s cost their host connections before the memory is full", async (_, greed) => {
-  const { member, host } = await smallMember();
-  const before = processMemory(member.pid).anonymous;
-  await greed(host, member.client);
-  await member.logged(`"remote-host":"127.0.0.2"`, 60_000);
-  expect((processMemory(member.pid).anonymous - before) / MEGABYTE).toBeLessThan(MAX_GROWTH_MEGABYTES);
-});
+test.each(Object.entries(NON_DEFERRABLE_LOADS))(
+  "%s cost their host connections before the memory is full",
+  async (_, applyLoad) => {
+    const { member, host } = await startSmallMember();
+    const before = processMemory(member.pid).anonymous;
+    await applyLoad(host, member.client);
+    await member.logged(`"remote-host":"127.0.0.2"`, 60_000);
+    expect((processMemory(member.pid).anonymous - before) / MEGABYTE).toBeLessThan(MAX_GROWTH_MEGABYTES);
+  },
+);
 
 test("a client that reads gets all its answers, though it asks for many times the room at once", async () => {
-  const { member } = await smallMember();
+  const { member } = await startSmallMember();
   await member.client.put("key", "x".repeat(60_000), 60_000);
   const read = async (): Promise<bigint> => (await member.client.range({ key: KEY }, 120_000)).count;
   expect(new Set(await Promise.all(Array.from({ length: 1800 }, read)))).toEqual(new Set([1n]));
 });
 
 test("large writes leave the log in memory long before there are enough of them for a snapshot", async () => {
-  const { member } = await smallMember();
+  const { member } = await startSmallMember();
   await putLarge(member.client, 45);
   await member.logged("compacted Raft logs", 60_000);
 });
 
 test("unread snapshots on one connection leave another one of the same host its turn", async () => {
-  const { member, host } = await smallMember("127.0.0.1");
+  const { member, host } = await startSmallMember("127.0.0.1");
   await putLarge(member.client, 1);
   host.call(1, 400, rawCall(Maintenance.method.snapshot, {}));
   await member.logged("sending database snapshot");
@@ -89,29 +103,29 @@ test("unread snapshots on one connection leave another one of the same host its 
 });
 
 test("watchers that read get every event beside those that do not, though it is many times what there is room for", async () => {
-  const { member, host } = await smallMember();
+  const { member, host } = await startSmallMember();
   host.call(2, 100, WATCH);
   const sessions = Array.from({ length: 5 }, () => connect(member.clientUrl));
   onTestFinished(() => {
     for (const session of sessions) session.destroy();
   });
-  const seen = sessions.flatMap((session) => Array.from({ length: 5 }, () => watched(session, 3)));
+  const results = sessions.flatMap((session) => Array.from({ length: 5 }, () => watchRevisions(session, 3)));
   await putLarge(member.client, 4);
-  expect(new Set(await Promise.all(seen))).toEqual(new Set(["2>3 3>4 4>5"]));
+  expect(new Set(await Promise.all(results))).toEqual(new Set(["2>3 3>4 4>5"]));
 });
 
 /** The revisions of a watch's first events, each after that of its previous value. */
-async function watched(session: ClientHttp2Session, count: number): Promise<string> {
+async function watchRevisions(session: ClientHttp2Session, count: number): Promise<string> {
   const stream = session.request({ ":method": "POST", ":path": WATCH.path, "content-type": "application/grpc" });
   stream.write(WATCH.body);
   const reader = new MessageReader(4 * MEGABYTE);
-  const seen: string[] = [];
+  const revisions: string[] = [];
   for await (const chunk of stream as AsyncIterable<Buffer>) {
     reader.read(chunk, (message) => {
       for (const { kv, prevKv } of fromBinary(WatchResponseSchema, message).events)
-        seen.push(`${String(prevKv?.modRevision)}>${String(kv?.modRevision)}`);
+        revisions.push(`${String(prevKv?.modRevision)}>${String(kv?.modRevision)}`);
     });
-    if (seen.length >= count) break;
+    if (revisions.length >= count) break;
   }
-  return seen.join(" ");
+  return revisions.join(" ");
 }

@@ -12,10 +12,10 @@ export const WATCH = rawCall(Watch.method.watch, {
   requestUnion: { case: "createRequest", value: { key: KEY, prevKv: true, startRevision: 3n } },
 });
 
-type Ways = Readonly<Record<string, (host: GreedyHost, client: EtcdClient) => void | Promise<void>>>;
+type Loads = Readonly<Record<string, (host: GreedyHost, client: EtcdClient) => void | Promise<void>>>;
 
 /** Ways to make a member hold a gigabyte or more in answers that can wait until there is room. */
-export const CAN_WAIT: Ways = {
+export const DEFERRABLE_LOADS: Loads = {
   async "unread watches with previous values"(host, client) {
     host.call(16, 100, WATCH);
     await putLarge(client, 4);
@@ -25,7 +25,7 @@ export const CAN_WAIT: Ways = {
     host.post(400, "/v3/watch", `{"create_request":{"key":"a2V5","prev_kv":true,"start_revision":3}}`);
   },
   async "unread watchers of history"(host, client) {
-    const keys = Array.from({ length: 80 }, (_, at) => String(at));
+    const keys = Array.from({ length: 80 }, (_, index) => String(index));
     for (const key of keys) await client.put(key, "x".repeat(MEGABYTE / 2), 60_000);
     const creations = keys.map(
       (key) =>
@@ -62,7 +62,7 @@ export const CAN_WAIT: Ways = {
 };
 
 /** Ways to make it hold as much in what cannot wait. */
-export const CANNOT_WAIT: Ways = {
+export const NON_DEFERRABLE_LOADS: Loads = {
   async "small unread answers on many connections"(host, client) {
     await client.put("key", "x".repeat(60_000));
     host.call(1000, 60, rawCall(KV.method.range, { key: KEY }));

@@ -3,7 +3,7 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -12,14 +12,14 @@ import { SMALL_MACHINE } from "./greedy-clients.ts";
 const ADDRESS = { host: "127.0.0.1", localAddress: "127.0.0.2" };
 const record = (content: Buffer): Buffer => Buffer.concat([Buffer.from("1603014000", "hex"), content]);
 /** 112 KiB of a hello that is said to have 128. */
-const ENDLESS_HELLO = Buffer.concat([
+const INCOMPLETE_HELLO = Buffer.concat([
   record(Buffer.concat([Buffer.from("0101ff00", "hex")], 16_384)),
   ...Array.from({ length: 6 }, () => record(Buffer.alloc(16_384))),
 ]);
 
-async function smallMember() {
-  const authority = await TestAuthority.make(tempFolder(), "good");
-  const tls = { caFile: authority.caFile, ...(await authority.issue("member", ["127.0.0.1", "localhost"])) };
+async function startSmallMember() {
+  const ca = await TestCA.make(tempFolder(), "good");
+  const tls = { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
   const cluster = await Cluster.create({
     binary: serverBinary("kvorum"),
     size: 1,
@@ -31,31 +31,31 @@ async function smallMember() {
   return { member: cluster.member(0), tls };
 }
 
-function held<T extends Socket>(socket: T): T {
+function holdOpen<T extends Socket>(socket: T): T {
   onTestFinished(() => void socket.destroy());
   return socket.on("error", () => undefined).resume();
 }
 
-const open = (sockets: readonly Socket[]): number => sockets.filter(({ destroyed }) => !destroyed).length;
+const countOpen = (sockets: readonly Socket[]): number => sockets.filter(({ destroyed }) => !destroyed).length;
 
 test.each(["clientUrl", "peerUrl"] as const)(
   "unfinished handshakes at the %s have a share of the memory",
   async (url) => {
-    const { member } = await smallMember();
+    const { member } = await startSmallMember();
     const port = Number(new URL(member[url]).port);
-    const strangers = Array.from({ length: 300 }, () => held(connect({ ...ADDRESS, port })));
-    for (const stranger of strangers) stranger.write(ENDLESS_HELLO);
-    await expect.poll(() => open(strangers), { timeout: 30_000 }).toBeLessThan(150);
+    const clients = Array.from({ length: 300 }, () => holdOpen(connect({ ...ADDRESS, port })));
+    for (const client of clients) client.write(INCOMPLETE_HELLO);
+    await expect.poll(() => countOpen(clients), { timeout: 30_000 }).toBeLessThan(150);
     await member.client.put("key", "value", 30_000);
   },
 );
 
 test("so have connections that say nothing after their first bytes", async () => {
-  const { member, tls } = await smallMember();
+  const { member, tls } = await startSmallMember();
   const port = Number(new URL(member.clientUrl).port);
-  const own = { cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile), rejectUnauthorized: false };
+  const tlsOptions = { cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile), rejectUnauthorized: false };
   for (let count = 0; count < 1100; count++) {
-    const idle = held(connectTls({ ...own, socket: connect({ ...ADDRESS, port }) }));
+    const idle = holdOpen(connectTls({ ...tlsOptions, socket: connect({ ...ADDRESS, port }) }));
     await Promise.race([once(idle, "secureConnect"), once(idle, "close")]).catch(() => undefined);
     idle.write("GET");
   }

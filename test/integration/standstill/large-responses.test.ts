@@ -20,8 +20,8 @@ test("a member with 256 MiB lists the keys of 100 MB, serves 50 MB, and explains
   await cluster.start();
   const member = cluster.member(0);
   for (let first = 0; first < KEYS; first += 100) {
-    const success = Array.from({ length: 100 }, (_, at) => {
-      const value = { key: keyOf(first + at), value: Buffer.alloc(VALUE_BYTES, first + at) };
+    const success = Array.from({ length: 100 }, (_, index) => {
+      const value = { key: keyOf(first + index), value: Buffer.alloc(VALUE_BYTES, first + index) };
       return { request: { case: "requestPut", value } } as const;
     });
     await member.client.call(KV.method.txn, { success }, TIMEOUT_MS);
@@ -30,11 +30,11 @@ test("a member with 256 MiB lists the keys of 100 MB, serves 50 MB, and explains
 
   const keys = await member.client.call(KV.method.range, { ...all, keysOnly: true }, TIMEOUT_MS);
   expect(keys.kvs).toHaveLength(KEYS);
-  expect(keys.kvs.every(({ key, value }, at) => keyOf(at).equals(key) && value.length === 0)).toBe(true);
+  expect(keys.kvs.every(({ key, value }, index) => keyOf(index).equals(key) && value.length === 0)).toBe(true);
 
   const half = await member.client.call(KV.method.range, { ...all, limit: BigInt(KEYS / 2) }, TIMEOUT_MS);
   expect([half.header?.revision, half.kvs.length, half.count, half.more]).toEqual([101n, KEYS / 2, BigInt(KEYS), true]);
-  expect(half.kvs.every(({ value }, at) => Buffer.alloc(VALUE_BYTES, at).equals(value))).toBe(true);
+  expect(half.kvs.every(({ value }, index) => Buffer.alloc(VALUE_BYTES, index).equals(value))).toBe(true);
 
   await expect(member.client.call(KV.method.range, all, TIMEOUT_MS)).rejects.toThrow(
     /larger than max \(10\d{7} vs\. 67108864\).*in pages.*more memory/,

@@ -6,7 +6,7 @@ import { Cluster } from "../../support/cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-const STANDS_MS = 4000;
+const PAUSE_MS = 4000;
 const RENEW_EVERY_MS = 300;
 
 let cluster: Cluster;
@@ -47,7 +47,7 @@ test("leases that are renewed through the others outlive a leader that stands st
   });
   await sleep(2 * RENEW_EVERY_MS);
   leader.signal("SIGSTOP");
-  await sleep(STANDS_MS);
+  await sleep(PAUSE_MS);
   leader.signal("SIGCONT");
   await waitUntil("the old leader is back", () => leader.client.put("back", "", 2000).catch(() => undefined));
   await sleep(1000);
@@ -62,13 +62,13 @@ test("leases that are renewed through the others outlive a leader that stands st
 test("a lease that a follower has granted is known there at once", async () => {
   const leader = await cluster.leader();
   const followers = cluster.members.filter((member) => member !== leader);
-  const answers: bigint[] = [];
+  const grantedTtls: bigint[] = [];
   for (let i = 0; i < 300; i++) {
     const { client } = followers[i % 2] ?? leader;
     const { ID } = await client.call(Lease.method.leaseGrant, { TTL: 100n });
-    answers.push((await client.call(Lease.method.leaseTimeToLive, { ID })).grantedTTL);
+    grantedTtls.push((await client.call(Lease.method.leaseTimeToLive, { ID })).grantedTTL);
   }
-  expect(new Set(answers)).toEqual(new Set([100n]));
+  expect(new Set(grantedTtls)).toEqual(new Set([100n]));
 });
 
 test("1,500 questions to a follower do not open a connection to the leader each", async () => {
@@ -79,14 +79,14 @@ test("1,500 questions to a follower do not open a connection to the leader each"
   );
   const openFiles = (): number => readdirSync(`/proc/${String(leader.pid)}/fd`).length;
   const before = openFiles();
-  let most = 0;
-  const looking = setInterval(() => {
-    most = Math.max(most, openFiles());
+  let peakOpenFiles = 0;
+  const sampler = setInterval(() => {
+    peakOpenFiles = Math.max(peakOpenFiles, openFiles());
   }, 5);
-  onTestFinished(() => clearInterval(looking));
-  const ask = (): Promise<{ readonly grantedTTL: bigint }> =>
+  onTestFinished(() => clearInterval(sampler));
+  const requestTimeToLive = (): Promise<{ readonly grantedTTL: bigint }> =>
     follower.client.call(Lease.method.leaseTimeToLive, { ID }, 60_000);
-  const answers = await Promise.all(Array.from({ length: 1500 }, ask));
-  expect(new Set(answers.map(({ grantedTTL }) => grantedTTL))).toEqual(new Set([1000n]));
-  expect(most - before).toBeLessThan(50);
+  const responses = await Promise.all(Array.from({ length: 1500 }, requestTimeToLive));
+  expect(new Set(responses.map(({ grantedTTL }) => grantedTTL))).toEqual(new Set([1000n]));
+  expect(peakOpenFiles - before).toBeLessThan(50);
 });

@@ -10,33 +10,33 @@ const MEBIBYTE = 1024 * 1024;
 const KEYS = 32;
 const CLIENTS = 100;
 /** All that is stored: "\0" to "\0" in both forms. */
-const EVERYTHING = {
+const ALL_KEYS_REQUEST = {
   json: `{"key":"AA==","range_end":"AA=="}`,
   call: Buffer.from("00000000060a010012 0100".replace(" ", ""), "hex"),
 };
 
-async function filled() {
+async function startFilledMember() {
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const [member] = cluster.members;
   if (!member) throw new Error("there is one");
-  for (let at = 0; at < KEYS; at++) await member.client.put(`key-${String(at)}`, "x".repeat(MEBIBYTE));
+  for (let index = 0; index < KEYS; index++) await member.client.put(`key-${String(index)}`, "x".repeat(MEBIBYTE));
   return member;
 }
 
 /** Asks by HTTP, from an address of its own, and reads nothing. */
-function askByJson(url: URL): Socket {
+function requestOverHttp(url: URL): Socket {
   const socket = connect({ host: url.hostname, port: Number(url.port), localAddress: "127.0.0.2" });
   socket.on("error", () => undefined);
   socket.pause();
-  const { json } = EVERYTHING;
+  const { json } = ALL_KEYS_REQUEST;
   socket.write(`POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: ${String(json.length)}\r\n\r\n${json}`);
   return socket;
 }
 
 /** Calls by gRPC, and never says that it takes more than HTTP/2's first 64 KiB. */
-function askByCall(url: URL): { destroy(): void } {
+function requestOverGrpc(url: URL): { destroy(): void } {
   const session = connectHttp2(url, { localAddress: "127.0.0.3" } as object);
   session.on("error", () => undefined);
   const stream = session.request({
@@ -47,29 +47,29 @@ function askByCall(url: URL): { destroy(): void } {
   });
   stream.on("error", () => undefined);
   stream.pause();
-  stream.end(EVERYTHING.call);
+  stream.end(ALL_KEYS_REQUEST.call);
   return session;
 }
 
 test.each([
-  ["HTTP", askByJson],
-  ["gRPC", askByCall],
+  ["HTTP", requestOverHttp],
+  ["gRPC", requestOverGrpc],
 ])(
   "a hundred answers that nobody takes over %s do not fill a member's memory, nor keep others from theirs",
-  async (_, ask) => {
-    const member = await filled();
+  async (_, sendRequest) => {
+    const member = await startFilledMember();
     const before = processMemory(member.pid).anonymous;
-    const clients = Array.from({ length: CLIENTS }, () => ask(new URL(member.clientUrl)));
+    const clients = Array.from({ length: CLIENTS }, () => sendRequest(new URL(member.clientUrl)));
     onTestFinished(() => {
       for (const client of clients) client.destroy();
     });
-    let most = 0;
+    let peakBytes = 0;
     for (let i = 0; i < 16; i++) {
       await sleep(250);
-      most = Math.max(most, processMemory(member.pid).anonymous);
+      peakBytes = Math.max(peakBytes, processMemory(member.pid).anonymous);
     }
     const { kvs } = await member.client.range({ key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }, 10_000);
     expect(kvs).toHaveLength(KEYS);
-    expect((most - before) / MEBIBYTE).toBeLessThan(600);
+    expect((peakBytes - before) / MEBIBYTE).toBeLessThan(600);
   },
 );

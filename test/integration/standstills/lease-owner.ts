@@ -3,7 +3,7 @@ import { Client } from "../../../server/client/client.ts";
 
 const RENEW_EVERY_MS = 400;
 /** Long enough for a member that has to find the next leader; a member that stands still answers nothing. */
-const ANSWER_WITHIN_MS = 1500;
+const RESPONSE_TIMEOUT_MS = 1500;
 
 /** Somebody who holds a lease and renews it through any member, one after the other, as clients with several endpoints do. */
 export class LeaseOwner {
@@ -29,8 +29,8 @@ export class LeaseOwner {
 
   async #grant(): Promise<bigint | undefined> {
     for (const client of this.#clients) {
-      const asked = client.lease.leaseGrant({ TTL: BigInt(this.#ttlMs / 1000) }, { timeoutMs: ANSWER_WITHIN_MS });
-      const granted = await asked.catch(() => undefined);
+      const request = client.lease.leaseGrant({ TTL: BigInt(this.#ttlMs / 1000) }, { timeoutMs: RESPONSE_TIMEOUT_MS });
+      const granted = await request.catch(() => undefined);
       if (granted) return granted.ID;
     }
     return undefined;
@@ -39,9 +39,9 @@ export class LeaseOwner {
   /** Until the lease is gone: that must not be before its time has passed since it was renewed last. */
   async #hold(id: bigint, grantedMs: number): Promise<void> {
     let renewedMs = grantedMs;
-    for (let turn = 0; !this.#isOver(); turn++) {
-      const client = this.#clients[turn % this.#clients.length];
-      const askedMs = performance.now();
+    for (let attempt = 0; !this.#isOver(); attempt++) {
+      const client = this.#clients[attempt % this.#clients.length];
+      const requestedMs = performance.now();
       const ttl = client && (await renew(client, id));
       if (ttl === 0n) {
         const livedMs = performance.now() - renewedMs;
@@ -49,7 +49,7 @@ export class LeaseOwner {
         return;
       }
       if (ttl !== undefined) {
-        renewedMs = askedMs;
+        renewedMs = requestedMs;
         this.renewals++;
         await sleep(RENEW_EVERY_MS);
       }
@@ -60,7 +60,7 @@ export class LeaseOwner {
 /** The TTL, 0 if there is no such lease, undefined if nobody answers. */
 async function renew(client: Client, ID: bigint): Promise<bigint | undefined> {
   const stream = client.lease.leaseKeepAlive();
-  const timer = setTimeout(() => stream.cancel(), ANSWER_WITHIN_MS);
+  const timer = setTimeout(() => stream.cancel(), RESPONSE_TIMEOUT_MS);
   try {
     await stream.send({ ID });
     for await (const { TTL } of stream) return TTL;

@@ -6,7 +6,7 @@ import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { hashAgreement } from "../../support/hash-agreement.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-async function created(size: number, flags: readonly string[] = []): Promise<Cluster> {
+async function createCluster(size: number, flags: readonly string[] = []): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size, flags });
   onTestFinished(() => cluster.destroy());
   return cluster;
@@ -20,12 +20,12 @@ async function copy(member: ClusterMember, to: string): Promise<void> {
   member.signal("SIGCONT");
 }
 
-function putBack(backup: string, { dataDir }: ClusterMember): void {
+function restoreCopy(backup: string, { dataDir }: ClusterMember): void {
   rmSync(dataDir, { recursive: true });
   cpSync(backup, dataDir, { recursive: true });
 }
 
-function rememberedBy({ dataDir }: ClusterMember): readonly number[] {
+function recordedPeerIndexes({ dataDir }: ClusterMember): readonly number[] {
   const { applied } = JSON.parse(readFileSync(join(dataDir, "member/peers.json"), "utf8")) as {
     applied: Record<string, number>;
   };
@@ -33,26 +33,26 @@ function rememberedBy({ dataDir }: ClusterMember): readonly number[] {
 }
 
 test("a member on an older copy of its data dir does not help to outvote what it acknowledged", async () => {
-  const cluster = await created(3);
+  const cluster = await createCluster(3);
   await cluster.start();
-  const [holder, copied, late] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  const [holder, copied, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
   await copy(copied, backup);
   await expect.poll(() => holder.client.put("since the copy", "")).toBeDefined();
   const { raftIndex } = await holder.client.status();
-  await expect.poll(() => rememberedBy(late).filter((index) => index >= raftIndex)).toHaveLength(2);
-  await late.stop();
+  await expect.poll(() => recordedPeerIndexes(lagging).filter((index) => index >= raftIndex)).toHaveLength(2);
+  await lagging.stop();
   await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
   await Promise.all([holder.kill(), copied.kill()]);
 
-  putBack(backup, copied);
-  late.start();
-  await late.logged("serving peer traffic");
+  restoreCopy(backup, copied);
+  lagging.start();
+  await lagging.logged("serving peer traffic");
   copied.start("--force-new-cluster");
   await expect(copied.ready()).rejects.toThrow("use the flag on that member instead");
   copied.start();
   await copied.logged("data directory is an older copy");
-  await expect(late.ready(3000)).rejects.toThrow("not within");
+  await expect(lagging.ready(3000)).rejects.toThrow("not within");
   await cluster.start();
   await copied.logged("votes normally again");
   for (const { client } of cluster.members)
@@ -60,7 +60,7 @@ test("a member on an older copy of its data dir does not help to outvote what it
 });
 
 test("a copy does not wait for a voter that has been removed since", async () => {
-  const cluster = await created(3, ["--strict-reconfig-check=false"]);
+  const cluster = await createCluster(3, ["--strict-reconfig-check=false"]);
   await cluster.start();
   const [holder, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
@@ -70,10 +70,10 @@ test("a copy does not wait for a voter that has been removed since", async () =>
   await removed.kill();
   await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
   const { raftIndex } = await holder.client.status();
-  await expect.poll(() => rememberedBy(holder).some((index) => index >= raftIndex)).toBe(true);
+  await expect.poll(() => recordedPeerIndexes(holder).some((index) => index >= raftIndex)).toBe(true);
   await Promise.all([holder.kill(), copied.kill()]);
 
-  putBack(backup, copied);
+  restoreCopy(backup, copied);
   for (const member of [holder, copied]) member.start();
   await copied.logged("votes normally again");
   await copied.ready();
@@ -81,7 +81,7 @@ test("a copy does not wait for a voter that has been removed since", async () =>
 });
 
 test("--force-new-cluster on a copy is refused beside a member that has joined since", async () => {
-  const cluster = await created(2, ["--strict-reconfig-check=false"]);
+  const cluster = await createCluster(2, ["--strict-reconfig-check=false"]);
   await cluster.start();
   const [copied, former] = cluster.members as [ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
@@ -93,21 +93,21 @@ test("--force-new-cluster on a copy is refused beside a member that has joined s
   newcomer.start();
   await newcomer.ready();
   await Promise.all([copied.kill(), former.kill()]);
-  putBack(backup, copied);
+  restoreCopy(backup, copied);
   // Members listen for longer where their peers are not on loopback; a busy machine needs that time.
   copied.start("--force-new-cluster", "--initial-advertise-peer-urls=http://192.0.2.1:2380");
   await expect(copied.ready()).rejects.toThrow(`the member at ${newcomer.peerUrl} has applied`);
 });
 
 test("a copy that runs beside the original is not heard", async () => {
-  const cluster = await created(2);
+  const cluster = await createCluster(2);
   await cluster.start();
   const leader = await cluster.leader();
   const original = cluster.members.find((member) => member !== leader)!;
-  const twin = (await created(1)).member(0);
-  await copy(original, twin.dataDir);
-  twin.start();
-  await twin.logged("its data directory is a copy");
+  const duplicate = (await createCluster(1)).member(0);
+  await copy(original, duplicate.dataDir);
+  duplicate.start();
+  await duplicate.logged("its data directory is a copy");
   await leader.logged("a copy of its data directory is in use");
   await expect.poll(() => leader.client.put("with the original", "")).toBeDefined();
   original.signal("SIGSTOP");
@@ -115,24 +115,24 @@ test("a copy that runs beside the original is not heard", async () => {
 });
 
 test("a member catches up on an older copy, without its volume, and on that volume again", async () => {
-  const cluster = await created(3);
+  const cluster = await createCluster(3);
   await cluster.start();
   const leader = await cluster.leader();
-  const volatile = cluster.members.find((each) => each !== leader)!;
+  const follower = cluster.members.find((member) => member !== leader)!;
   const [backup, empty] = [join(cluster.folder, "backup"), join(cluster.folder, "empty")];
-  await copy(volatile, backup);
+  await copy(follower, backup);
   mkdirSync(empty);
-  const other = cluster.members.find((each) => each !== leader && each !== volatile)!;
+  const other = cluster.members.find((member) => member !== leader && member !== follower)!;
   // The other one never sees the volume before it comes back.
   for (const [member, disk] of [
-    [volatile, backup],
-    [volatile, empty],
+    [follower, backup],
+    [follower, empty],
     [other, empty],
-    [volatile, backup],
+    [follower, backup],
   ] as const) {
     await expect.poll(() => member.client.put("key", disk)).toBeDefined();
     await member.kill();
-    putBack(disk, member);
+    restoreCopy(disk, member);
     member.start("--initial-cluster-state=existing");
     await member.ready();
     expect((await hashAgreement(cluster.members)).isEqual).toBe(true);

@@ -5,7 +5,7 @@ import { Cluster } from "../../support/cluster.ts";
 import { startKvorum } from "../../support/etcd-binaries.ts";
 import { bytes, EtcdClient } from "../../support/etcd-client.ts";
 import { hashAgreement } from "../../support/hash-agreement.ts";
-import { ANY_PORTS, folderContents, startToEnd } from "../../support/refused-start.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -16,7 +16,7 @@ function contents(folder: string): string {
 }
 
 /** A member's two folders, with `before` in a copy of them and `after` in the state that they are left in. */
-async function twoVolumes(folder: string, name: string) {
+async function createDataAndWalDirs(folder: string, name: string) {
   const [data, wal] = [join(folder, name), join(folder, `${name}-wal`)];
   const flag = `--wal-dir=${wal}`;
   await put(data, flag, "before");
@@ -33,7 +33,7 @@ async function put(dataDir: string, walFlag: string, key: string): Promise<void>
   await member.stop();
 }
 
-async function keysOf(dataDir: string, ...flags: string[]): Promise<readonly string[]> {
+async function readKeys(dataDir: string, ...flags: string[]): Promise<readonly string[]> {
   const member = await startKvorum(dataDir, ...flags);
   const client = new EtcdClient(member.endpoint);
   const { kvs } = await client.range({ key: bytes("\0"), rangeEnd: bytes("\0") });
@@ -44,50 +44,55 @@ async function keysOf(dataDir: string, ...flags: string[]): Promise<readonly str
 
 test("what does not fit together in a data dir ends the start, stays as it is, and serves every key once it fits", async () => {
   const folder = tempFolder();
-  const { data, wal, flag } = await twoVolumes(folder, "a");
-  const other = await twoVolumes(folder, "b");
+  const { data, wal, flag } = await createDataAndWalDirs(folder, "a");
+  const other = await createDataAndWalDirs(folder, "b");
   const aside = join(folder, "aside");
-  const moved = (path: string): (() => void) => {
+  const moveAside = (path: string): (() => void) => {
     renameSync(path, aside);
     return () => {
       renameSync(aside, path);
     };
   };
-  const replaced = (path: string, by: string): (() => void) => {
-    const restore = moved(path);
-    cpSync(by, path, { recursive: true });
+  const replaceWithCopy = (path: string, source: string): (() => void) => {
+    const restore = moveAside(path);
+    cpSync(source, path, { recursive: true });
     return () => {
       rmSync(path, { recursive: true });
       restore();
     };
   };
-  const rows: readonly (readonly [what: string, change: () => () => void, flags: readonly string[], line: RegExp])[] = [
+  const rows: readonly (readonly [
+    description: string,
+    change: () => () => void,
+    flags: readonly string[],
+    line: RegExp,
+  ])[] = [
     ["the flag is missing", () => () => {}, [], /has lost its WAL.*start with --wal-dir=.*a-wal/],
-    ["the log's volume is missing", () => moved(wal), [flag], /has lost its WAL.*mount the WAL's volume/],
+    ["the log's volume is missing", () => moveAside(wal), [flag], /has lost its WAL.*mount the WAL's volume/],
     ["the flag names an empty folder", () => () => {}, [`--wal-dir=${join(folder, "new")}`], /has lost its WAL/],
-    ["the store's volume is missing", () => moved(data), [flag], /its store is missing.*mount the store's volume/],
+    ["the store's volume is missing", () => moveAside(data), [flag], /its store is missing.*mount the store's volume/],
     ["another member's log", () => () => {}, [other.flag], /belongs to member .*, but the WAL .* to member/],
     [
       "an older copy of the log",
-      () => replaced(wal, `${wal}.old`),
+      () => replaceWithCopy(wal, `${wal}.old`),
       [flag],
       /the WAL ends at entry .*the WAL is an older copy/,
     ],
   ];
-  for (const [what, change, flags, line] of rows) {
+  for (const [description, change, flags, line] of rows) {
     const undo = change();
     const before = contents(folder);
-    const ended = startToEnd(data, ...ANY_PORTS, ...flags);
-    expect([what, ended.status], ended.stderr).toEqual([what, 1]);
-    expect(ended.last, what).toMatch(line);
-    expect(contents(folder), what).toBe(before);
+    const result = runUntilExit(data, ...ANY_PORTS, ...flags);
+    expect([description, result.status], result.stderr).toEqual([description, 1]);
+    expect(result.last, description).toMatch(line);
+    expect(contents(folder), description).toBe(before);
     undo();
   }
   expect(existsSync(join(folder, "new"))).toBe(false);
-  expect(await keysOf(data, flag)).toEqual(["after", "before"]);
+  expect(await readKeys(data, flag)).toEqual(["after", "before"]);
 
-  const undo = replaced(data, `${data}.old`);
-  expect(await keysOf(data, flag), "an older copy of the store is filled from a log that goes back to it").toEqual([
+  const undo = replaceWithCopy(data, `${data}.old`);
+  expect(await readKeys(data, flag), "an older copy of the store is filled from a log that goes back to it").toEqual([
     "after",
     "before",
   ]);
@@ -99,26 +104,26 @@ test("the only member of a cluster that has lost its log is restored from its st
   const [data, restored] = [join(folder, "data"), join(folder, "restored")];
   await put(data, "--snapshot-count=10", "key");
   rmSync(join(data, "member/wal"), { recursive: true });
-  expect(startToEnd(data, ...ANY_PORTS).last).toMatch(/has lost its WAL.*snapshot restore DATA-DIR/);
+  expect(runUntilExit(data, ...ANY_PORTS).last).toMatch(/has lost its WAL.*snapshot restore DATA-DIR/);
   const { status, stderr } = kvorumTool("etcdutl", "snapshot", "restore", data, "--data-dir", restored);
   expect(status, stderr).toBe(0);
-  expect(await keysOf(restored)).toEqual(["key"]);
+  expect(await readKeys(restored)).toEqual(["key"]);
 });
 
 test("a data dir of a release that knew no marks goes on, and gets them", async () => {
   const folder = tempFolder();
-  const { data, wal, flag } = await twoVolumes(folder, "a");
-  const marks = (): readonly string[] =>
+  const { data, wal, flag } = await createDataAndWalDirs(folder, "a");
+  const markerFiles = (): readonly string[] =>
     [data, wal].flatMap((path) =>
       readdirSync(path, { recursive: true, encoding: "utf8" })
         .filter((name) => name.endsWith("kvorum.json"))
         .map((name) => join(path, name)),
     );
-  expect(marks()).toHaveLength(2);
-  for (const path of marks()) rmSync(path);
-  expect(await keysOf(data, flag)).toEqual(["after", "before"]);
-  expect(marks()).toHaveLength(2);
-  expect(startToEnd(data, ...ANY_PORTS).last).toMatch(/has lost its WAL/);
+  expect(markerFiles()).toHaveLength(2);
+  for (const path of markerFiles()) rmSync(path);
+  expect(await readKeys(data, flag)).toEqual(["after", "before"]);
+  expect(markerFiles()).toHaveLength(2);
+  expect(runUntilExit(data, ...ANY_PORTS).last).toMatch(/has lost its WAL/);
 });
 
 test("one of three that has lost its log waits for it, while the others go on", async () => {

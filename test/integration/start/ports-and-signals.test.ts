@@ -26,17 +26,17 @@ function start(flags: readonly string[], env: NodeJS.ProcessEnv = {}, openFilesM
 }
 
 /** The status of an answer over a port or a socket in the file system; the member may still be starting. */
-async function statusOf(
+async function fetchStatus(
   path: string,
   options: { readonly port?: number; readonly socketPath?: string },
   agent?: Agent,
 ) {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     const status = await new Promise<number | undefined>((resolve) => {
-      const asked = request({ host: "127.0.0.1", path, agent: agent ?? false, ...options }, (response) => {
+      const probe = request({ host: "127.0.0.1", path, agent: agent ?? false, ...options }, (response) => {
         response.resume().on("end", () => resolve(response.statusCode));
       });
-      asked.on("error", () => resolve(undefined)).end();
+      probe.on("error", () => resolve(undefined)).end();
     });
     if (status !== undefined) return status;
     await new Promise((resolve) => setTimeout(resolve, 50));
@@ -47,41 +47,41 @@ async function statusOf(
 describe("a member", () => {
   test("without a quorum answers probes on its URL for metrics: alive, measured, not ready", async () => {
     const [client = 0, peer = 0, metrics = 0, absent = 0] = await freePorts(4);
-    const own = `http://127.0.0.1:${String(peer)}`;
+    const peerUrl = `http://127.0.0.1:${String(peer)}`;
     start([
       "--name=a",
       `--data-dir=${tempFolder()}`,
       "--initial-cluster-state=new",
       `--listen-client-urls=http://127.0.0.1:${String(client)}`,
       `--advertise-client-urls=http://127.0.0.1:${String(client)}`,
-      `--listen-peer-urls=${own}`,
-      `--initial-advertise-peer-urls=${own}`,
-      `--initial-cluster=a=${own},b=http://127.0.0.1:${String(absent)}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=a=${peerUrl},b=http://127.0.0.1:${String(absent)}`,
       `--listen-metrics-urls=http://127.0.0.1:${String(metrics)}`,
     ]);
-    const answers: unknown[] = [];
-    for (const path of ["/livez", "/metrics", "/readyz"]) answers.push(await statusOf(path, { port: metrics }));
-    expect(answers).toEqual([200, 200, 503]);
+    const statuses: unknown[] = [];
+    for (const path of ["/livez", "/metrics", "/readyz"]) statuses.push(await fetchStatus(path, { port: metrics }));
+    expect(statuses).toEqual([200, 200, 503]);
   });
 
   test("goes on when clients have taken all the connections that they can", async () => {
     const [client = 0, peer = 0] = await freePorts(2);
-    const own = `http://127.0.0.1:${String(peer)}`;
+    const peerUrl = `http://127.0.0.1:${String(peer)}`;
     const member = start(
       [
         `--data-dir=${tempFolder()}`,
         `--listen-client-urls=http://127.0.0.1:${String(client)}`,
         `--advertise-client-urls=http://127.0.0.1:${String(client)}`,
-        `--listen-peer-urls=${own}`,
-        `--initial-advertise-peer-urls=${own}`,
-        `--initial-cluster=default=${own}`,
+        `--listen-peer-urls=${peerUrl}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+        `--initial-cluster=default=${peerUrl}`,
       ],
       {},
       400,
     );
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const port = { port: client };
-    expect(await statusOf("/health", port, agent)).toBe(200);
+    expect(await fetchStatus("/health", port, agent)).toBe(200);
     const sockets: Socket[] = [];
     for (const to of [client, peer]) {
       for (let i = 0; i < 400; i++) {
@@ -90,61 +90,61 @@ describe("a member", () => {
         await once(socket, "connect");
       }
     }
-    for (let i = 0; i < 20; i++) expect(await statusOf("/health", port, agent)).toBe(200);
+    for (let i = 0; i < 20; i++) expect(await fetchStatus("/health", port, agent)).toBe(200);
     expect(member.exitCode).toBeNull();
     for (const socket of sockets) socket.destroy();
     agent.destroy();
-    expect(await statusOf("/health", port)).toBe(200);
+    expect(await fetchStatus("/health", port)).toBe(200);
   });
 
   test("tells systemd that it is ready when it serves", async () => {
     const address = join(tempFolder(), "notify");
-    const heard = await serviceManager(address);
+    const nextNotification = await serviceManager(address);
     const [client = 0, peer = 0] = await freePorts(2);
-    const own = `http://127.0.0.1:${String(peer)}`;
+    const peerUrl = `http://127.0.0.1:${String(peer)}`;
     const flags = [
       `--data-dir=${tempFolder()}`,
       `--listen-client-urls=http://127.0.0.1:${String(client)}`,
       `--advertise-client-urls=http://127.0.0.1:${String(client)}`,
-      `--listen-peer-urls=${own}`,
-      `--initial-advertise-peer-urls=${own}`,
-      `--initial-cluster=default=${own}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=default=${peerUrl}`,
     ];
     start(flags, { NOTIFY_SOCKET: address });
-    expect(await heard()).toBe("READY=1");
-    expect(await statusOf("/health", { port: client })).toBe(200);
+    expect(await nextNotification()).toBe("READY=1");
+    expect(await fetchStatus("/health", { port: client })).toBe(200);
   });
 
   test("takes over the socket in the file system that it had when it was killed, and lives on under nohup", async () => {
     const folder = tempFolder();
     const [peer = 0] = await freePorts(1);
     const socketPath = join(folder, "etcd.sock");
-    const own = `http://127.0.0.1:${String(peer)}`;
+    const peerUrl = `http://127.0.0.1:${String(peer)}`;
     const flags = [
       `--data-dir=${join(folder, "data")}`,
       `--listen-client-urls=unix://${socketPath}`,
       "--advertise-client-urls=http://127.0.0.1:1",
-      `--listen-peer-urls=${own}`,
-      `--initial-advertise-peer-urls=${own}`,
-      `--initial-cluster=default=${own}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=default=${peerUrl}`,
     ];
     // Probes are answered before there is a leader.
-    const untilHealthy = (): Promise<void> =>
-      vi.waitFor(async () => expect(await statusOf("/health", { socketPath })).toBe(200), { timeout: 10_000 });
+    const waitUntilHealthy = (): Promise<void> =>
+      vi.waitFor(async () => expect(await fetchStatus("/health", { socketPath })).toBe(200), { timeout: 10_000 });
     const first = start(flags);
-    await untilHealthy();
+    await waitUntilHealthy();
     first.kill("SIGKILL");
     await once(first, "exit");
     const second = start(flags, { KVORUM_SIGHUP: "ignored" });
-    await untilHealthy();
+    await waitUntilHealthy();
     second.kill("SIGHUP");
     const agent = new Agent({ keepAlive: true });
-    expect(await statusOf("/health", { socketPath }, agent)).toBe(200);
+    expect(await fetchStatus("/health", { socketPath }, agent)).toBe(200);
     agent.destroy();
     second.kill("SIGTERM");
     expect(await once(second, "exit")).toEqual([null, "SIGTERM"]);
     const third = start(flags, { KVORUM_SIGHUP: "default" });
-    await untilHealthy();
+    await waitUntilHealthy();
     third.kill("SIGHUP");
     expect(await once(third, "exit")).toEqual([null, "SIGHUP"]);
   });

@@ -7,17 +7,18 @@ import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
 /** Every member has the key "old" on its disk, and which logs the others have. */
-async function started(size: number): Promise<Cluster> {
+async function startCluster(size: number): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   await cluster.member(0).client.put("old", "");
   await expectKeys(cluster.members, ["old"]);
-  if (size > 1) for (const member of cluster.members) await expect.poll(() => firstLogs(member)).toHaveLength(size - 1);
+  if (size > 1)
+    for (const member of cluster.members) await expect.poll(() => recordedPeerLogs(member)).toHaveLength(size - 1);
   return cluster;
 }
 
-function firstLogs({ dataDir }: ClusterMember): readonly string[] {
+function recordedPeerLogs({ dataDir }: ClusterMember): readonly string[] {
   const known = JSON.parse(readFileSync(join(dataDir, "member/peers.json"), "utf8")) as { first: object };
   return Object.keys(known.first);
 }
@@ -32,7 +33,7 @@ async function start(members: readonly ClusterMember[]): Promise<void> {
   await Promise.all(members.map((member) => member.ready()));
 }
 
-async function ended(member: ClusterMember): Promise<void> {
+async function expectDifferentDiskExit(member: ClusterMember): Promise<void> {
   await member.ended();
   expect(member.lastLog()).toContain("its peers know it with a different disk");
   expect(member.exit).toBe(1);
@@ -40,58 +41,58 @@ async function ended(member: ClusterMember): Promise<void> {
 
 /** They agree, and have these keys. */
 async function expectKeys(members: readonly ClusterMember[], keys: readonly string[]): Promise<void> {
-  const found = await Promise.all(
+  const states = await Promise.all(
     members.map(async ({ client }) => {
       const { kvs } = await client.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }, 10_000);
       const { hash } = await client.call(Maintenance.method.hashKV, {});
       return { keys: kvs.map(({ key }) => Buffer.from(key).toString()), hash };
     }),
   );
-  expect(found[0]?.keys).toEqual(keys);
-  for (const each of found) expect(each).toEqual(found[0]);
+  expect(states[0]?.keys).toEqual(keys);
+  for (const state of states) expect(state).toEqual(states[0]);
 }
 
 test("a founder with an empty disk never serves beside its cluster; if it comes back first, it finds out who remembers it", async () => {
-  const cluster = await started(1);
+  const cluster = await startCluster(1);
   const driver = new MembershipDriver(cluster);
   for (let i = 0; i < 2; i++) await driver.promote(await driver.addLearner());
-  const [founder, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
-  await founder.kill();
-  wipe(founder);
-  founder.start();
-  await expect(founder.ready()).rejects.toThrow("has already been bootstrapped");
+  const [initialMember, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
+  await initialMember.kill();
+  wipe(initialMember);
+  initialMember.start();
+  await expect(initialMember.ready()).rejects.toThrow("has already been bootstrapped");
   for (const member of others) await member.kill();
-  await start([founder]);
-  await founder.client.put("ghost", "");
+  await start([initialMember]);
+  await initialMember.client.put("ghost", "");
   await start(others);
-  await ended(founder);
+  await expectDifferentDiskExit(initialMember);
   await expectKeys(others, ["old"]);
   // It is the only member that its own log knows.
   for (const member of others) await member.kill();
-  founder.start();
-  await founder.logged("until they are reachable again");
-  await expect(founder.client.put("ghost", "", 2000)).rejects.toThrow();
+  initialMember.start();
+  await initialMember.logged("until they are reachable again");
+  await expect(initialMember.client.put("ghost", "", 2000)).rejects.toThrow();
 });
 
 test("a member with an empty disk does not help to outvote what was acknowledged", async () => {
-  const cluster = await started(3);
-  const [wiped, holder, late] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
-  await late.kill();
+  const cluster = await startCluster(3);
+  const [wiped, holder, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await lagging.kill();
   await expect.poll(() => holder.client.put("acknowledged", "", 10_000)).toBeDefined();
   for (const member of [wiped, holder]) await member.kill();
   wipe(wiped);
   wiped.start();
   await wiped.logged("serving peer traffic");
-  late.start();
-  await late.logged("a peer that returned with a different disk");
+  lagging.start();
+  await lagging.logged("a peer that returned with a different disk");
   holder.start();
-  await ended(wiped);
-  await Promise.all([holder.ready(), late.ready()]);
-  await expectKeys([holder, late], ["acknowledged", "old"]);
+  await expectDifferentDiskExit(wiped);
+  await Promise.all([holder.ready(), lagging.ready()]);
+  await expectKeys([holder, lagging], ["acknowledged", "old"]);
 });
 
 test("the last that holds the data keeps them, apart from the cluster that the others have founded anew", async () => {
-  const cluster = await started(3);
+  const cluster = await startCluster(3);
   for (const member of cluster.members) await member.kill();
   const [first, second, last] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   for (const member of [first, second]) wipe(member);
@@ -112,7 +113,7 @@ test("the last that holds the data keeps them, apart from the cluster that the o
 test.each([2, 3])(
   "one of %d that lost its disk joins again, once the others can do without what it held",
   async (size) => {
-    const cluster = await started(size);
+    const cluster = await startCluster(size);
     const [wiped, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
     await wiped.kill();
     wipe(wiped);

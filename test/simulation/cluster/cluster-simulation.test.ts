@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { ClusterSimulation, type SimulationFigures } from "./cluster-simulation.ts";
+import { ClusterSimulation, type SimulationStats } from "./cluster-simulation.ts";
 
 const SEEDS_PER_TEST = 10;
 const TESTS = 5;
 
-async function runSeed(seed: number): Promise<SimulationFigures> {
+async function runSeed(seed: number): Promise<SimulationStats> {
   try {
     return await new ClusterSimulation({ seed }).run();
   } catch (error) {
@@ -13,30 +13,30 @@ async function runSeed(seed: number): Promise<SimulationFigures> {
 }
 
 describe("a simulated cluster with crashes, power cuts, partitions and changes of membership", () => {
-  const all: SimulationFigures[] = [];
-  const blocks = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
+  const runs: SimulationStats[] = [];
+  const firstSeeds = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
 
-  test.each(blocks)("loses nothing, invents nothing and recovers, seeds from %i", async (first) => {
-    for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) all.push(await runSeed(seed));
+  test.each(firstSeeds)("loses nothing, invents nothing and recovers, seeds from %i", async (firstSeed) => {
+    for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) runs.push(await runSeed(seed));
   });
 
   test("does everything that it is meant to provoke", () => {
-    const sum = (figure: (figures: SimulationFigures) => number): number =>
-      all.reduce((total, figures) => total + figure(figures), 0);
-    const seeds = all.length;
-    const figures = {
+    const sum = (select: (stats: SimulationStats) => number): number =>
+      runs.reduce((total, stats) => total + select(stats), 0);
+    const seeds = runs.length;
+    const totals = {
       operations: sum((run) => run.operations),
       faults: sum((run) => run.faults),
       starts: sum((run) => run.starts),
       snapshots: sum((run) => run.snapshots),
       joint: sum((run) => run.joint),
     };
-    process.stdout.write(`cluster simulation: ${String(seeds)} seeds, ${JSON.stringify(figures)}\n`);
-    expect(figures.operations).toBeGreaterThan(100 * seeds);
-    expect(figures.faults).toBeGreaterThan(5 * seeds);
-    expect(figures.starts).toBeGreaterThan(5 * seeds);
-    expect(figures.snapshots).toBeGreaterThan(seeds);
-    expect(figures.joint).toBeGreaterThan(seeds / 10);
+    process.stdout.write(`cluster simulation: ${String(seeds)} seeds, ${JSON.stringify(totals)}\n`);
+    expect(totals.operations).toBeGreaterThan(100 * seeds);
+    expect(totals.faults).toBeGreaterThan(5 * seeds);
+    expect(totals.starts).toBeGreaterThan(5 * seeds);
+    expect(totals.snapshots).toBeGreaterThan(seeds);
+    expect(totals.joint).toBeGreaterThan(seeds / 10);
   });
 
   test("takes the same course with the same seed", async () => {

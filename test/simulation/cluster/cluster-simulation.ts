@@ -2,15 +2,15 @@ import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { LogFields } from "../../../server/ports/logger.ts";
-import { drawCircumstances, type Circumstances } from "./circumstances.ts";
+import { randomCircumstances, type Circumstances } from "./circumstances.ts";
 import { ConfigurationChecker } from "./configuration-checker.ts";
-import { GivenUpChecker } from "./given-up-checker.ts";
+import { FailedWriteChecker } from "./given-up-checker.ts";
 import { History, Violation } from "./history.ts";
 import { LeaseChecker } from "./lease-checker.ts";
 import { LinearizabilityChecker } from "./linearizability-checker.ts";
 import { MemberListChecker } from "./member-list-checker.ts";
-import { MembershipDriver, nameOf } from "./membership-driver.ts";
-import { checkMembersEqual, hasSettled } from "./member-checker.ts";
+import { MembershipDriver, memberNameFromUrl } from "./membership-driver.ts";
+import { checkMembersEqual, getConvergenceStatus } from "./member-checker.ts";
 import { Nemesis } from "./nemesis.ts";
 import { Observers } from "./observers.ts";
 import { checkAppliedOnce } from "./once-checker.ts";
@@ -38,8 +38,8 @@ export interface SimulationOptions {
 }
 
 /** What happened in a run, to see that it was worth its time. */
-export interface SimulationFigures {
-  readonly happenings: number;
+export interface SimulationStats {
+  readonly events: number;
   readonly operations: number;
   readonly watched: number;
   readonly faults: number;
@@ -60,8 +60,8 @@ export class ClusterSimulation {
   readonly #members: SimulatedMember[] = [];
   readonly #history = new History();
   readonly #leases = new LeaseChecker();
-  readonly #givenUp = new GivenUpChecker();
-  readonly #lists = new MemberListChecker();
+  readonly #failedWrites = new FailedWriteChecker();
+  readonly #memberLists = new MemberListChecker();
   readonly #watches = new WatchChecker();
   readonly #configurations = new ConfigurationChecker();
   readonly #linearizability = new LinearizabilityChecker(this.#history);
@@ -73,7 +73,7 @@ export class ClusterSimulation {
   constructor(options: SimulationOptions) {
     this.#options = options;
     this.#random = seededRandom(options.seed);
-    this.#circumstances = { ...drawCircumstances(this.#random), ...options.circumstances };
+    this.#circumstances = { ...randomCircumstances(this.#random), ...options.circumstances };
     const time = this.#time;
     const random = this.#random;
     const history = this.#history;
@@ -81,50 +81,61 @@ export class ClusterSimulation {
     this.#network = new SimulatedNetwork(time, random);
     this.#observers = new Observers({ time, random, history, watches: this.#watches, leases: this.#leases });
     const linearizability = this.#linearizability;
-    const checkers = { givenUp: this.#givenUp, leases: this.#leases, lists: this.#lists, linearizability };
+    const checkers = {
+      failedWrites: this.#failedWrites,
+      leases: this.#leases,
+      lists: this.#memberLists,
+      linearizability,
+    };
     this.#workload = new Workload({ time, random, history, members, ...checkers });
   }
 
   /** Runs to the end or to the first violation. */
-  async run(): Promise<SimulationFigures> {
-    const { members, longestPeaceMs, standstills } = this.#circumstances;
+  async run(): Promise<SimulationStats> {
+    const { members, maxFaultIntervalMs, pausePercent } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
-    const cluster = urls.map((url) => ({ name: nameOf(url), peerUrls: [url] }));
+    const cluster = urls.map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
     for (const url of urls) this.#addMachine(url, () => cluster, "new");
     const nemesis = new Nemesis({
       time: this.#time,
       random: this.#random,
       network: this.#network,
       members: () => this.#members,
-      longestPeaceMs,
-      standstills,
+      maxFaultIntervalMs,
+      pausePercent,
     });
     const driver = new MembershipDriver({
       time: this.#time,
       random: this.#random,
       members: () => this.#members,
-      lists: this.#lists,
-      addMachine: (url, names) => {
-        this.#addMachine(url, names, "existing");
+      lists: this.#memberLists,
+      addMachine: (url, initialMembers) => {
+        this.#addMachine(url, initialMembers, "existing");
       },
     });
     this.#workload.start(CLIENTS);
-    await this.#pass(this.#options.lengthMs ?? 30_000, driver);
+    await this.#advance(this.#options.lengthMs ?? 30_000, driver);
     nemesis.stop();
     driver.stop();
     this.#workload.stop();
-    await this.#settle(driver);
+    await this.#waitForRecovery(driver);
     this.#checkAll();
-    return this.#figures(nemesis, driver);
+    return this.#collectStats(nemesis, driver);
   }
 
   #addMachine(peerUrl: string, cluster: () => readonly InitialMember[], clusterState: "new" | "existing"): void {
-    const member = new SimulatedMember({ name: nameOf(peerUrl), peerUrl, world: this.#world(), cluster, clusterState });
+    const member = new SimulatedMember({
+      name: memberNameFromUrl(peerUrl),
+      peerUrl,
+      world: this.#createWorld(),
+      cluster,
+      clusterState,
+    });
     this.#members.push(member);
     member.start();
   }
 
-  #world(): MemberWorld {
+  #createWorld(): MemberWorld {
     return {
       time: this.#time,
       random: this.#random,
@@ -145,7 +156,7 @@ export class ClusterSimulation {
 
   #onStarted(member: SimulatedMember, node: Node): void {
     this.#trace(member, "started");
-    this.#guarded(() => {
+    this.#captureViolation(() => {
       this.#observers.onStarted(member, node);
     });
   }
@@ -155,7 +166,7 @@ export class ClusterSimulation {
     if (message.startsWith("applied snapshot"))
       this.#details["snapshots installed"] = (this.#details["snapshots installed"] ?? 0) + 1;
     if (message !== "applied a configuration change through raft") return;
-    this.#guarded(() => {
+    this.#captureViolation(() => {
       this.#configurations.observe(member.name, fields);
     });
   }
@@ -167,7 +178,7 @@ export class ClusterSimulation {
   }
 
   /** Violations inside of a member's turn must not be taken for the member's own failure. */
-  #guarded(check: () => void): void {
+  #captureViolation(check: () => void): void {
     try {
       check();
     } catch (error) {
@@ -175,55 +186,55 @@ export class ClusterSimulation {
     }
   }
 
-  async #pass(lengthMs: number, driver: MembershipDriver): Promise<void> {
+  async #advance(lengthMs: number, driver: MembershipDriver): Promise<void> {
     await this.#time.run(this.#time.nowMs + lengthMs, () => {
-      const found = this.#violation ?? this.#workload.bug ?? driver.bug;
-      if (found !== undefined) throw found;
+      const failure = this.#violation ?? this.#workload.unexpectedError ?? driver.unexpectedError;
+      if (failure !== undefined) throw failure;
     });
   }
 
   /** Everything is mended: soon all members run, have the same log and take writes. */
-  async #settle(driver: MembershipDriver): Promise<void> {
+  async #waitForRecovery(driver: MembershipDriver): Promise<void> {
     const deadlineMs = this.#time.nowMs + RECOVERY_MS;
-    await this.#pass(EXPIRY_SLACK_MS, driver);
+    await this.#advance(EXPIRY_SLACK_MS, driver);
     for (;;) {
-      driver.giveMachines();
-      const settled = hasSettled(this.#members);
+      driver.provisionMachines();
+      const settled = getConvergenceStatus(this.#members);
       if (settled.isSettled) {
         const member = settled.members[this.#random.below(settled.members.length)];
-        const writing = member?.node?.isLearner === true ? undefined : member && this.#workload.writeOnce(member);
-        await this.#pass(5000, driver);
-        if ((await writing) === true && hasSettled(this.#members).isSettled) break;
+        const pendingWrite = member?.node?.isLearner === true ? undefined : member && this.#workload.writeOnce(member);
+        await this.#advance(5000, driver);
+        if ((await pendingWrite) === true && getConvergenceStatus(this.#members).isSettled) break;
       }
-      if (this.#time.nowMs > deadlineMs) throw new Violation(`the cluster does not recover: ${settled.why}`);
-      await this.#pass(500, driver);
+      if (this.#time.nowMs > deadlineMs) throw new Violation(`the cluster does not recover: ${settled.reason}`);
+      await this.#advance(500, driver);
     }
-    const checking = checkMembersEqual(hasSettled(this.#members).members);
-    checking.catch(() => undefined);
-    await this.#pass(3000, driver);
-    const hangs = Promise.reject(new Violation("a hash is not finished after 3 s"));
-    await Promise.race([checking, hangs]);
+    const comparison = checkMembersEqual(getConvergenceStatus(this.#members).members);
+    comparison.catch(() => undefined);
+    await this.#advance(3000, driver);
+    const timeout = Promise.reject(new Violation("a hash is not finished after 3 s"));
+    await Promise.race([comparison, timeout]);
   }
 
   #checkAll(): void {
     this.#linearizability.check();
     checkAppliedOnce(this.#history);
-    this.#givenUp.check(this.#history);
+    this.#failedWrites.check(this.#history);
     this.#watches.check(this.#history);
     this.#configurations.check();
     this.#leases.checkExpired(this.#history, this.#time.nowMs, EXPIRY_SLACK_MS);
   }
 
-  #figures(nemesis: Nemesis, driver: MembershipDriver): SimulationFigures {
+  #collectStats(nemesis: Nemesis, driver: MembershipDriver): SimulationStats {
     const details = {
       ...this.#details,
       ...nemesis.counts,
       ...this.#workload.counts,
-      ...prefixed("member ", driver.counts),
+      ...withKeyPrefix("member ", driver.counts),
     };
-    Object.assign(details, prefixed("answered ", this.#workload.faults), prefixed("refused ", driver.faults));
+    Object.assign(details, withKeyPrefix("answered ", this.#workload.faults), withKeyPrefix("refused ", driver.faults));
     return {
-      happenings: this.#time.happened,
+      events: this.#time.eventCount,
       operations: this.#linearizability.count,
       watched: this.#watches.count,
       faults: Object.values(nemesis.counts).reduce((sum, count) => sum + count, 0),
@@ -236,6 +247,6 @@ export class ClusterSimulation {
   }
 }
 
-function prefixed(prefix: string, counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
+function withKeyPrefix(prefix: string, counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
   return Object.fromEntries(Object.entries(counts).map(([name, count]) => [`${prefix}${name}`, count]));
 }

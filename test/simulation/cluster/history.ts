@@ -22,7 +22,7 @@ export class Violation extends Error {
 const decoder = new TextDecoder();
 
 /** Events as plain changes. */
-export function changesOf(events: readonly Event[]): readonly Change[] {
+export function eventsToChanges(events: readonly Event[]): readonly Change[] {
   return events.map((event) => ({
     key: decoder.decode(event.kv?.key),
     value: event.type === EventType.DELETE ? undefined : decoder.decode(event.kv?.value),
@@ -30,7 +30,7 @@ export function changesOf(events: readonly Event[]): readonly Change[] {
 }
 
 /** `12: a=1 b deleted` */
-export function changesText(revision: Revision, changes: readonly Change[] | undefined): string {
+export function formatChanges(revision: Revision, changes: readonly Change[] | undefined): string {
   const texts = changes?.map(({ key, value }) =>
     value === undefined ? `${key} deleted` : `${key}=${value.slice(0, 12)}`,
   );
@@ -44,16 +44,16 @@ export function changesText(revision: Revision, changes: readonly Change[] | und
 export class History {
   readonly #revisions = new Map<Revision, readonly Change[]>();
   readonly #seenAtMs = new Map<Revision, number>();
-  #last: Revision = 1;
-  #clock = 0;
+  #lastRevision: Revision = 1;
+  #logicalClock = 0;
 
-  get last(): Revision {
-    return this.#last;
+  get lastRevision(): Revision {
+    return this.#lastRevision;
   }
 
   /** A number for each moment at which something was called or answered. */
-  moment(): number {
-    return ++this.#clock;
+  nextTimestamp(): number {
+    return ++this.#logicalClock;
   }
 
   /** Undefined if nobody has seen it: it was compacted too early. */
@@ -65,23 +65,25 @@ export class History {
     return this.#seenAtMs.get(revision) ?? 0;
   }
 
-  observe(revision: Revision, changes: readonly Change[], by: string, nowMs: number): void {
+  observe(revision: Revision, changes: readonly Change[], memberName: string, nowMs: number): void {
     const known = this.#revisions.get(revision);
     if (!known) {
       this.#revisions.set(revision, changes);
       this.#seenAtMs.set(revision, nowMs);
-      this.#last = Math.max(this.#last, revision);
+      this.#lastRevision = Math.max(this.#lastRevision, revision);
       return;
     }
-    if (changesText(revision, known) === changesText(revision, changes)) return;
-    throw new Violation(`${by} says ${changesText(revision, changes)}; before it was ${changesText(revision, known)}`);
+    if (formatChanges(revision, known) === formatChanges(revision, changes)) return;
+    throw new Violation(
+      `${memberName} says ${formatChanges(revision, changes)}; before it was ${formatChanges(revision, known)}`,
+    );
   }
 
   /** Visits the state after every revision in order. `isExact` is false after a revision that nobody has seen. */
   replay(visit: (revision: Revision, state: ReadonlyMap<string, KeyState>, isExact: boolean) => void): void {
     const state = new Map<string, KeyState>();
     let isExact = true;
-    for (let revision = 1; revision <= this.#last; revision++) {
+    for (let revision = 1; revision <= this.#lastRevision; revision++) {
       const changes = this.#revisions.get(revision);
       if (!changes && revision > 1) isExact = false;
       for (const { key, value } of changes ?? []) {

@@ -2,33 +2,33 @@ import { Violation } from "./history.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 
 /** The members of the cluster as its leader knows them, and whether they all run and have the same log. */
-export function hasSettled(all: readonly SimulatedMember[]): {
+export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
   readonly isSettled: boolean;
-  readonly why: string;
+  readonly reason: string;
   readonly members: readonly SimulatedMember[];
 } {
-  const leader = all.find(({ node }) => node?.leadership.isLeader === true)?.node;
-  if (!leader) return { isSettled: false, why: "no leader", members: [] };
+  const leader = allMembers.find(({ node }) => node?.leadership.isLeader === true)?.node;
+  if (!leader) return { isSettled: false, reason: "no leader", members: [] };
   const { commitIndex } = leader.raftStatus;
   const members: SimulatedMember[] = [];
   for (const { id, name, peerUrls } of leader.members.list()) {
-    const member = all.find((candidate) => candidate.id === id && candidate.isAlive);
+    const member = allMembers.find((candidate) => candidate.id === id && candidate.isAlive);
     // A machine that was never given to a member that was added: it cannot have data.
-    if (!member && name === "" && !all.some(({ peerUrl }) => peerUrls.includes(peerUrl))) continue;
-    if (!member?.node) return { isSettled: false, why: `${name || String(id)} does not run`, members };
+    if (!member && name === "" && !allMembers.some(({ peerUrl }) => peerUrls.includes(peerUrl))) continue;
+    if (!member?.node) return { isSettled: false, reason: `${name || String(id)} does not run`, members };
     const { appliedIndex } = member.node.raftStatus;
     if (appliedIndex !== commitIndex) {
-      const why = `${member.name} has applied ${String(appliedIndex)} of ${String(commitIndex)}`;
-      return { isSettled: false, why, members };
+      const reason = `${member.name} has applied ${String(appliedIndex)} of ${String(commitIndex)}`;
+      return { isSettled: false, reason, members };
     }
     members.push(member);
   }
-  return { isSettled: true, why: "", members };
+  return { isSettled: true, reason: "", members };
 }
 
 /** All members are at the same revision and have the same HashKV there. */
 export async function checkMembersEqual(members: readonly SimulatedMember[]): Promise<void> {
-  const found = await Promise.all(
+  const states = await Promise.all(
     members.map(async ({ name, node }) => {
       if (!node) throw new Violation(`${name} has ended`);
       const { currentRevision, compactRevision } = node.machine.mvcc;
@@ -39,8 +39,8 @@ export async function checkMembersEqual(members: readonly SimulatedMember[]): Pr
       };
     }),
   );
-  const [first] = found;
-  for (const { name, text } of found) {
+  const [first] = states;
+  for (const { name, text } of states) {
     if (first && text !== first.text) throw new Violation(`${name} has ${text}; ${first.name} has ${first.text}`);
   }
 }

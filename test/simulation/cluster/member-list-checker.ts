@@ -9,35 +9,36 @@ export class MemberListChecker {
   readonly #leaving = new Set<NodeId>();
   readonly #removed = new Set<NodeId>();
 
-  added(id: NodeId): void {
+  recordAdded(id: NodeId): void {
     this.#added.add(id);
   }
 
-  promoted(id: NodeId): void {
+  recordPromoted(id: NodeId): void {
     this.#promoted.add(id);
   }
 
   /** It may go from now on. */
-  removing(id: NodeId): void {
+  recordRemovalRequest(id: NodeId): void {
     this.#leaving.add(id);
   }
 
-  removed(id: NodeId): void {
+  recordRemoved(id: NodeId): void {
     this.#removed.add(id);
   }
 
   /** To be called when a list is asked for; what it returns judges the answer. */
-  asked(by: string): (list: readonly Member[]) => void {
+  beginRead(caller: string): (list: readonly Member[]) => void {
     const [added, promoted, removed] = [[...this.#added], [...this.#promoted], [...this.#removed]];
     return (list) => {
-      const known = new Map(list.map((member) => [member.id, member]));
-      const lacks = added.find((id) => !known.has(id) && !this.#leaving.has(id));
-      const isStale = promoted.find((id) => known.get(id)?.isLearner === true);
-      const hasStill = removed.find((id) => known.has(id));
-      const wrong = lacks ?? isStale ?? hasStill;
-      if (wrong === undefined) return;
-      const what = lacks === undefined ? (isStale === undefined ? "still has" : "has as a learner") : "lacks";
-      throw new Violation(`${by}: not linearizable: the list of members ${what} ${wrong.toString(16)}`);
+      const listed = new Map(list.map((member) => [member.id, member]));
+      const missingId = added.find((id) => !listed.has(id) && !this.#leaving.has(id));
+      const staleLearnerId = promoted.find((id) => listed.get(id)?.isLearner === true);
+      const removedId = removed.find((id) => listed.has(id));
+      const wrongId = missingId ?? staleLearnerId ?? removedId;
+      if (wrongId === undefined) return;
+      const problem =
+        missingId === undefined ? (staleLearnerId === undefined ? "still has" : "has as a learner") : "lacks";
+      throw new Violation(`${caller}: not linearizable: the list of members ${problem} ${wrongId.toString(16)}`);
     };
   }
 }

@@ -8,10 +8,10 @@ import type { MemberListChecker } from "./member-list-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-const LONGEST_PEACE_MS = 3000;
+const MAX_STEP_DELAY_MS = 3000;
 const STEP_TIMEOUT_MS = 12_000;
-const MOST_MEMBERS = 5;
-const FEWEST_VOTERS = 2;
+const MAX_MEMBERS = 5;
+const MIN_VOTERS = 2;
 
 export interface MembershipDriverOptions {
   readonly time: VirtualTime;
@@ -26,23 +26,23 @@ export interface MembershipDriverOptions {
 export class MembershipDriver {
   readonly #options: MembershipDriverOptions;
   #isStopped = false;
-  #count = 0;
+  #urlCount = 0;
   readonly counts: Record<string, number> = {};
   readonly faults: Record<string, number> = {};
-  bug: unknown;
+  unexpectedError: unknown;
 
   constructor(options: MembershipDriverOptions) {
     this.#options = options;
-    this.#next();
+    this.#scheduleNextStep();
   }
 
   stop(): void {
     this.#isStopped = true;
   }
 
-  #next(): void {
+  #scheduleNextStep(): void {
     const { time, random } = this.#options;
-    time.after(500 + random.below(LONGEST_PEACE_MS), () => {
+    time.after(500 + random.below(MAX_STEP_DELAY_MS), () => {
       if (this.#isStopped) return;
       const nodes = this.#options
         .members()
@@ -50,14 +50,14 @@ export class MembershipDriver {
       const leader = nodes.find(({ leadership }) => leadership.isLeader);
       const node = random.below(3) > 0 ? leader : nodes[random.below(nodes.length)];
       const step = node ? this.#step(node) : Promise.resolve();
-      Promise.race([step, time.pause(STEP_TIMEOUT_MS)]).then(
+      Promise.race([step, time.sleep(STEP_TIMEOUT_MS)]).then(
         () => {
-          this.#next();
+          this.#scheduleNextStep();
         },
         (error: unknown) => {
           if (error instanceof DomainError) this.faults[error.fault] = (this.faults[error.fault] ?? 0) + 1;
-          else this.bug ??= error;
-          this.#next();
+          else this.unexpectedError ??= error;
+          this.#scheduleNextStep();
         },
       );
     });
@@ -68,21 +68,21 @@ export class MembershipDriver {
     const list = node.members.list();
     const learner = list.find(({ isLearner }) => isLearner);
     const voters = list.filter(({ isLearner }) => !isLearner);
-    const dice = random.below(10);
-    if (learner?.replaces !== undefined && dice < 8) return this.#replace(node, learner.replaces);
-    if (learner && dice < 7) {
-      return this.#did("promote", async () => {
+    const roll = random.below(10);
+    if (learner?.replaces !== undefined && roll < 8) return this.#replace(node, learner.replaces);
+    if (learner && roll < 7) {
+      return this.#runAndCount("promote", async () => {
         await node.members.promote(learner.id, INTERNAL_CONTEXT);
-        lists.promoted(learner.id);
+        lists.recordPromoted(learner.id);
       });
     }
-    if (learner && dice < 8) return this.#remove("remove learner", node, learner.id);
-    if (!learner && dice < 4 && list.length < MOST_MEMBERS) {
-      return this.#did("add", async () => {
-        lists.added((await node.members.add([this.#freshUrl()], random.below(4) > 0, INTERNAL_CONTEXT)).id);
+    if (learner && roll < 8) return this.#remove("remove learner", node, learner.id);
+    if (!learner && roll < 4 && list.length < MAX_MEMBERS) {
+      return this.#runAndCount("add", async () => {
+        lists.recordAdded((await node.members.add([this.#newPeerUrl()], random.below(4) > 0, INTERNAL_CONTEXT)).id);
       });
     }
-    if (voters.length > FEWEST_VOTERS && dice < 7) {
+    if (voters.length > MIN_VOTERS && roll < 7) {
       const target = random.below(2) === 0 ? node.selfId : voters[random.below(voters.length)]?.id;
       if (target !== undefined) return this.#remove("remove", node, target);
     }
@@ -92,65 +92,65 @@ export class MembershipDriver {
 
   #remove(kind: string, node: Node, id: Member["id"]): Promise<void> {
     const { lists } = this.#options;
-    lists.removing(id);
-    return this.#did(kind, async () => {
+    lists.recordRemovalRequest(id);
+    return this.#runAndCount(kind, async () => {
       await node.members.remove(id, INTERNAL_CONTEXT);
-      lists.removed(id);
+      lists.recordRemoved(id);
     });
   }
 
   #replace(node: Node, id: Member["id"]): Promise<void> {
     const { lists } = this.#options;
-    lists.removing(id);
-    return this.#did("replace", async () => {
-      const { phase, successor } = await node.members.replace(id, [this.#freshUrl()], INTERNAL_CONTEXT);
-      lists.added(successor.id);
+    lists.recordRemovalRequest(id);
+    return this.#runAndCount("replace", async () => {
+      const { phase, successor } = await node.members.replace(id, [this.#newPeerUrl()], INTERNAL_CONTEXT);
+      lists.recordAdded(successor.id);
       if (phase !== "replaced") return;
-      lists.removed(id);
-      this.#note("replaced");
+      lists.recordRemoved(id);
+      this.#incrementCount("replaced");
     });
   }
 
-  async #did(kind: string, step: () => Promise<unknown>): Promise<void> {
+  async #runAndCount(kind: string, step: () => Promise<unknown>): Promise<void> {
     await step();
-    this.#note(kind);
+    this.#incrementCount(kind);
   }
 
-  #note(kind: string): void {
+  #incrementCount(kind: string): void {
     this.counts[kind] = (this.counts[kind] ?? 0) + 1;
   }
 
   /** Also for members whose addition was not answered. */
-  giveMachines(): void {
+  provisionMachines(): void {
     const { members, addMachine } = this.#options;
-    for (const { peerUrls, name } of this.#listNow()) {
+    for (const { peerUrls, name } of this.#currentMembers()) {
       const [url] = peerUrls;
       if (url === undefined || name !== "" || members().some(({ peerUrl }) => peerUrl === url)) continue;
-      addMachine(url, () => this.#namedNow(url));
+      addMachine(url, () => this.#initialCluster(url));
     }
   }
 
   /** The flags of a member that joins: all that are there, and itself. */
-  #namedNow(self: string): readonly InitialMember[] {
-    const urls = this.#listNow().map(({ peerUrls }) => peerUrls[0] ?? "");
-    return [...new Set([...urls, self])].map((url) => ({ name: nameOf(url), peerUrls: [url] }));
+  #initialCluster(selfUrl: string): readonly InitialMember[] {
+    const urls = this.#currentMembers().map(({ peerUrls }) => peerUrls[0] ?? "");
+    return [...new Set([...urls, selfUrl])].map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
   }
 
   /** As the member with the longest log knows it. */
-  #listNow(): readonly Member[] {
-    const [longest] = this.#options
+  #currentMembers(): readonly Member[] {
+    const [mostRecent] = this.#options
       .members()
       .flatMap(({ node }) => (node ? [node] : []))
       .toSorted((a, b) => b.raftStatus.appliedIndex - a.raftStatus.appliedIndex);
-    return longest?.members.list() ?? [];
+    return mostRecent?.members.list() ?? [];
   }
 
-  #freshUrl(): string {
-    return `http://n${String(++this.#count)}:2380`;
+  #newPeerUrl(): string {
+    return `http://n${String(++this.#urlCount)}:2380`;
   }
 }
 
 /** `http://n3:2380` → `n3` */
-export function nameOf(peerUrl: string): string {
+export function memberNameFromUrl(peerUrl: string): string {
   return new URL(peerUrl).hostname;
 }

@@ -3,20 +3,20 @@ import type { SimulatedMember } from "./simulated-member.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-const LONGEST_DOWN_MS = 3000;
-const LONGEST_CUT_MS = 6000;
-const CALLS_UNTIL_DEATH = 120;
-const SHORTEST_STANDSTILL_MS = 500;
-const LONGEST_STANDSTILL_MS = 10_000;
+const MAX_DOWNTIME_MS = 3000;
+const MAX_NETWORK_FAULT_MS = 6000;
+const MAX_CALLS_BEFORE_CRASH = 120;
+const MIN_PAUSE_MS = 500;
+const MAX_PAUSE_MS = 10_000;
 
 export interface NemesisOptions {
   readonly time: VirtualTime;
   readonly random: Random;
   readonly network: SimulatedNetwork;
   readonly members: () => readonly SimulatedMember[];
-  readonly longestPeaceMs: number;
+  readonly maxFaultIntervalMs: number;
   /** How many of a hundred faults are standstills. */
-  readonly standstills: number;
+  readonly pausePercent: number;
 }
 
 /** Whatever can go wrong outside of the members goes wrong, and is mended after a while. */
@@ -27,7 +27,7 @@ export class Nemesis {
 
   constructor(options: NemesisOptions) {
     this.#options = options;
-    this.#next();
+    this.#scheduleNextFault();
     options.time.after(0, () => {
       this.#restartDead();
     });
@@ -37,37 +37,38 @@ export class Nemesis {
     this.#isStopped = true;
     this.#options.network.healAll();
     for (const member of this.#options.members()) {
-      member.liveOn();
-      member.process?.goOn();
+      member.cancelScheduledCrash();
+      member.process?.resume();
     }
   }
 
-  #next(): void {
-    const { time, random, longestPeaceMs } = this.#options;
-    time.after(random.below(longestPeaceMs), () => {
+  #scheduleNextFault(): void {
+    const { time, random, maxFaultIntervalMs } = this.#options;
+    time.after(random.below(maxFaultIntervalMs), () => {
       if (this.#isStopped) return;
-      this.#strike();
-      this.#next();
+      this.#injectFault();
+      this.#scheduleNextFault();
     });
   }
 
-  #strike(): void {
-    const { random, standstills } = this.#options;
-    if (random.below(100) < standstills) return this.#standStill();
-    const dice = random.below(100);
-    if (dice < 18) this.#withMember("crash", (member) => member.dieSoon(random.below(CALLS_UNTIL_DEATH), false));
-    else if (dice < 36)
-      this.#withMember("power cut", (member) => member.dieSoon(random.below(CALLS_UNTIL_DEATH), true));
-    else if (dice < 42) this.#withMember("power cut at once", (member) => member.cutPower());
-    else if (dice < 46) this.#all();
-    else if (dice < 58) this.#isolate();
-    else if (dice < 68) this.#cutOneWay();
-    else if (dice < 80) this.#storm();
-    else if (dice < 90) this.#transfer();
-    else this.#withMember("isolated leader", (member) => this.#cut(member), true);
+  #injectFault(): void {
+    const { random, pausePercent } = this.#options;
+    if (random.below(100) < pausePercent) return this.#pauseProcess();
+    const roll = random.below(100);
+    if (roll < 18)
+      this.#withMember("crash", (member) => member.scheduleCrash(random.below(MAX_CALLS_BEFORE_CRASH), false));
+    else if (roll < 36)
+      this.#withMember("power cut", (member) => member.scheduleCrash(random.below(MAX_CALLS_BEFORE_CRASH), true));
+    else if (roll < 42) this.#withMember("power cut at once", (member) => member.cutPower());
+    else if (roll < 46) this.#cutPowerEverywhere();
+    else if (roll < 58) this.#isolateRandomMember();
+    else if (roll < 68) this.#cutOneWay();
+    else if (roll < 80) this.#degradeNetwork();
+    else if (roll < 90) this.#transferLeadership();
+    else this.#withMember("isolated leader", (member) => this.#isolateMember(member), true);
   }
 
-  #withMember(kind: string, strike: (member: SimulatedMember) => void, mustLead = false): void {
+  #withMember(kind: string, inject: (member: SimulatedMember) => void, mustLead = false): void {
     const { random, members } = this.#options;
     const running = members().filter(
       ({ isAlive, node }) => isAlive && (!mustLead || node?.leadership.isLeader === true),
@@ -75,63 +76,63 @@ export class Nemesis {
     const member = running[random.below(running.length)];
     if (!member) return;
     this.#count(kind);
-    strike(member);
+    inject(member);
   }
 
-  #all(): void {
+  #cutPowerEverywhere(): void {
     this.#count("power cut everywhere");
     for (const member of this.#options.members()) if (member.isAlive) member.cutPower();
   }
 
-  #isolate(): void {
-    this.#withMember("partition", (member) => this.#cut(member));
+  #isolateRandomMember(): void {
+    this.#withMember("partition", (member) => this.#isolateMember(member));
   }
 
-  #cut(member: SimulatedMember): void {
+  #isolateMember(member: SimulatedMember): void {
     for (const other of this.#options.members()) {
       if (other === member) continue;
-      this.#link(member, other);
-      this.#link(other, member);
+      this.#cutLinkTemporarily(member, other);
+      this.#cutLinkTemporarily(other, member);
     }
   }
 
   #cutOneWay(): void {
     const { random, members } = this.#options;
-    const all = members();
-    const from = all[random.below(all.length)];
-    const to = all[random.below(all.length)];
+    const allMembers = members();
+    const from = allMembers[random.below(allMembers.length)];
+    const to = allMembers[random.below(allMembers.length)];
     if (!from || !to || from === to) return;
     this.#count("one-way cut");
-    this.#link(from, to);
+    this.#cutLinkTemporarily(from, to);
   }
 
-  #link(from: SimulatedMember, to: SimulatedMember): void {
+  #cutLinkTemporarily(from: SimulatedMember, to: SimulatedMember): void {
     const { time, random, network } = this.#options;
     network.setLink(from.peerUrl, to.peerUrl, false);
-    time.after(random.below(LONGEST_CUT_MS), () => network.setLink(from.peerUrl, to.peerUrl, true));
+    time.after(random.below(MAX_NETWORK_FAULT_MS), () => network.setLink(from.peerUrl, to.peerUrl, true));
   }
 
-  #storm(): void {
+  #degradeNetwork(): void {
     const { random, network, time } = this.#options;
     this.#count("bad network");
-    Object.assign(network.weather, {
+    Object.assign(network.conditions, {
       dropped: random.below(200),
       late: random.below(300),
       latestMs: 1 + random.below(800),
     });
-    time.after(random.below(LONGEST_CUT_MS), () => {
-      Object.assign(network.weather, { dropped: 0, late: 0, latestMs: 0 });
+    time.after(random.below(MAX_NETWORK_FAULT_MS), () => {
+      Object.assign(network.conditions, { dropped: 0, late: 0, latestMs: 0 });
     });
   }
 
   /** A process that does not run while time goes on; half of the time the one that leads. */
-  #standStill(): void {
+  #pauseProcess(): void {
     const { random } = this.#options;
-    const lengthMs = SHORTEST_STANDSTILL_MS + random.below(LONGEST_STANDSTILL_MS - SHORTEST_STANDSTILL_MS);
-    this.#withMember("standstill", ({ process }) => process?.standStill(lengthMs), random.below(2) === 0);
+    const lengthMs = MIN_PAUSE_MS + random.below(MAX_PAUSE_MS - MIN_PAUSE_MS);
+    this.#withMember("standstill", ({ process }) => process?.pause(lengthMs), random.below(2) === 0);
   }
 
-  #transfer(): void {
+  #transferLeadership(): void {
     const { random, members } = this.#options;
     this.#withMember(
       "leader transfer",
@@ -150,13 +151,13 @@ export class Nemesis {
   #restartDead(): void {
     const { time, random, members } = this.#options;
     for (const member of members()) {
-      if (member.isAlive || member.isGone) continue;
-      const delayMs = this.#isStopped ? 0 : random.below(LONGEST_DOWN_MS);
+      if (member.isAlive || member.isRemoved) continue;
+      const delayMs = this.#isStopped ? 0 : random.below(MAX_DOWNTIME_MS);
       time.after(delayMs, () => {
         member.start();
       });
     }
-    time.after(this.#isStopped ? 200 : LONGEST_DOWN_MS / 2, () => {
+    time.after(this.#isStopped ? 200 : MAX_DOWNTIME_MS / 2, () => {
       this.#restartDead();
     });
   }

@@ -1,16 +1,16 @@
 import type { Revision } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { Node } from "../../../server/node/node.ts";
-import { changesOf, type Change, type History } from "./history.ts";
+import { eventsToChanges, type Change, type History } from "./history.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 import { WatchRecord, type WatchChecker } from "./watch-checker.ts";
 
-const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), noPut: false, noDelete: false };
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), noPut: false, noDelete: false };
 /** A slow watcher refuses one delivery in so many, and then everything for a while. */
-const REFUSES_ONE_IN = 5;
-const LONGEST_REFUSAL_MS = 400;
+const BACKPRESSURE_ONE_IN = 5;
+const MAX_BACKPRESSURE_MS = 400;
 
 export interface ObserversOptions {
   readonly time: VirtualTime;
@@ -23,8 +23,8 @@ export interface ObserversOptions {
 /** Watchers on every member: one that tells the history, and a slow one of some keys that takes up where it was on the last member. */
 export class Observers {
   readonly #options: ObserversOptions;
-  #slowFrom: Revision = 1;
-  #slowOwner: SimulatedMember | undefined;
+  #slowWatcherRevision: Revision = 1;
+  #slowWatcherMember: SimulatedMember | undefined;
 
   constructor(options: ObserversOptions) {
     this.#options = options;
@@ -32,63 +32,64 @@ export class Observers {
 
   onStarted(member: SimulatedMember, node: Node): void {
     // All that it has, from the first revision on: what it recovered must be what was there before.
-    this.#tell(member, node, 1);
-    if (this.#slowOwner?.isAlive !== true) this.#watchSlowly(member, node);
+    this.#watchAllKeys(member, node, 1);
+    if (this.#slowWatcherMember?.isAlive !== true) this.#startSlowWatcher(member, node);
   }
 
-  #tell(member: SimulatedMember, node: Node, from: Revision): void {
+  #watchAllKeys(member: SimulatedMember, node: Node, from: Revision): void {
     const { time, history, watches, leases } = this.#options;
     const { process } = member;
     const record = watches.open(new WatchRecord(`watcher of all keys at ${member.name}`, from));
-    node.watch(ALL, from, {
+    node.watch(ALL_KEYS, from, {
       isReady: () => true,
       deliver: (events, revision) => {
         if (process?.isAlive !== true) return true;
-        const changes = changesOf(events);
+        const changes = eventsToChanges(events);
         const isNew = history.changes(revision) === undefined;
         history.observe(revision, changes, member.name, time.nowMs);
-        record.give(revision, changes);
-        if (isNew) this.#deleted(changes, leases);
+        record.recordDelivery(revision, changes);
+        if (isNew) this.#reportDeletions(changes, leases);
         return true;
       },
       onCompacted: (revision) => {
-        if (process?.isAlive === true) this.#tell(member, node, revision + 1);
+        if (process?.isAlive === true) this.#watchAllKeys(member, node, revision + 1);
       },
     });
   }
 
-  #deleted(changes: readonly Change[], leases: LeaseChecker): void {
-    for (const { key, value } of changes) if (value === undefined) leases.deleted(key, this.#options.time.nowMs);
+  #reportDeletions(changes: readonly Change[], leases: LeaseChecker): void {
+    for (const { key, value } of changes)
+      if (value === undefined) leases.recordKeyDeletion(key, this.#options.time.nowMs);
   }
 
-  #watchSlowly(member: SimulatedMember, node: Node): void {
+  #startSlowWatcher(member: SimulatedMember, node: Node): void {
     const { time, random, watches } = this.#options;
     const { process } = member;
-    this.#slowOwner = member;
-    const from = this.#slowFrom;
-    const record = watches.open(new WatchRecord(`slow watcher at ${member.name}`, from, isWatchedSlowly));
+    this.#slowWatcherMember = member;
+    const from = this.#slowWatcherRevision;
+    const record = watches.open(new WatchRecord(`slow watcher at ${member.name}`, from, isInSlowWatcherRange));
     let readyMs = 0;
-    node.watch({ ...ALL, key: Buffer.from("k2"), rangeEnd: Buffer.from("k4") }, from, {
+    node.watch({ ...ALL_KEYS, key: Buffer.from("k2"), rangeEnd: Buffer.from("k4") }, from, {
       isReady() {
         return time.nowMs >= readyMs;
       },
       deliver: (events, revision) => {
         if (process?.isAlive !== true) return true;
-        record.give(revision, changesOf(events));
-        this.#slowFrom = revision + 1;
-        if (random.below(REFUSES_ONE_IN) > 0) return true;
-        readyMs = time.nowMs + random.below(LONGEST_REFUSAL_MS);
+        record.recordDelivery(revision, eventsToChanges(events));
+        this.#slowWatcherRevision = revision + 1;
+        if (random.below(BACKPRESSURE_ONE_IN) > 0) return true;
+        readyMs = time.nowMs + random.below(MAX_BACKPRESSURE_MS);
         return false;
       },
       onCompacted: (revision) => {
-        this.#slowFrom = revision + 1;
-        if (process?.isAlive === true) this.#watchSlowly(member, node);
+        this.#slowWatcherRevision = revision + 1;
+        if (process?.isAlive === true) this.#startSlowWatcher(member, node);
       },
     });
   }
 }
 
 /** What the slow watcher watches. */
-function isWatchedSlowly(key: string): boolean {
+function isInSlowWatcherRange(key: string): boolean {
   return key >= "k2" && key < "k4";
 }

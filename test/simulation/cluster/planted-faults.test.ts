@@ -9,34 +9,34 @@ import type { PlantedFaults } from "./simulated-member.ts";
 const SEEDS = 25;
 
 /** What the checkers say to the first seeds with a fault, once one of them says this; if none does, what was said last. */
-async function verdict(planted: PlantedFaults, expected = "", circumstances = {}): Promise<string | undefined> {
-  let last: string | undefined;
+async function findViolation(planted: PlantedFaults, expected = "", circumstances = {}): Promise<string | undefined> {
+  let lastMessage: string | undefined;
   for (let seed = 1; seed <= SEEDS; seed++) {
     try {
       await new ClusterSimulation({ seed, planted, circumstances, lengthMs: 20_000 }).run();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
-      last = error.message;
-      if (last.includes(expected)) return last;
+      lastMessage = error.message;
+      if (lastMessage.includes(expected)) return lastMessage;
     }
   }
-  return last;
+  return lastMessage;
 }
 
 /** The same node with one method changed. */
-function spoiled(node: Node, changes: Partial<Node>): Node {
+function withOverrides(node: Node, overrides: Partial<Node>): Node {
   return new Proxy(node, {
     get(target, name) {
-      if (name in changes) return Reflect.get(changes, name) as unknown;
+      if (name in overrides) return Reflect.get(overrides, name) as unknown;
       const value: unknown = Reflect.get(target, name, target);
       return typeof value === "function" ? (value.bind(target) as unknown) : value;
     },
   });
 }
 
-const readsAnything = (node: Node): Node => spoiled(node, { linearizable: () => Promise.resolve() });
+const skipReadBarrier = (node: Node): Node => withOverrides(node, { linearizable: () => Promise.resolve() });
 
-const leavesOutPuts = (node: Node): Node => {
+const skipSomeEntries = (node: Node): Node => {
   const { machine } = node;
   const apply = machine.apply.bind(machine);
   machine.apply = (entry, request, options) =>
@@ -44,18 +44,18 @@ const leavesOutPuts = (node: Node): Node => {
   return node;
 };
 
-const isOfSomeKeys = ({ key }: Parameters<Node["watch"]>[0]): boolean => key[0] !== 0;
+const isPartialRange = ({ key }: Parameters<Node["watch"]>[0]): boolean => key[0] !== 0;
 
 /** Only from watchers of some keys: what all keys' watchers see is the history that the others are compared with. */
-const swallowsEvents = (node: Node): Node =>
-  spoiled(node, {
+const dropWatchEvents = (node: Node): Node =>
+  withOverrides(node, {
     watch: (target, from, sink) =>
       node.watch(target, from, {
         isReady() {
           return sink.isReady();
         },
         deliver: (events, revision, header) =>
-          isOfSomeKeys(target) && revision % 10 === 0 ? true : sink.deliver(events, revision, header),
+          isPartialRange(target) && revision % 10 === 0 ? true : sink.deliver(events, revision, header),
         onCompacted: (revision) => {
           sink.onCompacted(revision);
         },
@@ -63,20 +63,20 @@ const swallowsEvents = (node: Node): Node =>
   });
 
 /** Knows the members that there were when it was first asked. */
-const remembersMembers = (node: Node): Node => {
+const freezeMemberList = (node: Node): Node => {
   const { members } = node;
   const list = members.list.bind(members);
-  let first: ReturnType<typeof list> = [];
-  members.list = () => (first.length > 0 ? first : (first = list()));
+  let firstList: ReturnType<typeof list> = [];
+  members.list = () => (firstList.length > 0 ? firstList : (firstList = list()));
   return node;
 };
 
 /** Now and then tells a caller that its write has failed, and begins it seconds later. */
-const keepsTrying = (node: Node): Node => {
+const proposeAfterFailure = (node: Node): Node => {
   let writes = 0;
-  return spoiled(node, {
-    propose: (command, caller, asker) => {
-      if (++writes % 20 !== 0) return node.propose(command, caller, asker);
+  return withOverrides(node, {
+    propose: (command, caller, context) => {
+      if (++writes % 20 !== 0) return node.propose(command, caller, context);
       node.clock.after(4000, () => void node.propose(command, caller).catch(() => undefined));
       return Promise.reject(new DomainError("timeout"));
     },
@@ -84,7 +84,7 @@ const keepsTrying = (node: Node): Node => {
 };
 
 /** Takes itself for the leader that it was before it stood still. */
-const trustsItsClock = (node: Node): Node => {
+const skipLeaderConfirmation = (node: Node): Node => {
   const { leadership } = node;
   Object.defineProperty(leadership, "isConfirmedLeader", { get: () => leadership.isLeader });
   Object.defineProperty(leadership, "context", { value: INTERNAL_CONTEXT });
@@ -94,39 +94,39 @@ const trustsItsClock = (node: Node): Node => {
 describe("the checkers find", () => {
   test("a write that is begun after its caller was told that it failed", async () => {
     const expected = "was begun later";
-    expect(await verdict({ spoil: keepsTrying }, expected)).toContain(expected);
+    expect(await findViolation({ injectBug: proposeAfterFailure }, expected)).toContain(expected);
   });
 
   test("a leader that revokes leases when it wakes, without asking whether it still leads", async () => {
-    const circumstances = { members: 3, standstills: 90, longestPeaceMs: 6000 };
+    const circumstances = { members: 3, pausePercent: 90, maxFaultIntervalMs: 6000 };
     const expected = "after its renewal";
-    expect(await verdict({ spoil: trustsItsClock }, expected, circumstances)).toContain(expected);
+    expect(await findViolation({ injectBug: skipLeaderConfirmation }, expected, circumstances)).toContain(expected);
   });
 
   test("a disk whose syncs do nothing", async () => {
-    expect(await verdict({ doesDiskSyncLie: true })).toBeDefined();
+    expect(await findViolation({ doesDiskSyncLie: true })).toBeDefined();
   });
 
   test("a store whose synced batches are lost in a power cut, with the log below them released", async () => {
-    expect(await verdict({ doesStoreSyncLie: true })).toBeDefined();
+    expect(await findViolation({ doesStoreSyncLie: true })).toBeDefined();
   });
 
   test("a read that does not ask whether this member is up to date", async () => {
     const expected = "not linearizable";
-    expect(await verdict({ spoil: readsAnything }, expected)).toContain(expected);
+    expect(await findViolation({ injectBug: skipReadBarrier }, expected)).toContain(expected);
   });
 
   test("a member whose list of members is an old one", async () => {
     const expected = "the list of members";
-    expect(await verdict({ spoil: remembersMembers }, expected)).toContain(expected);
+    expect(await findViolation({ injectBug: freezeMemberList }, expected)).toContain(expected);
   });
 
   test("an apply that leaves out a put now and then", async () => {
-    expect(await verdict({ spoil: leavesOutPuts })).toBeDefined();
+    expect(await findViolation({ injectBug: skipSomeEntries })).toBeDefined();
   });
 
   test("a watcher that swallows an event", async () => {
     const expected = "was given";
-    expect(await verdict({ spoil: swallowsEvents }, expected)).toContain(expected);
+    expect(await findViolation({ injectBug: dropWatchEvents }, expected)).toContain(expected);
   });
 });

@@ -9,37 +9,37 @@ export interface DiskFaults {
 
 /** The disk as one process sees it: after its death no call reaches the platter. */
 export function processDisk(disk: Disk, process: SimulatedProcess, faults: DiskFaults): Disk {
-  const gate = (operation: string, path: string): Promise<void> => process.gate(operation, path);
+  const beforeIo = (operation: string, path: string): Promise<void> => process.beforeIo(operation, path);
   return {
     async open(path, mode) {
-      await gate("open", path);
+      await beforeIo("open", path);
       return processFile(await disk.open(path, mode), process, faults);
     },
     async list(path) {
-      await gate("list", path);
+      await beforeIo("list", path);
       return disk.list(path);
     },
     async exists(path) {
-      await gate("exists", path);
+      await beforeIo("exists", path);
       return disk.exists(path);
     },
     async makeFolder(path) {
-      await gate("makeFolder", path);
+      await beforeIo("makeFolder", path);
       await disk.makeFolder(path);
     },
     async rename(from, to) {
-      await gate("rename", from);
+      await beforeIo("rename", from);
       await disk.rename(from, to);
-      await gate("renamed", to);
+      await beforeIo("renamed", to);
     },
     async remove(path) {
-      await gate("remove", path);
+      await beforeIo("remove", path);
       await disk.remove(path);
     },
     async syncFolder(path) {
-      await gate("syncFolder", path);
+      await beforeIo("syncFolder", path);
       await disk.syncFolder(path);
-      await gate("syncedFolder", path);
+      await beforeIo("syncedFolder", path);
     },
     lock: () => Promise.resolve(noLock),
   };
@@ -50,44 +50,44 @@ function processFile(file: DiskFile, process: SimulatedProcess, faults: DiskFaul
   return {
     path,
     async write(buffers, position) {
-      await process.gate("write", path);
+      await process.beforeIo("write", path);
       await file.write(buffers, position);
     },
     async writeSynced(bytes, position) {
-      await process.gate("write", path);
+      await process.beforeIo("write", path);
       // A crash may come between the two halves.
       await file.write([bytes], position);
-      await process.gate("datasync", path);
+      await process.beforeIo("datasync", path);
       if (!faults.doesSyncLie) await file.writeSynced(bytes, position);
-      await process.gate("datasynced", path);
+      await process.beforeIo("datasynced", path);
     },
     async fillHole(position, length) {
-      await process.gate("allocate", path);
+      await process.beforeIo("allocate", path);
       await file.fillHole(position, length);
     },
     async read(position, length, into) {
-      await process.gate("read", path);
+      await process.beforeIo("read", path);
       return into ? file.read(position, length, into) : file.read(position, length);
     },
     async datasync() {
-      await process.gate("datasync", path);
+      await process.beforeIo("datasync", path);
       if (!faults.doesSyncLie) await file.datasync();
-      await process.gate("datasynced", path);
+      await process.beforeIo("datasynced", path);
     },
     async size() {
-      await process.gate("size", path);
+      await process.beforeIo("size", path);
       return file.size();
     },
     async allocate(size) {
-      await process.gate("allocate", path);
+      await process.beforeIo("allocate", path);
       await file.allocate(size);
     },
     async truncate(size) {
-      await process.gate("truncate", path);
+      await process.beforeIo("truncate", path);
       await file.truncate(size);
     },
     async close() {
-      await process.gate("close", path);
+      await process.beforeIo("close", path);
       await file.close();
     },
   };

@@ -24,7 +24,7 @@ export interface PlantedFaults {
   readonly doesDiskSyncLie?: boolean;
   readonly doesStoreSyncLie?: boolean;
   /** Changes a started node for the worse. */
-  readonly spoil?: (node: Node) => Node;
+  readonly injectBug?: (node: Node) => Node;
 }
 
 /** What all members share. */
@@ -54,12 +54,12 @@ export class SimulatedMember {
   #disk = new SimulatedDisk();
   #process: SimulatedProcess | undefined;
   #node: Node | undefined;
-  #diesAfterCalls = Infinity;
-  #diesAtPowerCut = false;
+  #callsUntilCrash = Infinity;
+  #isCrashPowerCut = false;
   /** Which call it was that a crash came at, to see that all kinds are hit. */
   lastCrash = "";
   /** It was told to go: it is not started again. */
-  isGone = false;
+  isRemoved = false;
   starts = 0;
 
   constructor(options: {
@@ -97,26 +97,26 @@ export class SimulatedMember {
   }
 
   start(): void {
-    if (this.isAlive || this.isGone) return;
+    if (this.isAlive || this.isRemoved) return;
     this.starts++;
-    this.#diesAfterCalls = Infinity;
+    this.#callsUntilCrash = Infinity;
     const { time, random } = this.#world;
     const process = new SimulatedProcess({
       time,
       random,
       skew: this.#skew,
-      diesAt: (operation, path) => this.#diesAt(operation, path),
+      diesAt: (operation, path) => this.#shouldCrash(operation, path),
     });
     this.#process = process;
     this.#node = undefined;
     this.#run(process).then(
       (node) => {
         if (!process.isAlive) return;
-        this.#node = this.#world.planted.spoil?.(node) ?? node;
+        this.#node = this.#world.planted.injectBug?.(node) ?? node;
         this.#world.onStarted(this, this.#node);
       },
       (error: unknown) => {
-        this.#failed(process, error);
+        this.#handleFailure(process, error);
       },
     );
   }
@@ -134,25 +134,25 @@ export class SimulatedMember {
   }
 
   /** The process ends at one of its next calls to the disk, whatever that is. */
-  dieSoon(calls: number, atPowerCut: boolean): void {
-    this.#diesAfterCalls = calls;
-    this.#diesAtPowerCut = atPowerCut;
+  scheduleCrash(calls: number, isPowerCut: boolean): void {
+    this.#callsUntilCrash = calls;
+    this.#isCrashPowerCut = isPowerCut;
   }
 
   /** Nothing will happen to it any more. */
-  liveOn(): void {
-    this.#diesAfterCalls = Infinity;
+  cancelScheduledCrash(): void {
+    this.#callsUntilCrash = Infinity;
   }
 
-  #diesAt(operation: string, path: string): boolean {
-    if (--this.#diesAfterCalls > 0) return false;
-    this.#diesAfterCalls = Infinity;
+  #shouldCrash(operation: string, path: string): boolean {
+    if (--this.#callsUntilCrash > 0) return false;
+    this.#callsUntilCrash = Infinity;
     this.lastCrash = `${operation} ${path}`;
-    if (this.#diesAtPowerCut) this.#world.time.after(0, () => this.cutPower());
+    if (this.#isCrashPowerCut) this.#world.time.after(0, () => this.cutPower());
     return true;
   }
 
-  #failed(process: SimulatedProcess, error: unknown): void {
+  #handleFailure(process: SimulatedProcess, error: unknown): void {
     if (!process.isAlive) return;
     process.kill();
     if (isNotYetReachable(error)) return;
@@ -164,7 +164,7 @@ export class SimulatedMember {
     const disk = processDisk(this.#disk, process, { doesSyncLie: planted.doesDiskSyncLie ?? false });
     const peerUrls = [this.peerUrl];
     const onFailure = (error: unknown): void => {
-      this.#failed(process, error);
+      this.#handleFailure(process, error);
     };
     return startNode(this.#config(), {
       disk,
@@ -179,10 +179,10 @@ export class SimulatedMember {
       clock: process,
       logger: this.#logger(process),
       createPeerCalls: () => network.calls(process, peerUrls),
-      openLog: (start, parts) =>
+      openLog: (start, components) =>
         new Consensus({
           ...start,
-          ...parts,
+          ...components,
           random,
           clock: process,
           logger: this.#logger(process),
@@ -191,7 +191,7 @@ export class SimulatedMember {
         }),
       onFatal: onFailure,
       onRemoved: () => {
-        this.isGone = true;
+        this.isRemoved = true;
         this.kill();
       },
     });

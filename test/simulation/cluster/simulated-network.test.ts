@@ -24,12 +24,12 @@ function join(
 test.each([
   ["a removed member is told so", N1, true],
   ["who passes on the proposal of a removed member is not taken for it", N3, false],
-])("%s", async (_, author, isTold) => {
+])("%s", async (_, author, isNotified) => {
   const time = new VirtualTime();
   const network = new SimulatedNetwork(time, random);
-  const [one, two] = [join(time, network, N1), join(time, network, N2)];
-  two.handlers.removedIds.add(author);
-  one.connection.send([message({ type: MessageType.Prop, from: author })]);
+  const [sender, receiver] = [join(time, network, N1), join(time, network, N2)];
+  receiver.handlers.removedIds.add(author);
+  sender.connection.send([message({ type: MessageType.Prop, from: author })]);
   await time.run(100, () => undefined);
-  expect(one.handlers.wasRemoved).toBe(isTold);
+  expect(sender.handlers.wasRemoved).toBe(isNotified);
 });

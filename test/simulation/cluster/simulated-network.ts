@@ -14,12 +14,12 @@ export interface Listener {
   readonly peerUrls: readonly string[];
 }
 
-interface Connected extends Listener {
+interface ConnectedListener extends Listener {
   readonly peers: Set<NodeId>;
 }
 
 /** How unreliable the network is just now, in parts of a thousand. */
-export interface Weather {
+export interface NetworkConditions {
   dropped: number;
   late: number;
   latestMs: number;
@@ -31,10 +31,10 @@ const LINK_MS = 3;
 export class SimulatedNetwork {
   readonly #time: VirtualTime;
   readonly #random: Random;
-  readonly #listeners = new Map<NodeId, Connected>();
+  readonly #listeners = new Map<NodeId, ConnectedListener>();
   /** Since when the member with the first URL reaches the one with the second; Infinity: it does not. */
   readonly #links = new Map<string, number>();
-  readonly weather: Weather = { dropped: 0, late: 0, latestMs: 0 };
+  readonly conditions: NetworkConditions = { dropped: 0, late: 0, latestMs: 0 };
   sent = 0;
   lost = 0;
   snapshots = 0;
@@ -53,12 +53,12 @@ export class SimulatedNetwork {
 
   healAll(): void {
     for (const [link, sinceMs] of this.#links) if (sinceMs === Infinity) this.#links.set(link, this.#time.nowMs);
-    Object.assign(this.weather, { dropped: 0, late: 0, latestMs: 0 });
+    Object.assign(this.conditions, { dropped: 0, late: 0, latestMs: 0 });
   }
 
   connect(joining: Listener, knownPeers: readonly PeerAddress[]): Network {
     const peers = new Set<NodeId>(knownPeers.map(({ id }) => id));
-    const listener: Connected = { ...joining, peers };
+    const listener: ConnectedListener = { ...joining, peers };
     this.#listeners.set(listener.handlers.selfId, listener);
     for (const id of peers) void this.#openStreams(listener, id);
     return {
@@ -87,7 +87,7 @@ export class SimulatedNetwork {
 
   /** Peer calls of a process, which may not listen yet. */
   calls(process: SimulatedProcess, ownUrls: readonly string[]): PeerCalls {
-    const asker = {
+    const context = {
       get isCancelled() {
         return !process.isAlive;
       },
@@ -95,8 +95,8 @@ export class SimulatedNetwork {
     const call = <T>(
       urls: readonly string[],
       timeoutMs: number,
-      ask: (handlers: PeerHandlers) => Promise<T>,
-    ): Promise<T> => this.#call(process, ownUrls, urls, timeoutMs, ask);
+      request: (handlers: PeerHandlers) => Promise<T>,
+    ): Promise<T> => this.#call(process, ownUrls, urls, timeoutMs, request);
     return {
       version: (urls, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.version()),
       members: (urls, timeoutMs) =>
@@ -105,21 +105,21 @@ export class SimulatedNetwork {
           members: await handlers.members(),
         })),
       downgradeEnabled: (urls, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.downgradeEnabled()),
-      renewLease: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.renewLease(id, asker)),
+      renewLease: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.renewLease(id, context)),
       leaseTimeToLive: (urls, id, keys, timeoutMs) =>
         call(urls, timeoutMs, (handlers) => handlers.leaseTimeToLive(id, keys)),
-      promote: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.promote(id, asker)),
+      promote: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.promote(id, context)),
       hashKv: (urls, revision, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.hashKv(revision)),
       entryOutcome: (urls, index, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.entryOutcome(index)),
     };
   }
 
   /** Two members that reach each other both learn of it. */
-  async #openStreams(caller: Connected, id: NodeId): Promise<void> {
-    await this.#time.pause(this.#delayMs());
-    const called = this.#listeners.get(id);
-    if (!called || !caller.process.isAlive || this.#activeSince(caller, id) === undefined) return;
-    called.handlers.onPeerConnected(caller.handlers.selfId);
+  async #openStreams(caller: ConnectedListener, id: NodeId): Promise<void> {
+    await this.#time.sleep(this.#delayMs());
+    const callee = this.#listeners.get(id);
+    if (!callee || !caller.process.isAlive || this.#activeSince(caller, id) === undefined) return;
+    callee.handlers.onPeerConnected(caller.handlers.selfId);
     caller.handlers.onPeerConnected(id);
   }
 
@@ -128,14 +128,14 @@ export class SimulatedNetwork {
     ownUrls: readonly string[],
     urls: readonly string[],
     timeoutMs: number,
-    ask: (handlers: PeerHandlers) => Promise<T>,
+    request: (handlers: PeerHandlers) => Promise<T>,
   ): Promise<T> {
-    await this.#time.pause(this.#delayMs());
+    await this.#time.sleep(this.#delayMs());
     const target = [...this.#listeners.values()].find(
       (candidate) => candidate.process.isAlive && candidate.peerUrls.some((url) => urls.includes(url)),
     );
     if (!target || this.#isCut(ownUrls, target.peerUrls) || this.#isCut(target.peerUrls, ownUrls)) {
-      await this.#time.pause(Math.min(timeoutMs, 1000));
+      await this.#time.sleep(Math.min(timeoutMs, 1000));
       throw new PeerCallError(`${urls.join(",")}: cannot be reached`);
     }
     const timeout = Promise.withResolvers<never>();
@@ -143,23 +143,23 @@ export class SimulatedNetwork {
       timeout.reject(new PeerCallError(`${urls.join(",")}: no answer`));
     });
     try {
-      const asked = target.process.running().then(() => ask(target.handlers));
-      const answer = await Promise.race([asked, target.process.death, timeout.promise]);
-      await this.#time.pause(this.#delayMs());
+      const pendingResponse = target.process.waitUntilRunning().then(() => request(target.handlers));
+      const response = await Promise.race([pendingResponse, target.process.death, timeout.promise]);
+      await this.#time.sleep(this.#delayMs());
       if (this.#isCut(target.peerUrls, ownUrls)) throw new PeerCallError(`${urls.join(",")}: connection lost`);
-      return answer;
+      return response;
     } finally {
       timer.cancel();
-      await process.running();
+      await process.waitUntilRunning();
       if (!process.isAlive) await new Promise<never>(() => undefined);
     }
   }
 
-  #send(from: Connected, message: Message): void {
+  #send(from: ConnectedListener, message: Message): void {
     if (!from.process.isAlive) return;
     this.sent++;
     const to = this.#listeners.get(message.to);
-    const isLost = this.#random.below(1000) < this.weather.dropped;
+    const isLost = this.#random.below(1000) < this.conditions.dropped;
     if (!to?.process.isAlive || this.#isCut(from.peerUrls, to.peerUrls) || isLost) {
       this.lost++;
       this.#time.after(LINK_MS, () => {
@@ -174,7 +174,7 @@ export class SimulatedNetwork {
     });
   }
 
-  #deliver(from: Connected, target: Connected, message: Message): void {
+  #deliver(from: ConnectedListener, target: ConnectedListener, message: Message): void {
     // Not always who wrote the message: what is passed on to the leader keeps its author.
     const sender = from.handlers.selfId;
     if (target.handlers.isRemoved(sender)) {
@@ -186,71 +186,71 @@ export class SimulatedNetwork {
     target.handlers.onMessage(message);
   }
 
-  async #sendSnapshot(from: Connected, message: Message, body: SnapshotBody): Promise<void> {
+  async #sendSnapshot(from: ConnectedListener, message: Message, body: SnapshotBody): Promise<void> {
     this.snapshots++;
     const isDelivered = await this.#stream(from, message, body).then(
       () => true,
       () => false,
     );
-    await from.process.running();
+    await from.process.waitUntilRunning();
     if (!from.process.isAlive) return;
     await body.release();
     from.handlers.onSnapshotSent(message.to, isDelivered);
   }
 
-  async #stream(from: Connected, message: Message, body: SnapshotBody): Promise<void> {
-    await this.#time.pause(this.#delayMs());
+  async #stream(from: ConnectedListener, message: Message, body: SnapshotBody): Promise<void> {
+    await this.#time.sleep(this.#delayMs());
     const to = this.#listeners.get(message.to);
     if (!to?.process.isAlive) throw new Error("connection refused");
     const { process } = from;
-    const check = (): void => {
+    const checkConnection = (): void => {
       if (!process.isAlive || this.#isCut(from.peerUrls, to.peerUrls)) throw new Error("connection lost");
     };
-    check();
-    const pieces = body.read()[Symbol.asyncIterator]();
-    const pause = (): Promise<void> => this.#time.pause(this.#delayMs());
-    async function* received(): AsyncGenerator<Uint8Array> {
+    checkConnection();
+    const chunks = body.read()[Symbol.asyncIterator]();
+    const delay = (): Promise<void> => this.#time.sleep(this.#delayMs());
+    async function* receiveChunks(): AsyncGenerator<Uint8Array> {
       try {
         for (;;) {
-          await process.running();
-          const piece = await Promise.race([pieces.next(), process.death]);
-          await to?.process.running();
-          check();
-          if (piece.done === true) return;
+          await process.waitUntilRunning();
+          const chunk = await Promise.race([chunks.next(), process.death]);
+          await to?.process.waitUntilRunning();
+          checkConnection();
+          if (chunk.done === true) return;
           // In small pieces, so that a crash comes in the middle.
-          for (let at = 0; at < piece.value.length; at += 8192) {
-            await pause();
-            await to?.process.running();
-            check();
-            yield piece.value.slice(at, at + 8192);
+          for (let offset = 0; offset < chunk.value.length; offset += 8192) {
+            await delay();
+            await to?.process.waitUntilRunning();
+            checkConnection();
+            yield chunk.value.slice(offset, offset + 8192);
           }
         }
       } finally {
-        if (process.isAlive) await pieces.return?.();
+        if (process.isAlive) await chunks.return?.();
       }
     }
-    await Promise.race([to.handlers.onSnapshot(message, received()), to.process.death, process.death]);
+    await Promise.race([to.handlers.onSnapshot(message, receiveChunks()), to.process.death, process.death]);
   }
 
   #activeSince(from: Listener, id: NodeId): number | undefined {
     const to = this.#listeners.get(id);
     if (!to?.process.isAlive) return undefined;
-    const linkedMs = this.#links.get(linkOf(to.peerUrls, from.peerUrls)) ?? 0;
+    const linkedMs = this.#links.get(linkKey(to.peerUrls, from.peerUrls)) ?? 0;
     if (linkedMs === Infinity) return undefined;
     return from.process.toMonotonicMs(Math.max(linkedMs, from.process.startMs, to.process.startMs) + LINK_MS);
   }
 
   #isCut(from: readonly string[], to: readonly string[]): boolean {
-    return this.#links.get(linkOf(from, to)) === Infinity;
+    return this.#links.get(linkKey(from, to)) === Infinity;
   }
 
   #delayMs(): number {
-    const { late, latestMs } = this.weather;
+    const { late, latestMs } = this.conditions;
     const extraMs = this.#random.below(1000) < late ? this.#random.below(latestMs) : 0;
     return 1 + this.#random.below(LINK_MS) + extraMs;
   }
 }
 
-function linkOf(from: readonly string[], to: readonly string[]): string {
+function linkKey(from: readonly string[], to: readonly string[]): string {
   return `${from[0] ?? ""} ${to[0] ?? ""}`;
 }

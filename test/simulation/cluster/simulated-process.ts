@@ -5,7 +5,7 @@ import type { VirtualTime } from "./virtual-time.ts";
 
 /** One call in so many takes a while; the others are done in the same turn. */
 const SLOW_ONE_IN = 6;
-const SLOWEST_CALL_MS = 8;
+const MAX_CALL_DELAY_MS = 8;
 
 /** How a process's clock differs from the simulation's. */
 export interface ClockSkew {
@@ -28,9 +28,9 @@ export class SimulatedProcess implements Clock {
   readonly #startMs: number;
   readonly #death = Promise.withResolvers<never>();
   #isAlive = true;
-  #standsUntilMs = 0;
+  #pausedUntilMs = 0;
   /** What came while it stood still, in its order. */
-  readonly #waiting: (() => void)[] = [];
+  readonly #queuedTasks: (() => void)[] = [];
 
   constructor(options: ProcessOptions) {
     this.#options = options;
@@ -53,44 +53,44 @@ export class SimulatedProcess implements Clock {
   }
 
   /** Nothing of it runs for so long, while time and everybody else go on: SIGSTOP, a paused machine, a long collection. */
-  standStill(lengthMs: number): void {
-    this.#standsUntilMs = Math.max(this.#standsUntilMs, this.#options.time.nowMs + lengthMs);
-    this.#catchUpAfter(lengthMs);
+  pause(lengthMs: number): void {
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#options.time.nowMs + lengthMs);
+    this.#drainQueueAfter(lengthMs);
   }
 
   /** Its standstill is over. */
-  goOn(): void {
-    this.#standsUntilMs = this.#options.time.nowMs;
-    this.#catchUpAfter(0);
+  resume(): void {
+    this.#pausedUntilMs = this.#options.time.nowMs;
+    this.#drainQueueAfter(0);
   }
 
-  get isStandingStill(): boolean {
-    return this.#options.time.nowMs < this.#standsUntilMs;
+  get isPaused(): boolean {
+    return this.#options.time.nowMs < this.#pausedUntilMs;
   }
 
   /** Runs something in this process: now, or after its standstill and all else that came meanwhile; never once it is dead. */
-  run(what: () => void): void {
-    if (this.#isBehind) this.#waiting.push(what);
-    else if (this.#isAlive) what();
+  run(task: () => void): void {
+    if (this.#mustQueue) this.#queuedTasks.push(task);
+    else if (this.#isAlive) task();
   }
 
   /** Resolves when it runs. */
-  running(): Promise<void> {
-    return this.#isBehind ? new Promise((resolve) => this.run(resolve)) : Promise.resolve();
+  waitUntilRunning(): Promise<void> {
+    return this.#mustQueue ? new Promise((resolve) => this.run(resolve)) : Promise.resolve();
   }
 
-  get #isBehind(): boolean {
-    return this.isStandingStill || this.#waiting.length > 0;
+  get #mustQueue(): boolean {
+    return this.isPaused || this.#queuedTasks.length > 0;
   }
 
   /** What waits happens one by one: the promises of each settle before the next. */
-  #catchUpAfter(delayMs: number): void {
+  #drainQueueAfter(delayMs: number): void {
     this.#options.time.after(delayMs, () => {
-      if (this.isStandingStill) return;
-      const next = this.#waiting.shift();
+      if (this.isPaused) return;
+      const next = this.#queuedTasks.shift();
       if (!next) return;
       if (this.#isAlive) next();
-      this.#catchUpAfter(0);
+      this.#drainQueueAfter(0);
     });
   }
 
@@ -100,25 +100,25 @@ export class SimulatedProcess implements Clock {
   }
 
   /** To be passed before an effect: does not come back in a dead process, and takes its time now and then. */
-  async gate(operation: string, path: string): Promise<void> {
+  async beforeIo(operation: string, path: string): Promise<void> {
     const { time, random, diesAt } = this.#options;
-    if (this.#isAlive && random.below(SLOW_ONE_IN) === 0) await time.pause(random.below(SLOWEST_CALL_MS));
+    if (this.#isAlive && random.below(SLOW_ONE_IN) === 0) await time.sleep(random.below(MAX_CALL_DELAY_MS));
     if (this.#isAlive && diesAt(operation, path)) this.kill();
-    await this.running();
+    await this.waitUntilRunning();
     if (!this.#isAlive) await new Promise<never>(() => undefined);
   }
 
   monotonicMs(): number {
-    return this.#own(this.#options.time.nowMs);
+    return this.#toProcessTime(this.#options.time.nowMs);
   }
 
   /** A moment of the simulation on this process's monotonic clock. */
-  #own(timeMs: number): number {
+  #toProcessTime(timeMs: number): number {
     return 1000 + (timeMs - this.#startMs) * this.#options.skew.rate;
   }
 
   toMonotonicMs(timeMs: number): number {
-    return this.#own(timeMs);
+    return this.#toProcessTime(timeMs);
   }
 
   unixMs(): number {
@@ -147,11 +147,11 @@ export class SimulatedProcess implements Clock {
   every(periodMs: number, run: () => void): Timer {
     let timer: Timer;
     let isCancelled = false;
-    const again = (): void => {
+    const repeat = (): void => {
       run();
-      if (!isCancelled) timer = this.after(periodMs, again);
+      if (!isCancelled) timer = this.after(periodMs, repeat);
     };
-    timer = this.after(periodMs, again);
+    timer = this.after(periodMs, repeat);
     return {
       cancel: () => {
         isCancelled = true;

@@ -7,7 +7,7 @@ import type { Disk } from "../../../server/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
 /** The file in a store's folder that says which store it is; so the folder can be renamed, removed and lost like a real one. */
-const NAME_FILE = "CURRENT";
+const ID_FILE = "CURRENT";
 
 /** What is left of a store when its process has ended. */
 interface StoreData {
@@ -29,22 +29,22 @@ export class SimulatedStores {
   /** Of the batches that were not synced a power cut leaves the first few. */
   cutPower(random: Random): void {
     for (const data of this.#stores.values()) {
-      const kept = data.unsynced.slice(0, random.below(data.unsynced.length + 1));
-      for (const operations of kept) put(data.rows, operations);
+      const survivingBatches = data.unsynced.slice(0, random.below(data.unsynced.length + 1));
+      for (const operations of survivingBatches) applyOperations(data.rows, operations);
       data.unsynced = [];
     }
   }
 
   /** Opens or creates the store in a folder, for one process. */
   async open(disk: Disk, process: SimulatedProcess, folder: string, faults: StoreFaults): Promise<Store> {
-    const name = join(folder, NAME_FILE);
-    if (!(await disk.exists(name))) await this.#create(disk, folder, name);
-    const file = await disk.open(name, "read");
+    const idPath = join(folder, ID_FILE);
+    if (!(await disk.exists(idPath))) await this.#create(disk, folder, idPath);
+    const file = await disk.open(idPath, "read");
     const id = Number(Buffer.from(await file.read(0, 16)).toString());
     await file.close();
     const data = this.#stores.get(id);
     if (!data) throw new Error(`no store ${String(id)} in ${folder}`);
-    for (const operations of data.unsynced) put(data.rows, operations);
+    for (const operations of data.unsynced) applyOperations(data.rows, operations);
     // They are in the log of the store that was opened again, which rewrites it.
     data.unsynced = [];
     const memory = new MemoryStore();
@@ -55,17 +55,17 @@ export class SimulatedStores {
     return new SimulatedStore(memory, data, process, folder, faults);
   }
 
-  async #create(disk: Disk, folder: string, name: string): Promise<void> {
+  async #create(disk: Disk, folder: string, idPath: string): Promise<void> {
     const id = this.#stores.size + 1;
     await disk.makeFolder(folder);
-    const fresh = `${name}.new`;
-    const file = await disk.open(fresh, "write");
+    const tempPath = `${idPath}.new`;
+    const file = await disk.open(tempPath, "write");
     await file.truncate(0);
     await file.write([Buffer.from(String(id))], 0);
     await file.datasync();
     await file.close();
     this.#stores.set(id, { rows: new Map(), unsynced: [] });
-    await disk.rename(fresh, name);
+    await disk.rename(tempPath, idPath);
     await disk.syncFolder(folder);
   }
 }
@@ -88,20 +88,20 @@ class SimulatedStore implements Store {
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
-    await this.#gate("get");
+    await this.#beforeIo("get");
     return this.#memory.getMany(keys);
   }
 
   write(operations: readonly StoreOperation[], { sync }: { readonly sync: boolean }): Promise<void> {
     this.#lastWrite = this.#lastWrite.then(async () => {
-      await this.#gate("write");
+      await this.#beforeIo("write");
       this.#data.unsynced.push(operations);
       await this.#memory.write(operations, { sync });
-      await this.#gate("written");
+      await this.#beforeIo("written");
       if (!sync || this.#faults.doesSyncLie) return;
-      for (const batch of this.#data.unsynced) put(this.#data.rows, batch);
+      for (const batch of this.#data.unsynced) applyOperations(this.#data.rows, batch);
       this.#data.unsynced = [];
-      await this.#gate("synced");
+      await this.#beforeIo("synced");
     });
     return this.#lastWrite;
   }
@@ -111,7 +111,7 @@ class SimulatedStore implements Store {
     const scan = this.#memory.scan(range);
     return {
       next: async (byteLimit) => {
-        await this.#gate("scan");
+        await this.#beforeIo("scan");
         return scan.next(byteLimit);
       },
       rewind: (from) => {
@@ -122,7 +122,7 @@ class SimulatedStore implements Store {
   }
 
   async compact(range: StoreRange): Promise<void> {
-    await this.#gate("compact");
+    await this.#beforeIo("compact");
     await this.#memory.compact(range);
   }
 
@@ -136,17 +136,17 @@ class SimulatedStore implements Store {
 
   async close(): Promise<void> {
     await this.#lastWrite;
-    await this.#process.gate("close", this.#folder);
+    await this.#process.beforeIo("close", this.#folder);
     this.#isClosed = true;
   }
 
-  async #gate(operation: string): Promise<void> {
+  async #beforeIo(operation: string): Promise<void> {
     if (this.#isClosed) throw new Error(`${this.#folder}: ${operation} on a closed store`);
-    await this.#process.gate(operation, this.#folder);
+    await this.#process.beforeIo(operation, this.#folder);
   }
 }
 
-function put(rows: Map<string, Uint8Array>, operations: readonly StoreOperation[]): void {
+function applyOperations(rows: Map<string, Uint8Array>, operations: readonly StoreOperation[]): void {
   for (const { key, value } of operations) {
     if (value) rows.set(byteString(key), value);
     else rows.delete(byteString(key));

@@ -10,7 +10,7 @@ import type { Command } from "../../../server/replica/command.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { flushLimits } from "../../../server/replica/store/flush-limits.ts";
 import { bytes } from "../../support/test-machine.ts";
-import { drawCircumstances } from "./circumstances.ts";
+import { randomCircumstances } from "./circumstances.ts";
 import { SimulatedMember } from "./simulated-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -33,52 +33,52 @@ class SmallCluster {
       random,
       network: new SimulatedNetwork(time, random),
       planted: {},
-      circumstances: { ...drawCircumstances(random), snapshotCount: 10_000, walSegmentBytes: 1 << 20 },
+      circumstances: { ...randomCircumstances(random), snapshotCount: 10_000, walSegmentBytes: 1 << 20 },
       config: { flushLimits: flushLimits(10_000, 100_000), ...config },
       onLog: () => undefined,
       onStarted: () => undefined,
       onFatal: (_: unknown, error: unknown) => (this.#failure ??= error),
     };
-    const all = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));
-    this.members = all.map(
+    const initialMembers = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));
+    this.members = initialMembers.map(
       ({ name, peerUrls }) =>
-        new SimulatedMember({ name, peerUrl: peerUrls[0]!, world, cluster: () => all, clusterState: "new" }),
+        new SimulatedMember({ name, peerUrl: peerUrls[0]!, world, cluster: () => initialMembers, clusterState: "new" }),
     );
   }
 
-  node(at = 0): Node {
-    return must(this.members[at]?.node);
+  node(index = 0): Node {
+    return must(this.members[index]?.node);
   }
 
-  pass(ms: number): Promise<void> {
+  advance(ms: number): Promise<void> {
     return this.#time.run(this.#time.nowMs + ms, () => {
       if (this.#failure !== undefined) throw this.#failure;
     });
   }
 
-  async until(isDone: () => boolean): Promise<void> {
+  async advanceUntil(isDone: () => boolean): Promise<void> {
     for (let ms = 0; !isDone(); ms += 2) {
       expect(ms).toBeLessThan(60_000);
-      await this.pass(2);
+      await this.advance(2);
     }
   }
 
-  async done<T>(work: Promise<T>): Promise<T> {
+  async runToCompletion<T>(work: Promise<T>): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([work]).then(() => (isSettled = true));
-    await this.until(() => isSettled);
+    await this.advanceUntil(() => isSettled);
     return work;
   }
 
   async start(): Promise<void> {
     for (const member of this.members) member.start();
-    await this.until(() => this.members.every(({ node }) => (node?.raftStatus.leader ?? 0n) !== 0n));
+    await this.advanceUntil(() => this.members.every(({ node }) => (node?.raftStatus.leader ?? 0n) !== 0n));
   }
 
   /** Resolves with the fault of a client's write, or with undefined if it succeeds. */
-  async write(command: Command, at = 0): Promise<string | undefined> {
+  async write(command: Command, index = 0): Promise<string | undefined> {
     try {
-      await this.done(writeAs(this.node(at), undefined, INTERNAL_CONTEXT, command));
+      await this.runToCompletion(writeAs(this.node(index), undefined, INTERNAL_CONTEXT, command));
       return undefined;
     } catch (error) {
       if (error instanceof DomainError) return error.fault;
@@ -89,11 +89,11 @@ class SmallCluster {
   async compact(): Promise<void> {
     const revision = this.node().machine.mvcc.currentRevision;
     await this.write({ compaction: { revision: BigInt(revision) } });
-    await this.done(this.node().compactionFinished(revision));
+    await this.runToCompletion(this.node().compactionFinished(revision));
   }
 
-  async disarm(): Promise<void> {
-    await this.pass(100);
+  async disarmAlarms(): Promise<void> {
+    await this.advance(100);
     for (const { memberID, alarm } of this.alarms())
       await this.write({ alarm: { action: AlarmAction.DEACTIVATE, memberID, alarm } });
   }
@@ -116,7 +116,7 @@ class SmallCluster {
   }
 }
 
-const LAST: Command = { put: { key: bytes("last") } };
+const PUT_LAST_KEY: Command = { put: { key: bytes("last") } };
 
 function randomPut(random: Random, keys = 1e9): Command {
   return { put: { key: bytes(`/${random.below(keys)}`.padEnd(500, "k")), value: new Uint8Array(3000) } };
@@ -134,25 +134,25 @@ test.each(CASES)("a crash undoes no acknowledged call near the $limit limit (see
     const [alarms, isMemory] = [cluster.alarms(), indexMemory.hasCausedAlarm];
     return { currentRevision, compactRevision, keyCount, alarms, isMemory, dbSize: sizes.dbSize };
   };
-  const remedy = [
-    () => cluster.write(LAST).then(() => cluster.fill(random)),
+  const recoverySteps = [
+    () => cluster.write(PUT_LAST_KEY).then(() => cluster.fill(random)),
     () => cluster.deleteAll(),
     () => cluster.compact(),
-    () => cluster.done(cluster.node().defragment()),
-    () => cluster.disarm(),
+    () => cluster.runToCompletion(cluster.node().defragment()),
+    () => cluster.disarmAlarms(),
   ];
-  for (const [at, step] of [...remedy, ...remedy].entries()) {
+  for (const [index, step] of [...recoverySteps, ...recoverySteps].entries()) {
     await step();
-    if (step !== remedy.at(-1) && (at < remedy.length || random.below(2) === 0)) continue;
-    await cluster.pass(100);
+    if (step !== recoverySteps.at(-1) && (index < recoverySteps.length || random.below(2) === 0)) continue;
+    await cluster.advance(100);
     const before = observe();
     if (random.below(2) === 0) cluster.members[0]!.kill();
     else cluster.members[0]!.cutPower();
     await cluster.start();
-    await cluster.pass(1000);
+    await cluster.advance(1000);
     expect(observe()).toEqual(before);
   }
-  expect(await cluster.write(LAST)).toBeUndefined();
+  expect(await cluster.write(PUT_LAST_KEY)).toBeUndefined();
 });
 
 test.each(CASES)(
@@ -161,19 +161,19 @@ test.each(CASES)(
     const random = seededRandom(seed);
     const cluster = new SmallCluster(3, random, { ...LIMITS[limit], compactionPauseMs: 200 });
     await cluster.start();
-    await cluster.done(cluster.node(2).published);
+    await cluster.runToCompletion(cluster.node(2).published);
     cluster.members[2]!.kill();
-    await cluster.pass(4000);
+    await cluster.advance(4000);
     for (let round = 0; round < 6; round++) {
       for (let n = 0; n < 25; n++) expect(await cluster.write(randomPut(random))).toBeUndefined();
-      await cluster.write(LAST);
+      await cluster.write(PUT_LAST_KEY);
       await cluster.deleteAll();
       await cluster.compact();
-      await cluster.pass(500);
+      await cluster.advance(500);
     }
     await cluster.start();
     for (let n = 0; n < 20; n++) expect(await cluster.write(randomPut(random, 3), n % 2 === 0 ? 2 : 0)).toBeUndefined();
-    await cluster.pass(5000);
+    await cluster.advance(5000);
     expect(cluster.alarms()).toEqual([]);
     expect(cluster.node(2).machine.sizes.dbSize).toBeLessThanOrEqual(cluster.node().machine.sizes.dbSize);
   },
@@ -184,16 +184,16 @@ test("a member that catches up does not raise an alarm that the cluster has alre
   const cluster = new SmallCluster(3, random, LIMITS.memory);
   await cluster.start();
   cluster.members[2]!.kill();
-  await cluster.pass(4000);
-  await cluster.write(LAST);
+  await cluster.advance(4000);
+  await cluster.write(PUT_LAST_KEY);
   // A proposal skips the check of the member that makes it, so the log holds a write that did not fit.
-  while ((await cluster.done(cluster.node().propose(randomPut(random)))).fault === undefined);
+  while ((await cluster.runToCompletion(cluster.node().propose(randomPut(random)))).fault === undefined);
   await cluster.deleteAll();
   await cluster.compact();
-  await cluster.pass(1000);
-  await cluster.disarm();
+  await cluster.advance(1000);
+  await cluster.disarmAlarms();
   await cluster.start();
-  await cluster.pass(5000);
+  await cluster.advance(5000);
   expect(cluster.alarms()).toEqual([]);
 });
 
@@ -201,8 +201,8 @@ test("a member that stays over its quota raises the alarm, although no client wr
   const random = seededRandom(1);
   const cluster = new SmallCluster(3, random, LIMITS.quota);
   await cluster.start();
-  for (let n = 0; n < 60; n++) await cluster.done(cluster.node().propose(randomPut(random)));
-  await cluster.pass(1000);
+  for (let n = 0; n < 60; n++) await cluster.runToCompletion(cluster.node().propose(randomPut(random)));
+  await cluster.advance(1000);
   expect(cluster.alarms().map(({ memberID }) => memberID)).toContain(cluster.node(1).selfId);
 });
 
@@ -212,12 +212,12 @@ test("a compaction that waits for a snapshot does not defer the alarm", async ()
   const put: Command = { put: { key: bytes("large"), value: new Uint8Array(1 << 20) } };
   for (let n = 0; n < 18; n++) expect(await cluster.write(put)).toBeUndefined();
   const reader = { host: "client", connection: {}, onFinished: () => undefined };
-  await cluster.done(cluster.node().takeSnapshot(reader, () => true));
+  await cluster.runToCompletion(cluster.node().takeSnapshot(reader, () => true));
   await cluster.write({ compaction: { revision: BigInt(cluster.node().machine.mvcc.currentRevision) } });
-  await cluster.pass(500);
+  await cluster.advance(500);
   let fault: string | undefined;
   while (fault === undefined) fault = await cluster.write(put);
-  await cluster.pass(100);
+  await cluster.advance(100);
   expect(cluster.node().machine.mvcc.compactionJobs).toHaveLength(1);
   expect(fault).toBe("no-space");
   expect(cluster.alarms()).toHaveLength(1);

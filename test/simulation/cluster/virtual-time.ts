@@ -1,7 +1,7 @@
 import type { Timer } from "../../../server/ports/clock.ts";
 import { Heap } from "../../../server/base/heap.ts";
 
-interface Happening {
+interface ScheduledEvent {
   readonly dueMs: number;
   readonly sequence: number;
   readonly run: () => void;
@@ -13,29 +13,29 @@ interface Happening {
  * all promises settle before the next one, so that a run depends on its seed alone.
  */
 export class VirtualTime {
-  readonly #queue = new Heap<Happening>(
+  readonly #queue = new Heap<ScheduledEvent>(
     (a, b) => a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.sequence < b.sequence),
   );
   #sequence = 0;
-  #happened = 0;
+  #eventCount = 0;
   nowMs = 0;
 
   /** How many things have happened. */
-  get happened(): number {
-    return this.#happened;
+  get eventCount(): number {
+    return this.#eventCount;
   }
 
   after(delayMs: number, run: () => void): Timer {
-    const happening = { dueMs: this.nowMs + delayMs, sequence: this.#sequence++, run, isCancelled: false };
-    this.#queue.push(happening);
+    const event = { dueMs: this.nowMs + delayMs, sequence: this.#sequence++, run, isCancelled: false };
+    this.#queue.push(event);
     return {
       cancel: () => {
-        happening.isCancelled = true;
+        event.isCancelled = true;
       },
     };
   }
 
-  pause(delayMs: number): Promise<void> {
+  sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.after(delayMs, resolve);
     });
@@ -43,14 +43,14 @@ export class VirtualTime {
 
   /** Lets time pass. `check` is asked after every happening and may throw. */
   async run(untilMs: number, check: () => void): Promise<void> {
-    await settled();
+    await flushMicrotasks();
     for (let next = this.#queue.peek(); next && next.dueMs <= untilMs; next = this.#queue.peek()) {
       this.#queue.pop();
       if (next.isCancelled) continue;
       this.nowMs = next.dueMs;
-      this.#happened++;
+      this.#eventCount++;
       next.run();
-      await settled();
+      await flushMicrotasks();
       check();
     }
     this.nowMs = untilMs;
@@ -58,7 +58,7 @@ export class VirtualTime {
 }
 
 /** All promise jobs run before the event loop's next turn. */
-function settled(): Promise<void> {
+function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });

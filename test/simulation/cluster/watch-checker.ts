@@ -1,30 +1,30 @@
 import type { Revision } from "../../../server/base/ids.ts";
-import { changesText, Violation, type Change, type History } from "./history.ts";
+import { formatChanges, Violation, type Change, type History } from "./history.ts";
 
 /** What one watcher was given, without an interruption that it was told of. */
 export class WatchRecord {
-  readonly by: string;
+  readonly watcherName: string;
   readonly from: Revision;
-  readonly wants: (key: string) => boolean;
-  readonly seesAll: boolean;
-  readonly given: { readonly revision: Revision; readonly changes: readonly Change[] }[] = [];
+  readonly matchesKey: (key: string) => boolean;
+  readonly watchesAllKeys: boolean;
+  readonly deliveries: { readonly revision: Revision; readonly changes: readonly Change[] }[] = [];
   /** It has seen everything up to here, even if that is nothing. */
-  seenTo: Revision;
+  lastRevision: Revision;
 
-  constructor(by: string, from: Revision, wants?: (key: string) => boolean) {
-    this.by = by;
+  constructor(watcherName: string, from: Revision, matchesKey?: (key: string) => boolean) {
+    this.watcherName = watcherName;
     this.from = from;
-    this.wants = wants ?? (() => true);
-    this.seesAll = wants === undefined;
-    this.seenTo = from - 1;
+    this.matchesKey = matchesKey ?? (() => true);
+    this.watchesAllKeys = matchesKey === undefined;
+    this.lastRevision = from - 1;
   }
 
-  give(revision: Revision, changes: readonly Change[]): void {
-    if (revision <= this.seenTo) {
-      throw new Violation(`${this.by}: was given ${String(revision)} after ${String(this.seenTo)}`);
+  recordDelivery(revision: Revision, changes: readonly Change[]): void {
+    if (revision <= this.lastRevision) {
+      throw new Violation(`${this.watcherName}: was given ${String(revision)} after ${String(this.lastRevision)}`);
     }
-    this.given.push({ revision, changes });
-    this.seenTo = revision;
+    this.deliveries.push({ revision, changes });
+    this.lastRevision = revision;
   }
 }
 
@@ -33,7 +33,7 @@ export class WatchChecker {
   readonly #records: WatchRecord[] = [];
 
   get count(): number {
-    return this.#records.reduce((sum, record) => sum + record.given.length, 0);
+    return this.#records.reduce((sum, record) => sum + record.deliveries.length, 0);
   }
 
   open(record: WatchRecord): WatchRecord {
@@ -42,22 +42,23 @@ export class WatchChecker {
   }
 
   check(history: History): void {
-    for (const { by, from, seenTo, wants, seesAll, given } of this.#records) {
+    for (const { watcherName, from, lastRevision, matchesKey, watchesAllKeys, deliveries } of this.#records) {
       let position = 0;
-      for (let revision = from; revision <= seenTo; revision++) {
-        const happened = history.changes(revision);
-        const next = given[position]?.revision === revision ? given[position++] : undefined;
-        if (!happened) {
+      for (let revision = from; revision <= lastRevision; revision++) {
+        const actualChanges = history.changes(revision);
+        const next = deliveries[position]?.revision === revision ? deliveries[position++] : undefined;
+        if (!actualChanges) {
           // Every revision has an event, so who wants all of them was given less than there was.
-          if (seesAll && revision > 1) throw new Violation(`${by}: was given nothing of revision ${String(revision)}`);
+          if (watchesAllKeys && revision > 1)
+            throw new Violation(`${watcherName}: was given nothing of revision ${String(revision)}`);
           continue;
         }
-        const wanted = happened.filter(({ key }) => wants(key));
-        const expected = wanted.length === 0 ? undefined : wanted;
-        if (changesText(revision, expected) !== changesText(revision, next?.changes)) {
-          const gave = changesText(revision, next?.changes);
+        const matching = actualChanges.filter(({ key }) => matchesKey(key));
+        const expected = matching.length === 0 ? undefined : matching;
+        if (formatChanges(revision, expected) !== formatChanges(revision, next?.changes)) {
+          const delivered = formatChanges(revision, next?.changes);
           throw new Violation(
-            `${by}: watching from ${String(from)}, was given ${gave}; there was ${changesText(revision, expected)}`,
+            `${watcherName}: watching from ${String(from)}, was given ${delivered}; there was ${formatChanges(revision, expected)}`,
           );
         }
       }

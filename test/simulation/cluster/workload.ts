@@ -9,7 +9,7 @@ import type { RequestContext } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { RangeRequestSchema, type TxnResponse } from "../../../server/proto/gen/rpc_pb.js";
 import type { Change, History } from "./history.ts";
-import type { GivenUpChecker } from "./given-up-checker.ts";
+import type { FailedWriteChecker } from "./given-up-checker.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
 import type { LinearizabilityChecker } from "./linearizability-checker.ts";
 import type { MemberListChecker } from "./member-list-checker.ts";
@@ -17,10 +17,10 @@ import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const KEYS = 6;
-const LONGEST_VALUE = 400;
+const MAX_VALUE_PADDING = 400;
 const CLIENT_TIMEOUT_MS = 4000;
-const LONGEST_PAUSE_MS = 120;
-const COMPACT_BEHIND = 15;
+const MAX_CALL_INTERVAL_MS = 120;
+const RETAINED_REVISIONS = 15;
 /** Owners of leases renew them as real ones do, whatever the other clients wait for. */
 const RENEW_EVERY_MS = 700;
 
@@ -30,19 +30,19 @@ export interface WorkloadOptions {
   readonly history: History;
   readonly linearizability: LinearizabilityChecker;
   readonly leases: LeaseChecker;
-  readonly givenUp: GivenUpChecker;
+  readonly failedWrites: FailedWriteChecker;
   readonly lists: MemberListChecker;
   readonly members: () => readonly SimulatedMember[];
 }
 
 interface Call {
-  readonly by: string;
+  readonly caller: string;
   readonly node: Node;
   readonly calledAt: number;
   readonly calledMs: number;
-  readonly isAnswerable: () => boolean;
+  readonly canReceiveResponse: () => boolean;
   /** Whether the client waits no more, as the member's services know it. */
-  readonly asker: RequestContext;
+  readonly context: RequestContext;
   /** Values that it has sent and of which it has heard nothing yet. */
   readonly pending: Set<string>;
 }
@@ -51,10 +51,10 @@ interface Call {
 export class Workload {
   readonly #options: WorkloadOptions;
   #isStopped = false;
-  #values = 0;
-  #leases = 0n;
-  readonly #recent = new Map<string, string>();
-  readonly #held: bigint[] = [];
+  #valueCount = 0;
+  #lastLeaseId = 0n;
+  readonly #recentValues = new Map<string, string>();
+  readonly #heldLeases: bigint[] = [];
   readonly counts: Record<string, number> = {};
   readonly faults: Record<string, number> = {};
 
@@ -63,7 +63,7 @@ export class Workload {
   }
 
   start(clients: number): void {
-    for (let client = 0; client < clients; client++) this.#next(`client ${String(client)}`);
+    for (let client = 0; client < clients; client++) this.#scheduleNextCall(`client ${String(client)}`);
     this.#keepAlive();
   }
 
@@ -78,18 +78,18 @@ export class Workload {
     return (this.counts["put"] ?? 0) > before;
   }
 
-  #next(by: string): void {
+  #scheduleNextCall(clientName: string): void {
     const { time, random } = this.#options;
-    time.after(random.below(LONGEST_PAUSE_MS), () => {
+    time.after(random.below(MAX_CALL_INTERVAL_MS), () => {
       if (this.#isStopped) return;
-      const member = this.#anyMember();
-      if (!member) return this.#next(by);
-      this.#call(by, member, (call) => this.#operation(call)).then(
+      const member = this.#randomMember();
+      if (!member) return this.#scheduleNextCall(clientName);
+      this.#call(clientName, member, (call) => this.#runRandomOperation(call)).then(
         () => {
-          this.#next(by);
+          this.#scheduleNextCall(clientName);
         },
         (error: unknown) => {
-          this.bug ??= error;
+          this.unexpectedError ??= error;
         },
       );
     });
@@ -98,39 +98,39 @@ export class Workload {
   #keepAlive(): void {
     this.#options.time.after(RENEW_EVERY_MS, () => {
       if (this.#isStopped) return;
-      for (const id of this.#held) {
-        const member = this.#anyMember();
+      for (const id of this.#heldLeases) {
+        const member = this.#randomMember();
         if (!member) continue;
-        this.#call("an owner", member, (call) => this.#renewHeld(call, id)).catch((error: unknown) => {
-          this.bug ??= error;
+        this.#call("an owner", member, (call) => this.#renewLease(call, id)).catch((error: unknown) => {
+          this.unexpectedError ??= error;
         });
       }
       this.#keepAlive();
     });
   }
 
-  #anyMember(): SimulatedMember | undefined {
+  #randomMember(): SimulatedMember | undefined {
     const running = this.#options.members().filter(({ node }) => node !== undefined && !node.isLearner);
     return running[this.#options.random.below(running.length)];
   }
 
   /** An answer that no client expects, or a violation. */
-  bug: unknown;
+  unexpectedError: unknown;
 
-  async #call(by: string, member: SimulatedMember, operation: (call: Call) => Promise<void>): Promise<void> {
+  async #call(clientName: string, member: SimulatedMember, operation: (call: Call) => Promise<void>): Promise<void> {
     const { time, history } = this.#options;
     const { node, process } = member;
     if (!node || !process) return;
-    let isOver = false;
+    let isFinished = false;
     const call: Call = {
-      by: `${by} at ${member.name}, ${time.nowMs.toFixed(0)} ms`,
+      caller: `${clientName} at ${member.name}, ${time.nowMs.toFixed(0)} ms`,
       node,
-      calledAt: history.moment(),
+      calledAt: history.nextTimestamp(),
       calledMs: time.nowMs,
-      isAnswerable: () => process.isAlive && !isOver,
-      asker: {
+      canReceiveResponse: () => process.isAlive && !isFinished,
+      context: {
         get isCancelled() {
-          return isOver;
+          return isFinished;
         },
       },
       pending: new Set(),
@@ -140,39 +140,39 @@ export class Workload {
       timeout.resolve(undefined);
     });
     try {
-      const running = process.running().then(() => (isOver ? undefined : operation(call)));
+      const running = process.waitUntilRunning().then(() => (isFinished ? undefined : operation(call)));
       await Promise.race([running, timeout.promise, process.death.catch(() => undefined)]);
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
       this.faults[error.fault] = (this.faults[error.fault] ?? 0) + 1;
     } finally {
-      isOver = true;
+      isFinished = true;
       timer.cancel();
-      for (const value of call.pending) this.#options.givenUp.failed(value, time.nowMs);
+      for (const value of call.pending) this.#options.failedWrites.recordFailure(value, time.nowMs);
     }
   }
 
-  #operation(call: Call): Promise<void> {
-    const dice = this.#options.random.below(100);
-    if (dice < 40) return this.#put(call);
-    if (dice < 60) return this.#range(call);
-    if (dice < 68) return this.#delete(call);
-    if (dice < 83) return this.#compareAndPut(call);
-    if (dice < 86) return this.#compact(call);
-    if (dice < 91) return this.#grant(call);
-    if (dice < 98) return this.#renew(call);
+  #runRandomOperation(call: Call): Promise<void> {
+    const roll = this.#options.random.below(100);
+    if (roll < 40) return this.#put(call);
+    if (roll < 60) return this.#range(call);
+    if (roll < 68) return this.#delete(call);
+    if (roll < 83) return this.#compareAndPut(call);
+    if (roll < 86) return this.#compact(call);
+    if (roll < 91) return this.#grant(call);
+    if (roll < 98) return this.#renew(call);
     return this.#revoke(call);
   }
 
   async #put(call: Call): Promise<void> {
-    const key = this.#key();
-    const value = this.#value(call);
+    const key = this.#randomKey();
+    const value = this.#newValue(call);
     await this.#write("put", call, { put: { key: bytes(key), value: bytes(value) } }, () => [{ key, value }]);
-    this.#recent.set(key, value);
+    this.#recentValues.set(key, value);
   }
 
   async #delete(call: Call): Promise<void> {
-    const key = this.#key();
+    const key = this.#randomKey();
     const deleteRange = { key: bytes(key), prevKv: true };
     await this.#write("delete", call, { deleteRange }, (outcome) =>
       outcome.changes.length > 0 ? [{ key, value: undefined }] : [],
@@ -181,86 +181,86 @@ export class Workload {
 
   /** Compares with a value that it has heard of, which is often there. */
   async #compareAndPut(call: Call): Promise<void> {
-    const key = this.#key();
-    const expected = this.#recent.get(key) ?? "none";
-    const value = this.#value(call);
+    const key = this.#randomKey();
+    const expected = this.#recentValues.get(key) ?? "none";
+    const value = this.#newValue(call);
     const target = { result: 0, target: 3, key: bytes(key), targetUnion: { case: "value", value: bytes(expected) } };
     const put = { request: { case: "requestPut", value: { key: bytes(key), value: bytes(value) } } };
     const txn = { compare: [target], success: [put], failure: [] } as NonNullable<Command["txn"]>;
-    const outcome = await call.node.propose({ txn }, undefined, call.asker);
-    const response = await this.#responseOf(call, outcome);
-    if (response === undefined || !call.isAnswerable()) return;
+    const outcome = await call.node.propose({ txn }, undefined, call.context);
+    const response = await this.#resolveResponse(call, outcome);
+    if (response === undefined || !call.canReceiveResponse()) return;
     const hasPut = (response as TxnResponse).succeeded;
-    this.#answered("txn", call, outcome.revision, {
+    this.#recordResponse("txn", call, outcome.revision, {
       changes: hasPut ? [{ key, value }] : [],
       saw: hasPut ? [{ key, value: expected }] : [],
       sawNot: hasPut ? [] : [{ key, value: expected }],
     });
-    if (hasPut) this.#recent.set(key, value);
+    if (hasPut) this.#recentValues.set(key, value);
   }
 
   async #range(call: Call): Promise<void> {
-    const judge = this.#options.lists.asked(call.by);
+    const checkMemberList = this.#options.lists.beginRead(call.caller);
     await call.node.linearizable();
-    if (call.isAnswerable()) judge(call.node.members.list());
+    if (call.canReceiveResponse()) checkMemberList(call.node.members.list());
     const request = create(RangeRequestSchema, { key: bytes("k"), rangeEnd: bytes("l") });
     const { mvcc } = call.node.machine;
     const revision = mvcc.currentRevision;
     const { kvs } = await call.node.read(readRange(mvcc, mvcc, request));
-    if (!call.isAnswerable()) return;
+    if (!call.canReceiveResponse()) return;
     const found = new Map(kvs.map((kv) => [text(kv.key), text(kv.value)]));
-    const saw = Array.from({ length: KEYS }, (_, key) => ({ key: keyOf(key), value: found.get(keyOf(key)) }));
-    this.#answered("range", call, revision, { changes: [], saw, sawNot: [] });
+    const saw = Array.from({ length: KEYS }, (_, key) => ({ key: keyName(key), value: found.get(keyName(key)) }));
+    this.#recordResponse("range", call, revision, { changes: [], saw, sawNot: [] });
   }
 
   async #compact(call: Call): Promise<void> {
-    const revision = call.node.machine.mvcc.currentRevision - COMPACT_BEHIND;
+    const revision = call.node.machine.mvcc.currentRevision - RETAINED_REVISIONS;
     if (revision > 1) await this.#write("compact", call, { compaction: { revision: BigInt(revision) } }, () => []);
   }
 
   async #grant(call: Call): Promise<void> {
     const { random, leases } = this.#options;
-    const id = ++this.#leases;
+    const id = ++this.#lastLeaseId;
     const ttl = 3 + random.below(4);
-    leases.granted(id, ttl, call.calledMs);
+    leases.recordGrant(id, ttl, call.calledMs);
     await this.#write("grant", call, { leaseGrant: { ID: id, TTL: BigInt(ttl) } }, () => []);
-    if (!call.isAnswerable()) return;
-    this.#held.push(id);
-    if (this.#held.length > 5) this.#held.shift();
+    if (!call.canReceiveResponse()) return;
+    this.#heldLeases.push(id);
+    if (this.#heldLeases.length > 5) this.#heldLeases.shift();
     // Whoever was granted a lease can ask for it at once, wherever that was.
-    await this.#renewHeld(call, id);
-    if (!call.isAnswerable()) return;
-    const key = leases.keyOf(id);
-    const value = this.#value(call);
+    await this.#renewLease(call, id);
+    if (!call.canReceiveResponse()) return;
+    const key = leases.leaseKey(id);
+    const value = this.#newValue(call);
     const put = { key: bytes(key), value: bytes(value), lease: id };
-    const next = { ...call, calledAt: this.#options.history.moment() };
+    const next = { ...call, calledAt: this.#options.history.nextTimestamp() };
     await this.#write("attach", next, { put }, () => [{ key, value }]);
   }
 
   async #renew(call: Call): Promise<void> {
-    const id = this.#held[this.#options.random.below(this.#held.length)];
-    if (id !== undefined) await this.#renewHeld(call, id);
+    const id = this.#heldLeases[this.#options.random.below(this.#heldLeases.length)];
+    if (id !== undefined) await this.#renewLease(call, id);
   }
 
-  async #renewHeld(call: Call, id: bigint): Promise<void> {
+  async #renewLease(call: Call, id: bigint): Promise<void> {
     const { leases, time } = this.#options;
     try {
-      await call.node.leases.renew(id, call.asker);
+      await call.node.leases.renew(id, call.context);
     } catch (error) {
       const isUnknown = error instanceof DomainError && error.fault === "lease-not-found";
-      if (isUnknown && call.isAnswerable()) leases.missed(id, time.nowMs);
+      if (isUnknown && call.canReceiveResponse()) leases.recordNotFound(id, time.nowMs);
       throw error;
     }
-    if (!call.isAnswerable()) return;
-    leases.renewed(id, call.calledMs);
+    if (!call.canReceiveResponse()) return;
+    leases.recordRenewal(id, call.calledMs);
     this.#count("renew");
   }
 
   async #revoke(call: Call): Promise<void> {
-    const [id] = this.#held.splice(this.#options.random.below(Math.max(1, this.#held.length)), 1);
+    const [id] = this.#heldLeases.splice(this.#options.random.below(Math.max(1, this.#heldLeases.length)), 1);
     if (id === undefined) return;
-    this.#options.leases.revoking(id);
-    const key = this.#options.leases.keyOf(id);
+    this.#options.leases.recordRevokeRequest(id);
+    const key = this.#options.leases.leaseKey(id);
     await this.#write("revoke", call, { leaseRevoke: { ID: id } }, (outcome) =>
       outcome.changes.length > 0 ? [{ key, value: undefined }] : [],
     );
@@ -272,26 +272,26 @@ export class Workload {
     command: Command,
     changes: (outcome: Outcome) => readonly Change[],
   ): Promise<void> {
-    const outcome = await call.node.propose(command, undefined, call.asker);
-    const response = await this.#responseOf(call, outcome);
-    if (response === undefined || !call.isAnswerable()) return;
-    this.#answered(kind, call, outcome.revision, { changes: changes(outcome), saw: [], sawNot: [] });
+    const outcome = await call.node.propose(command, undefined, call.context);
+    const response = await this.#resolveResponse(call, outcome);
+    if (response === undefined || !call.canReceiveResponse()) return;
+    this.#recordResponse(kind, call, outcome.revision, { changes: changes(outcome), saw: [], sawNot: [] });
   }
 
-  async #responseOf(call: Call, { fault, response }: Outcome): Promise<unknown> {
+  async #resolveResponse(call: Call, { fault, response }: Outcome): Promise<unknown> {
     if (fault !== undefined) throw new DomainError(fault);
     if (!response) throw new Error("a client's request has an answer");
     return call.node.resolve(response);
   }
 
-  #answered(
+  #recordResponse(
     kind: string,
-    { by, calledAt, calledMs, pending }: Call,
+    { caller, calledAt, calledMs, pending }: Call,
     revision: Revision,
-    claims: Pick<Parameters<LinearizabilityChecker["answered"]>[0], "changes" | "saw" | "sawNot">,
+    observations: Pick<Parameters<LinearizabilityChecker["recordResponse"]>[0], "changes" | "saw" | "sawNot">,
   ): void {
-    this.#options.linearizability.answered({ by: `${by}: ${kind}`, calledAt, revision, ...claims });
-    if (claims.changes.length > 0) this.#options.givenUp.done(revision, calledMs);
+    this.#options.linearizability.recordResponse({ caller: `${caller}: ${kind}`, calledAt, revision, ...observations });
+    if (observations.changes.length > 0) this.#options.failedWrites.recordSuccess(revision, calledMs);
     pending.clear();
     this.#count(kind);
   }
@@ -300,19 +300,19 @@ export class Workload {
     this.counts[kind] = (this.counts[kind] ?? 0) + 1;
   }
 
-  #key(): string {
-    return keyOf(this.#options.random.below(KEYS));
+  #randomKey(): string {
+    return keyName(this.#options.random.below(KEYS));
   }
 
   /** No two are alike. */
-  #value({ pending }: Call): string {
-    const value = `${String(++this.#values)}-`.padEnd(13 + this.#options.random.below(LONGEST_VALUE), "x");
+  #newValue({ pending }: Call): string {
+    const value = `${String(++this.#valueCount)}-`.padEnd(13 + this.#options.random.below(MAX_VALUE_PADDING), "x");
     pending.add(value);
     return value;
   }
 }
 
-function keyOf(number: number): string {
+function keyName(number: number): string {
   return `k${String(number)}`;
 }
 

@@ -1,5 +1,14 @@
-import { inLife, isAlive, isJoint, isQuorate, isServing, leaveJoint, lifeOf, changeMembers } from "./raft-model.ts";
-import { recoveryHappening } from "./recovery-model.ts";
+import {
+  incarnationView,
+  isAlive,
+  isJoint,
+  isQuorate,
+  isServing,
+  leaveJoint,
+  diskIncarnation,
+  changeMembers,
+} from "./raft-model.ts";
+import { nextRecoveryEvent } from "./recovery-model.ts";
 import {
   TEMPLATES,
   type ModelMember,
@@ -13,7 +22,7 @@ import {
 } from "./world.ts";
 
 /** Something that Kubernetes or raft does of its own accord. */
-export interface Happening {
+export interface ModelEvent {
   readonly label: string;
   readonly world: World;
 }
@@ -22,66 +31,69 @@ export interface Happening {
  * What happens next if nobody interferes: the first thing that is possible, in a fixed order. Other orders come about by
  * nodes that are down for a while, which is a fault, and by the operator, which acts before or after any of this.
  */
-export function nextHappening(world: World): Happening | undefined {
-  return raftHappening(world) ?? slotHappening(world) ?? jobHappening(world) ?? recoveryHappening(world);
+export function nextEnvironmentEvent(world: World): ModelEvent | undefined {
+  return nextRaftEvent(world) ?? nextSlotEvent(world) ?? nextJobEvent(world) ?? nextRecoveryEvent(world);
 }
 
 /** What a Job makes lies beside what is on the disk, and touches none of it. */
-function jobHappening(world: World): Happening | undefined {
+function nextJobEvent(world: World): ModelEvent | undefined {
   const { job, slots } = world;
   if (job?.state !== "Running" || !slots[0]?.claim || slots[0].isDown) return undefined;
-  return change(world, "the Job is done", (next) => {
+  return createEvent(world, "the Job is done", (next) => {
     next.job = { ...job, state: "Done" };
     const { claim } = slotAt(next, 0);
-    if (claim && lifeOf(claim) !== job.life) claim.prepared = job.life;
+    if (claim && diskIncarnation(claim) !== job.incarnation) claim.prepared = job.incarnation;
   });
 }
 
-function raftHappening(world: World): Happening | undefined {
+function nextRaftEvent(world: World): ModelEvent | undefined {
   const voters = world.members.filter(({ isLearner }) => !isLearner);
   const leader = voters.find(({ id }) => id === world.leader);
   if (world.leader !== undefined && !(leader && isAlive(world, leader))) {
-    return change(world, "the leader is gone", (next) => (next.leader = undefined));
+    return createEvent(world, "the leader is gone", (next) => (next.leader = undefined));
   }
-  if (isJoint(world) && isServing(world)) return change(world, "leaves joint", leaveJoint);
+  if (isJoint(world) && isServing(world)) return createEvent(world, "leaves joint", leaveJoint);
   if (world.leader === undefined && isQuorate(world)) {
-    const heir = voters.find((voter) => isAlive(world, voter) && voter.joint !== "outgoing");
-    if (heir) return change(world, `elects ${String(heir.ordinal)}`, (next) => (next.leader = heir.id));
+    const candidate = voters.find((voter) => isAlive(world, voter) && voter.joint !== "outgoing");
+    if (candidate)
+      return createEvent(world, `elects ${String(candidate.ordinal)}`, (next) => (next.leader = candidate.id));
   }
   const { pending } = world;
   if (pending && isServing(world) && !isJoint(world)) {
-    return change(world, `${pending.kind} takes effect late`, (next) => {
+    return createEvent(world, `${pending.kind} takes effect late`, (next) => {
       changeMembers(next, pending);
       next.pending = undefined;
     });
   }
   const learner = world.members.find((member) => member.isLearner && !member.isCaughtUp && isAlive(world, member));
   if (!learner || !isServing(world)) return undefined;
-  return change(world, `${learner.id} catches up`, (next) => {
+  return createEvent(world, `${learner.id} catches up`, (next) => {
     for (const member of next.members) if (member.id === learner.id) member.isCaughtUp = true;
   });
 }
 
 /** What goes, goes from the top, as it is told to; what comes, comes from the bottom. */
-function slotHappening(world: World): Happening | undefined {
+function nextSlotEvent(world: World): ModelEvent | undefined {
   const ordinals = world.slots.map((_, ordinal) => ordinal);
   for (const ordinal of ordinals.toReversed()) {
-    const act = goingAct(world, ordinal, slotAt(world, ordinal));
-    if (act) return change(world, `${act.label} ${ordinal}`, (next) => act.change(next, slotAt(next, ordinal)));
+    const action = teardownAction(world, ordinal, slotAt(world, ordinal));
+    if (action)
+      return createEvent(world, `${action.label} ${ordinal}`, (next) => action.change(next, slotAt(next, ordinal)));
   }
   for (const ordinal of ordinals) {
-    const act = comingAct(world, ordinal, slotAt(world, ordinal));
-    if (act) return change(world, `${act.label} ${ordinal}`, (next) => act.change(next, slotAt(next, ordinal)));
+    const action = startupAction(world, ordinal, slotAt(world, ordinal));
+    if (action)
+      return createEvent(world, `${action.label} ${ordinal}`, (next) => action.change(next, slotAt(next, ordinal)));
   }
   return undefined;
 }
 
-interface SlotAct {
+interface SlotAction {
   readonly label: string;
   readonly change: (world: World, slot: Slot) => void;
 }
 
-function goingAct(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAct | undefined {
+function teardownAction(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAction | undefined {
   const isInUse = pod !== undefined || (ordinal === 0 && world.job !== undefined);
   if (!isInUse && claim?.isTerminating) return { label: "claim goes", change: (_, slot) => (slot.claim = undefined) };
   const isCondemned = ordinal >= (world.replicas ?? 0);
@@ -90,34 +102,36 @@ function goingAct(world: World, ordinal: number, { pod, claim, isDown }: Slot): 
   return { label: "pod goes", change: (_, slot) => (slot.pod = undefined) };
 }
 
-function comingAct(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAct | undefined {
+function startupAction(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAction | undefined {
   if (!pod)
     return ordinal < (world.replicas ?? 0) && !world.arePodsRefused
-      ? { label: "pod is made", change: makePod }
+      ? { label: "pod is made", change: createPod }
       : undefined;
   if (isDown) return undefined;
   if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: start };
   const disk = claim?.disk;
-  if (disk?.kind === "Granted" && disk.podUid === pod.uid && disk.life === pod.life)
+  if (disk?.kind === "Granted" && disk.podUid === pod.uid && disk.incarnation === pod.incarnation)
     return { label: "permit is used", change: usePermit };
-  const isLeft = claim?.aside !== undefined || claim?.prepared !== undefined;
-  return isLeft && servesAt(world, ordinal) ? { label: "what is left is removed", change: discard } : undefined;
+  const hasLeftovers = claim?.setAside !== undefined || claim?.prepared !== undefined;
+  return hasLeftovers && isServingAt(world, ordinal)
+    ? { label: "what is left is removed", change: discardLeftovers }
+    : undefined;
 }
 
-function servesAt(world: World, ordinal: number): boolean {
-  const life = lifeOf(slotAt(world, ordinal).claim);
-  const seen = life === undefined ? undefined : inLife(world, life);
+function isServingAt(world: World, ordinal: number): boolean {
+  const incarnation = diskIncarnation(slotAt(world, ordinal).claim);
+  const view = incarnation === undefined ? undefined : incarnationView(world, incarnation);
   return (
-    seen?.members.some((member) => member.ordinal === ordinal && isAlive(seen, member)) === true && isServing(seen)
+    view?.members.some((member) => member.ordinal === ordinal && isAlive(view, member)) === true && isServing(view)
   );
 }
 
 /** Once a member serves, nothing else on its volume is needed any more. */
-function discard(_: World, { claim }: Slot): void {
-  if (claim) Object.assign(claim, { aside: undefined, prepared: undefined });
+function discardLeftovers(_: World, { claim }: Slot): void {
+  if (claim) Object.assign(claim, { setAside: undefined, prepared: undefined });
 }
 
-function makePod(world: World, slot: Slot): void {
+function createPod(world: World, slot: Slot): void {
   slot.claim ??= newClaim(world);
   slot.pod = newPod(world);
 }
@@ -136,26 +150,29 @@ function start(_: World, { pod }: Slot): void {
 /** Founds the cluster, or joins it; a permit for a member that was removed leads nowhere. */
 function usePermit(world: World, { pod, claim }: Slot): void {
   if (claim?.disk.kind !== "Granted") return;
-  const { memberId, life } = claim.disk;
+  const { memberId, incarnation } = claim.disk;
   if (memberId === undefined) {
     const id = newId(world, "m");
-    found(world, life, { id, ordinal: 0, isLearner: false, isCaughtUp: true, hasRun: true, joint: "both" });
-    claim.disk = { kind: "Owned", life, memberId: id };
+    bootstrap(world, incarnation, { id, ordinal: 0, isLearner: false, isCaughtUp: true, hasRun: true, joint: "both" });
+    claim.disk = { kind: "Owned", incarnation, memberId: id };
     return;
   }
-  const member = inLife(world, life).members.find(({ id }) => id === memberId);
+  const member = incarnationView(world, incarnation).members.find(({ id }) => id === memberId);
   if (!member) {
     claim.disk = { ...claim.disk, podUid: "none" };
     return;
   }
-  replaceMember(world, life, { ...member, hasRun: true });
+  replaceMember(world, incarnation, { ...member, hasRun: true });
   if (pod) pod.isOld = false;
-  claim.disk = { kind: "Owned", life, memberId };
+  claim.disk = { kind: "Owned", incarnation, memberId };
 }
 
-function found(world: World, life: number, member: ModelMember): void {
-  if (life !== world.latched.life) {
-    world.others = [...world.others.filter((other) => other.life !== life), { life, members: [member] }];
+function bootstrap(world: World, incarnation: number, member: ModelMember): void {
+  if (incarnation !== world.recorded.incarnation) {
+    world.otherIncarnations = [
+      ...world.otherIncarnations.filter((other) => other.incarnation !== incarnation),
+      { incarnation, members: [member] },
+    ];
     return;
   }
   world.members = [member];
@@ -164,18 +181,18 @@ function found(world: World, life: number, member: ModelMember): void {
   world.pending = undefined;
 }
 
-function replaceMember(world: World, life: number, member: ModelMember): void {
-  const replaced = (members: readonly ModelMember[]): ModelMember[] =>
-    members.map((each) => (each.id === member.id ? member : each));
-  if (life === world.latched.life) world.members = replaced(world.members);
+function replaceMember(world: World, incarnation: number, member: ModelMember): void {
+  const withMember = (members: readonly ModelMember[]): ModelMember[] =>
+    members.map((existing) => (existing.id === member.id ? member : existing));
+  if (incarnation === world.recorded.incarnation) world.members = withMember(world.members);
   else
-    world.others = world.others.map((other) =>
-      other.life === life ? { life, members: replaced(other.members) } : other,
+    world.otherIncarnations = world.otherIncarnations.map((other) =>
+      other.incarnation === incarnation ? { incarnation, members: withMember(other.members) } : other,
     );
 }
 
-function change(world: World, label: string, act: (next: World) => void): Happening {
+function createEvent(world: World, label: string, action: (next: World) => void): ModelEvent {
   const next = copyWorld(world);
-  act(next);
+  action(next);
   return { label, world: next };
 }

@@ -6,8 +6,8 @@ import { executeRestoreInPlace, replaceDisk } from "./change-life.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";
 import { type MemberStep, changeMembers, isPrepared } from "./raft-model.ts";
-import { setBackup, setVolume, voidRecovery } from "./recovery-model.ts";
-import { judgeAct, judgeFounding, judgeJoining } from "./safety.ts";
+import { setBackup, setVolume, cancelRecovery } from "./recovery-model.ts";
+import { checkQuorumKept, checkBootstrap, checkJoin } from "./safety.ts";
 import { type Disk, type ModelPod, type Slot, type World, copyWorld, slotAt } from "./world.ts";
 
 /** How the execution of a decision may end. */
@@ -30,31 +30,31 @@ export function executeStep(world: World, { step, operation }: Decision, cached:
   const isRefused = cached !== world && isConflict(cached, world);
   const effects: Effect[] = [];
   const isOutageOver = world.recovery?.isCurrent === true && hasServingQuorum(observeWorld(world, "Tell", cached));
-  if (isOutageOver || JSON.stringify(world.latched.operation) !== JSON.stringify(operation)) {
+  if (isOutageOver || JSON.stringify(world.recorded.operation) !== JSON.stringify(operation)) {
     effects.push((next) => {
-      if (isOutageOver) voidRecovery(next);
-      next.latched.operation = operation;
+      if (isOutageOver) cancelRecovery(next);
+      next.recorded.operation = operation;
       return !isRefused;
     });
   }
   effects.push(...effectsOf(step, cached, isRefused));
   const key = refusalKey(step);
   if (world.refused.includes(key)) {
-    return { done: heldBack(world, operation, key), crashes: [], late: undefined, refused: undefined };
+    return { done: withBackoff(world, operation, key), crashes: [], late: undefined, refused: undefined };
   }
   const crashes: World[] = [];
   let current = world;
-  for (const [at, effect] of effects.entries()) {
+  for (const [index, effect] of effects.entries()) {
     const next = copyWorld(current);
     if (!effect(next)) break;
     current = next;
-    if (at < effects.length - 1) crashes.push(current);
+    if (index < effects.length - 1) crashes.push(current);
   }
   return {
     done: current,
     crashes,
-    late: isChange(step) ? proposed(world, operation, step) : undefined,
-    refused: refusedNow(world, operation, step),
+    late: isMemberStep(step) ? withPendingChange(world, operation, step) : undefined,
+    refused: startRefusing(world, operation, step),
   };
 }
 
@@ -71,30 +71,30 @@ const REFUSABLE: readonly Step["kind"][] = [
   "TakeClaim",
 ];
 
-function refusedNow(world: World, operation: Decision["operation"], step: Step): World | undefined {
+function startRefusing(world: World, operation: Decision["operation"], step: Step): World | undefined {
   if (!REFUSABLE.includes(step.kind)) return undefined;
-  const next = heldBack(world, operation, refusalKey(step));
-  next.refused = next.heldBack;
+  const next = withBackoff(world, operation, refusalKey(step));
+  next.refused = next.backedOff;
   return next;
 }
 
 /** It is written down, then refused. */
-function heldBack(world: World, operation: Decision["operation"], key: string): World {
+function withBackoff(world: World, operation: Decision["operation"], key: string): World {
   const next = copyWorld(world);
-  next.latched.operation = operation;
-  next.heldBack = [...new Set([...next.heldBack, key])].toSorted();
+  next.recorded.operation = operation;
+  next.backedOff = [...new Set([...next.backedOff, key])].toSorted();
   return next;
 }
 
-function proposed(world: World, operation: Decision["operation"], step: MemberStep): World | undefined {
+function withPendingChange(world: World, operation: Decision["operation"], step: MemberStep): World | undefined {
   if (world.pending) return undefined;
   const late = copyWorld(world);
-  late.latched.operation = operation;
+  late.recorded.operation = operation;
   late.pending = step;
   return late;
 }
 
-function isChange(step: Step): step is MemberStep {
+function isMemberStep(step: Step): step is MemberStep {
   const changes: readonly Step["kind"][] = [
     "AddLearner",
     "StartReplace",
@@ -121,12 +121,12 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "EndTakeOver":
       throw new Error("takeovers are simulated in controllers/takeover.test.ts");
     case "ApplyObject":
-      return [(world) => applyObject(world, step, cached.latched.life)];
+      return [(world) => applyObject(world, step, cached.recorded.incarnation)];
     case "ScaleStatefulSet":
       return [
         (world) => {
           // A new one is made from the template of now.
-          if (world.replicas === undefined) applyTemplate(world, cached.latched.life);
+          if (world.replicas === undefined) applyTemplate(world, cached.recorded.incarnation);
           world.replicas = step.replicas;
           return true;
         },
@@ -136,11 +136,11 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "GrantAdopt":
       return [(world) => adopt(world, step.podUid)];
     case "TakeClaim":
-      return [(world) => takeClaim(world, step.uid)];
+      return [(world) => adoptClaim(world, step.uid)];
     case "GrantSeed":
       return [
-        write((world) => (world.latched.seed = { podUid: step.podUid, started: false })),
-        (world) => grant(world, step.podUid, { life: cached.latched.life, memberId: undefined }),
+        write((world) => (world.recorded.seed = { podUid: step.podUid, started: false })),
+        (world) => grant(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: undefined }),
       ];
     case "BeginReplacement":
     case "AbandonReplacement":
@@ -154,18 +154,20 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "CreateRestoreJob":
     case "MarkFilled":
     case "DeleteRestoreJob":
-      return [(world) => fillVolume(world, step, cached.latched.life)];
+      return [(world) => fillVolume(world, step, cached.recorded.incarnation)];
     case "LatchSeedStarted":
-      return [write(latchStarted)];
+      return [write(recordSeedStarted)];
     case "LatchCluster":
       return [
         write((world) => {
-          latchStarted(world);
-          world.latched.clusterId = true;
+          recordSeedStarted(world);
+          world.recorded.clusterId = true;
         }),
       ];
     case "GrantJoin":
-      return [(world) => grant(world, step.podUid, { life: cached.latched.life, memberId: step.memberId })];
+      return [
+        (world) => grant(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: step.memberId }),
+      ];
     case "DeletePod":
     case "DeleteClaim":
       return [(world) => deleteObject(world, step.uid)];
@@ -175,7 +177,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "RemoveMember":
     case "StartReplace":
     case "FinishReplace":
-      return [(world) => judged(world, step, () => changeMembers(world, step))];
+      return [(world) => runChecked(world, step, () => changeMembers(world, step))];
     case "AddFinalizer":
     case "TakeObjects":
     case "FinalBackup":
@@ -198,69 +200,70 @@ function backUp(world: World, { ordinal, fromVolume }: BackUpSurvivor): boolean 
   return true;
 }
 
-function applyObject(world: World, { object }: ApplyObject, life: number): boolean {
-  if (object === "StatefulSet") applyTemplate(world, life);
+function applyObject(world: World, { object }: ApplyObject, incarnation: number): boolean {
+  if (object === "StatefulSet") applyTemplate(world, incarnation);
   else world.isDrifted = false;
   return true;
 }
 
-function applyTemplate(world: World, life: number): void {
+function applyTemplate(world: World, incarnation: number): void {
   world.applied = world.template;
-  world.appliedLife = life;
+  world.appliedIncarnation = incarnation;
 }
 
-function latchStarted({ latched }: World): void {
-  if (latched.seed) latched.seed = { ...latched.seed, started: true };
+function recordSeedStarted({ recorded }: World): void {
+  if (recorded.seed) recorded.seed = { ...recorded.seed, started: true };
 }
 
 /** Whom a permit is for. */
 interface Grantee {
-  readonly life: number;
+  readonly incarnation: number;
   /** Undefined: whoever founds the cluster. */
   readonly memberId: string | undefined;
 }
 
 /** What the server does with a permit: it is for that pod, and for a volume without data of its life. */
-function grant(world: World, podUid: string, { life, memberId }: Grantee): boolean {
+function grant(world: World, podUid: string, { incarnation, memberId }: Grantee): boolean {
   const ordinal = ordinalOfPod(world, podUid);
   const { pod, claim, isDown } = world.slots[ordinal] ?? {};
-  if (!pod?.isUp || !claim || isDown || pod.life !== life) return false;
+  if (!pod?.isUp || !claim || isDown || pod.incarnation !== incarnation) return false;
   if (isPrepared(pod, claim)) {
     if (memberId === undefined) replaceDisk(world, ordinal, podUid);
     return memberId === undefined;
   }
-  if (!isFree(claim.disk, podUid, { life, memberId })) return false;
+  if (!canAcceptPermit(claim.disk, podUid, { incarnation, memberId })) return false;
   const slot = slotAt(world, ordinal);
-  if (memberId === undefined) judgeFounding(world, slot);
-  else judgeJoining(world, slot, memberId);
-  claim.disk = { kind: "Granted", life, memberId, podUid };
+  if (memberId === undefined) checkBootstrap(world, slot);
+  else checkJoin(world, slot, memberId);
+  claim.disk = { kind: "Granted", incarnation, memberId, podUid };
   return true;
 }
 
 /** What is on the disk is this life's from now on, whatever it is. */
 function adopt(world: World, podUid: string): boolean {
   const { pod, claim, isDown } = world.slots[ordinalOfPod(world, podUid)] ?? {};
-  if (!pod?.isUp || isDown || !claim || claim.disk.kind === "Empty" || claim.disk.life === pod.life) return false;
-  claim.disk = { ...claim.disk, life: pod.life };
+  if (!pod?.isUp || isDown || !claim || claim.disk.kind === "Empty" || claim.disk.incarnation === pod.incarnation)
+    return false;
+  claim.disk = { ...claim.disk, incarnation: pod.incarnation };
   return true;
 }
 
-function takeClaim(world: World, uid: string): boolean {
+function adoptClaim(world: World, uid: string): boolean {
   const claim = world.slots.find((slot) => slot.claim?.uid === uid)?.claim;
-  if (claim) claim.isOurs = true;
+  if (claim) claim.isOwned = true;
   return claim !== undefined;
 }
 
-function isFree(disk: Disk, podUid: string, { life, memberId }: Grantee): boolean {
+function canAcceptPermit(disk: Disk, podUid: string, { incarnation, memberId }: Grantee): boolean {
   // Whoever founds another life does so with restored data, and these are not there.
-  if (disk.kind === "Empty") return memberId !== undefined || life === 0;
-  if (disk.kind === "Owned" || disk.life !== life) return false;
+  if (disk.kind === "Empty") return memberId !== undefined || incarnation === 0;
+  if (disk.kind === "Owned" || disk.incarnation !== incarnation) return false;
   if (disk.kind === "Granted") return disk.podUid !== podUid;
   return memberId !== undefined && disk.memberId !== memberId;
 }
 
 function deleteObject(world: World, uid: string): boolean {
-  return judged(world, { kind: "DeletePod", name: "", uid }, () => {
+  return runChecked(world, { kind: "DeletePod", name: "", uid }, () => {
     const objects = world.slots.flatMap(({ pod, claim }: Slot): (ModelPod | Slot["claim"])[] => [pod, claim]);
     const found = objects.find((object) => object?.uid === uid);
     if (!found || found.isTerminating) return false;
@@ -269,17 +272,17 @@ function deleteObject(world: World, uid: string): boolean {
   });
 }
 
-function judged(world: World, step: Step, act: () => boolean): boolean {
+function runChecked(world: World, step: Step, action: () => boolean): boolean {
   const before = copyWorld(world);
-  const isDone = act();
-  judgeAct(before, step, world);
+  const isDone = action();
+  checkQuorumKept(before, step, world);
   return isDone;
 }
 
 /** Whether what the operator read of the EtcdCluster is out of date, so that its writes are refused. */
 export function isConflict(cached: World, world: World): boolean {
   if (cached.recovery?.isCurrent !== world.recovery?.isCurrent) return true;
-  return cached.wanted !== world.wanted || JSON.stringify(cached.latched) !== JSON.stringify(world.latched);
+  return cached.desiredSize !== world.desiredSize || JSON.stringify(cached.recorded) !== JSON.stringify(world.recorded);
 }
 
 /** The slot whose pod has that UID, now. */

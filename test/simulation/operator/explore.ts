@@ -52,18 +52,18 @@ else process.exitCode = runAll();
 
 function runAll(): number {
   const sizes = values.members === undefined ? LONG_FORM : [[Number(values.members), Number(values.faults)] as const];
-  const odd = values.kinds?.split(",").find((kind) => !KINDS.some((each) => each === kind));
-  if (odd !== undefined) {
-    console.error(`--kinds: there is no fault "${odd}"; there are: ${KINDS.join(", ")}`);
+  const unknownKind = values.kinds?.split(",").find((kind) => !KINDS.some((knownKind) => knownKind === kind));
+  if (unknownKind !== undefined) {
+    console.error(`--kinds: there is no fault "${unknownKind}"; there are: ${KINDS.join(", ")}`);
     return 2;
   }
-  const known: Readonly<Record<string, readonly Run["removed"][]>> = { tell: ["Tell"], crash: ["Crash"] };
-  const ways = known[values.removed ?? ""] ?? ["Tell", "Crash"];
+  const behaviorsByFlag: Readonly<Record<string, readonly Run["removed"][]>> = { tell: ["Tell"], crash: ["Crash"] };
+  const behaviors = behaviorsByFlag[values.removed ?? ""] ?? ["Tell", "Crash"];
   const kinds = (values.kinds?.split(",") as FaultKind[] | undefined) ?? ALL_FAULTS;
-  const courses =
+  const randomWalks =
     values.courses === undefined ? undefined : { count: Number(values.courses), seed: Number(values.seed) };
   for (const [members, faults] of sizes) {
-    for (const removed of ways) {
+    for (const removed of behaviors) {
       try {
         const run = {
           members,
@@ -73,7 +73,7 @@ function runAll(): number {
           adopted: values.adopted,
           recovered: values.recovered,
         };
-        runAndReport(run, kinds, courses);
+        runAndReport(run, kinds, randomWalks);
       } catch (error) {
         if (!(error instanceof Violation)) throw error;
         console.error(`${members} members, ${faults} faults: ${error.message}`);

@@ -1,11 +1,11 @@
-import type { Happening } from "./environment.ts";
+import type { ModelEvent } from "./environment.ts";
 import { changeMembers, hasDisk, isAlive, isServing } from "./raft-model.ts";
 import { recoveryFaults } from "./recovery-model.ts";
 import {
   LONG_AGO_MS,
   type ModelPod,
   TEMPLATES,
-  TIGHT_TEMPLATE,
+  LOW_QUOTA_TEMPLATE,
   type Slot,
   type World,
   copyWorld,
@@ -65,23 +65,25 @@ export interface FaultOptions {
 }
 
 /** Everything that may go wrong in this world, one thing each. */
-export function faultsOf(world: World, options: FaultOptions): readonly Happening[] {
+export function possibleFaults(world: World, options: FaultOptions): readonly ModelEvent[] {
   return options.kinds.flatMap((kind) => {
     switch (kind) {
       case "resize":
         return options.sizes
-          .filter((size) => size !== world.wanted)
-          .map((size) => happen(world, `size ${String(size)} is wanted`, (next) => (next.wanted = size)));
+          .filter((size) => size !== world.desiredSize)
+          .map((size) => createEvent(world, `size ${String(size)} is wanted`, (next) => (next.desiredSize = size)));
       case "template":
         return Object.values(TEMPLATES)
           .filter((template) => template !== world.template)
-          .map((template) => happen(world, `template ${String(template)}`, (next) => (next.template = template)));
+          .map((template) => createEvent(world, `template ${String(template)}`, (next) => (next.template = template)));
       case "quota lowered":
-        return [happen(world, kind, (next) => (next.template = TIGHT_TEMPLATE))];
+        return [createEvent(world, kind, (next) => (next.template = LOW_QUOTA_TEMPLATE))];
       case "pods refused":
-        return [happen(world, kind, (next) => (next.arePodsRefused = true))];
+        return [createEvent(world, kind, (next) => (next.arePodsRefused = true))];
       case "object changed":
-        return world.isDrifted ? [] : [happen(world, "somebody changes an object", (next) => (next.isDrifted = true))];
+        return world.isDrifted
+          ? []
+          : [createEvent(world, "somebody changes an object", (next) => (next.isDrifted = true))];
       case "write refused":
         // It befalls a step when the operator comes to it.
         return [];
@@ -92,11 +94,11 @@ export function faultsOf(world: World, options: FaultOptions): readonly Happenin
       case "recovery upset":
         return recoveryFaults(world);
       case "time":
-        return hasYoung(world) ? [happen(world, "10 minutes go by", passTime)] : [];
+        return hasPendingTimeout(world) ? [createEvent(world, "10 minutes go by", passTime)] : [];
       case "election":
         return elections(world);
       case "set shrunk":
-        return shrinkages(world);
+        return scaleDowns(world);
       case "member removed":
         return removals(world);
       case "node down":
@@ -111,16 +113,18 @@ export function faultsOf(world: World, options: FaultOptions): readonly Happenin
 }
 
 /** What may get well at any time. */
-export function recoveriesOf(world: World): readonly Happening[] {
+export function possibleRecoveries(world: World): readonly ModelEvent[] {
   const slots = world.slots.flatMap((slot, ordinal) => {
     if (!slot.isDown && !slot.isHidden) return [];
-    return [happen(world, `${ordinal} is back`, (next) => recover(slotAt(next, ordinal)))];
+    return [createEvent(world, `${ordinal} is back`, (next) => recover(slotAt(next, ordinal)))];
   });
   return [
     ...slots,
-    ...(world.arePodsRefused ? [happen(world, "pods are admitted", (next) => (next.arePodsRefused = false))] : []),
-    ...(world.refused.length > 0 ? [happen(world, "writes are taken again", (next) => (next.refused = []))] : []),
-    ...(world.heldBack.length > 0 ? [happen(world, "it is time to try again", (next) => (next.heldBack = []))] : []),
+    ...(world.arePodsRefused ? [createEvent(world, "pods are admitted", (next) => (next.arePodsRefused = false))] : []),
+    ...(world.refused.length > 0 ? [createEvent(world, "writes are taken again", (next) => (next.refused = []))] : []),
+    ...(world.backedOff.length > 0
+      ? [createEvent(world, "it is time to try again", (next) => (next.backedOff = []))]
+      : []),
   ];
 }
 
@@ -131,70 +135,77 @@ export function recoveriesOf(world: World): readonly Happening[] {
 export function endFaults(world: World): World {
   const next = copyWorld(world);
   next.arePodsRefused = false;
-  next.refused = isUnfit(world.applied) ? [] : world.refused.filter((key) => isNeedless(world, key));
-  next.heldBack = next.refused;
+  next.refused = isUnusable(world.applied) ? [] : world.refused.filter((key) => isNonessential(world, key));
+  next.backedOff = next.refused;
   for (const slot of next.slots) if (slot.isDown || slot.isHidden) recover(slot);
-  if (isUnfit(next.template)) next.template = TEMPLATES.first;
+  if (isUnusable(next.template)) next.template = TEMPLATES.first;
   return next;
 }
 
-const isUnfit = (template: number): boolean => template === TEMPLATES.bad || template === TIGHT_TEMPLATE;
+const isUnusable = (template: number): boolean => template === TEMPLATES.bad || template === LOW_QUOTA_TEMPLATE;
 
 /** A restore in place cannot be without the template: it says whose data a pod is for. */
-function isNeedless({ restore, recovery, latched, appliedLife }: World, refusal: string): boolean {
-  const isChangingLife =
-    latched.restoring !== undefined ||
-    restore?.isGivenUp === false ||
+function isNonessential({ restore, recovery, recorded, appliedIncarnation }: World, refusal: string): boolean {
+  const isChangingIncarnation =
+    recorded.restoring !== undefined ||
+    restore?.isAbandoned === false ||
     recovery?.isCurrent === true ||
-    appliedLife !== latched.life;
-  return refusal.startsWith("ApplyObject") && !(isChangingLife && refusal.includes("StatefulSet"));
+    appliedIncarnation !== recorded.incarnation;
+  return refusal.startsWith("ApplyObject") && !(isChangingIncarnation && refusal.includes("StatefulSet"));
 }
 
 /** Makes everything old that is under way or out of reach. */
 export function passTime(world: World): void {
-  const { latched } = world;
-  if (latched.operation) latched.operation = { ...latched.operation, startedMs: LONG_AGO_MS };
-  for (const pod of idlePods(world)) pod.isOld = true;
+  const { recorded } = world;
+  if (recorded.operation) recorded.operation = { ...recorded.operation, startedMs: LONG_AGO_MS };
+  for (const pod of nonMemberPods(world)) pod.isOld = true;
   if (world.job?.state === "Failed") world.job = { ...world.job, state: "FailedLongAgo" };
 }
 
 /** More than one restore after the other, to a number that the exploration can bear. */
-const RESTORES_MAX = 2;
+const MAX_RESTORES = 2;
 
 function restoreFault(
   world: World,
   kind: Extract<FaultKind, "restore asked" | "restore given up" | "job failed">,
-): readonly Happening[] {
-  const { restore, latched, job } = world;
-  const isOver = restore?.isGivenUp !== false || (restore.life === latched.life && !latched.restoring);
+): readonly ModelEvent[] {
+  const { restore, recorded, job } = world;
+  const isOver =
+    restore?.isAbandoned !== false || (restore.incarnation === recorded.incarnation && !recorded.restoring);
   switch (kind) {
     case "restore asked": {
-      const life = (restore?.life ?? 0) + 1;
-      if (!isOver || life > RESTORES_MAX) return [];
-      return [happen(world, `restore ${life} is asked for`, (next) => (next.restore = { life, isGivenUp: false }))];
+      const incarnation = (restore?.incarnation ?? 0) + 1;
+      if (!isOver || incarnation > MAX_RESTORES) return [];
+      return [
+        createEvent(
+          world,
+          `restore ${incarnation} is asked for`,
+          (next) => (next.restore = { incarnation, isAbandoned: false }),
+        ),
+      ];
     }
     case "restore given up":
       if (isOver) return [];
       return [
-        happen(world, `restore ${restore.life} is given up`, (next) => {
-          next.restore = { life: restore.life, isGivenUp: true };
+        createEvent(world, `restore ${restore.incarnation} is given up`, (next) => {
+          next.restore = { incarnation: restore.incarnation, isAbandoned: true };
         }),
       ];
     case "job failed":
       if (job?.state !== "Running") return [];
-      return [happen(world, "the Job fails", (next) => (next.job = { ...job, state: "Failed" }))];
+      return [createEvent(world, "the Job fails", (next) => (next.job = { ...job, state: "Failed" }))];
   }
 }
 
-function hasYoung(world: World): boolean {
-  const { operation } = world.latched;
+function hasPendingTimeout(world: World): boolean {
+  const { operation } = world.recorded;
   if (operation && operation.startedMs !== LONG_AGO_MS) return true;
   if (world.job?.state === "Failed") return true;
-  return idlePods(world).some((pod) => !pod.isOld);
+  return nonMemberPods(world).some((pod) => !pod.isOld);
 }
 
 /** Pods that are no part of the cluster, and perhaps do not answer. How old the others are matters to nobody. */
-function idlePods({ slots, members }: World): readonly ModelPod[] {
+function nonMemberPods({ slots, members }: World): readonly ModelPod[] {
   return slots.flatMap(({ pod }, ordinal) => {
     return pod && !members.some((member) => member.ordinal === ordinal) ? [pod] : [];
   });
@@ -206,13 +217,13 @@ function recover(slot: Slot): void {
   if (slot.pod) slot.pod.isOld = false;
 }
 
-function shrinkages(world: World): readonly Happening[] {
+function scaleDowns(world: World): readonly ModelEvent[] {
   const { replicas = 0 } = world;
   const sizes = new Set([0, replicas - 1].filter((size) => size >= 0 && size < replicas));
-  return [...sizes].map((size) => happen(world, `the set is scaled to ${size}`, (next) => (next.replicas = size)));
+  return [...sizes].map((size) => createEvent(world, `the set is scaled to ${size}`, (next) => (next.replicas = size)));
 }
 
-function removals(world: World): readonly Happening[] {
+function removals(world: World): readonly ModelEvent[] {
   return world.members.flatMap(({ id, ordinal }) => {
     const next = copyWorld(world);
     const isDone = changeMembers(next, { kind: "RemoveMember", memberId: id, ordinal });
@@ -220,38 +231,38 @@ function removals(world: World): readonly Happening[] {
   });
 }
 
-function elections(world: World): readonly Happening[] {
+function elections(world: World): readonly ModelEvent[] {
   if (!isServing(world)) return [];
   return world.members.flatMap((member) => {
     if (member.isLearner || member.joint === "outgoing" || member.id === world.leader || !isAlive(world, member))
       return [];
-    return [happen(world, `${String(member.ordinal)} is elected`, (next) => (next.leader = member.id))];
+    return [createEvent(world, `${String(member.ordinal)} is elected`, (next) => (next.leader = member.id))];
   });
 }
 
-function slotFault(world: World, kind: SlotFaultKind, slot: Slot, ordinal: number): readonly Happening[] {
-  const at = (change: (slot: Slot) => void): readonly Happening[] => [
-    happen(world, `${kind} ${String(ordinal)}`, (next) => change(slotAt(next, ordinal))),
+function slotFault(world: World, kind: SlotFaultKind, slot: Slot, ordinal: number): readonly ModelEvent[] {
+  const faultEvent = (change: (slot: Slot) => void): readonly ModelEvent[] => [
+    createEvent(world, `${kind} ${String(ordinal)}`, (next) => change(slotAt(next, ordinal))),
   ];
-  const isMembers = world.members.some((member) => member.ordinal === ordinal && hasDisk(world, member));
+  const holdsMemberData = world.members.some((member) => member.ordinal === ordinal && hasDisk(world, member));
   switch (kind) {
     case "node down":
-      return slot.pod && !slot.isDown ? at((next) => (next.isDown = true)) : [];
+      return slot.pod && !slot.isDown ? faultEvent((next) => (next.isDown = true)) : [];
     case "pod hidden":
-      return slot.pod && !slot.isHidden ? at((next) => (next.isHidden = true)) : [];
+      return slot.pod && !slot.isHidden ? faultEvent((next) => (next.isHidden = true)) : [];
     case "eviction":
-      return slot.pod && !slot.pod.isTerminating && !slot.isDown ? at((next) => (next.pod = undefined)) : [];
+      return slot.pod && !slot.pod.isTerminating && !slot.isDown ? faultEvent((next) => (next.pod = undefined)) : [];
     case "disk gone":
       if (!slot.claim || (slot.claim.disk.kind === "Empty" && slot.claim.prepared === undefined)) return [];
-      return at((next) => {
+      return faultEvent((next) => {
         next.pod = undefined;
         next.claim = undefined;
       });
     case "disk wiped":
-      return isMembers ? at(wipe) : [];
+      return holdsMemberData ? faultEvent(wipe) : [];
     case "claim deleted":
-      return slot.claim && !slot.claim.isTerminating && isMembers
-        ? at((next) => {
+      return slot.claim && !slot.claim.isTerminating && holdsMemberData
+        ? faultEvent((next) => {
             if (next.claim) next.claim.isTerminating = true;
           })
         : [];
@@ -263,7 +274,7 @@ function wipe({ pod, claim }: Slot): void {
   if (pod) pod.isUp = false;
 }
 
-function happen(world: World, label: string, change: (next: World) => void): Happening {
+function createEvent(world: World, label: string, change: (next: World) => void): ModelEvent {
   const next = copyWorld(world);
   change(next);
   return { label, world: next };

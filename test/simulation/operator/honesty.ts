@@ -8,12 +8,12 @@ import type { World } from "./world.ts";
  * What the status says of objects that are not as they should be. It is written at every look, so whatever holds here holds
  * as soon as the operator has looked.
  */
-export function judgeStatus(world: World, observation: Observation, decision: Decision): void {
-  const { isDrifted, template, applied, replicas, heldBack } = world;
+export function checkStatus(world: World, observation: Observation, decision: Decision): void {
+  const { isDrifted, template, applied, replicas, backedOff } = world;
   const isDifferent = isDrifted || (replicas !== undefined && template !== applied);
-  if (!isDifferent && heldBack.length === 0) return;
+  if (!isDifferent && backedOff.length === 0) return;
   const progressing = clusterConditions(observation, decision).find(({ type }) => type === "Progressing");
   mustHold(!isDifferent || progressing?.reason !== "AsWanted", "the status says AsWanted of a cluster that is not");
-  const isTold = progressing?.status === "False" && progressing.reason === "ObjectRefused";
-  mustHold(heldBack.length === 0 || isTold, `the status does not say that ${heldBack.join()} is refused`);
+  const isRefusalReported = progressing?.status === "False" && progressing.reason === "ObjectRefused";
+  mustHold(backedOff.length === 0 || isRefusalReported, `the status does not say that ${backedOff.join()} is refused`);
 }

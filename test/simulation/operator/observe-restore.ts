@@ -2,22 +2,24 @@ import type { SeedRestore, Replacement } from "../../../operator/plan/cluster/ob
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /** How far the first volume is with the backup, as long as a restore in place has not led to a cluster. */
-export function observedFilling({ latched, job }: World): SeedRestore | undefined {
-  if (!latched.restoring || latched.clusterId) return undefined;
-  return { store: "s", hasStore: true, job: outcomeOf(job, latched.life) };
+export function observedSeedRestore({ recorded, job }: World): SeedRestore | undefined {
+  if (!recorded.restoring || recorded.clusterId) return undefined;
+  return { store: "s", hasStore: true, job: jobOutcome(job, recorded.incarnation) };
 }
 
 /** Whether a restore in place is asked for, or under way. */
-export function observedReplacement({ latched, restore, recovery }: World): Replacement | undefined {
-  const isRequested = restore?.isGivenUp === false && restore.life !== latched.life;
-  if (!latched.restoring) return isRequested ? { isRequested } : undefined;
+export function observedReplacement({ recorded, restore, recovery }: World): Replacement | undefined {
+  const isRequested = restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
+  if (!recorded.restoring) return isRequested ? { isRequested } : undefined;
   // A later one is asked for only when this one is given up.
-  const isAbandoned = recovery ? !recovery.isCurrent : restore?.isGivenUp !== false || restore.life !== latched.life;
-  return { isRequested, begun: { isAbandoned, canRollBack: latched.restoring.formerLife !== undefined } };
+  const isAbandoned = recovery
+    ? !recovery.isCurrent
+    : restore?.isAbandoned !== false || restore.incarnation !== recorded.incarnation;
+  return { isRequested, begun: { isAbandoned, canRollBack: recorded.restoring.formerIncarnation !== undefined } };
 }
 
-function outcomeOf(job: ModelJob | undefined, life: number): SeedRestore["job"] {
-  if (job && job.life !== life) return { kind: "Succeeded", result: undefined };
+function jobOutcome(job: ModelJob | undefined, incarnation: number): SeedRestore["job"] {
+  if (job && job.incarnation !== incarnation) return { kind: "Succeeded", result: undefined };
   switch (job?.state) {
     case undefined:
       return { kind: "Missing" };

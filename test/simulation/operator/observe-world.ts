@@ -1,22 +1,22 @@
 import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
-import { observedFilling, observedReplacement } from "./observe-restore.ts";
-import { inLife, isAlive, isPrepared, isServing } from "./raft-model.ts";
+import { observedSeedRestore, observedReplacement } from "./observe-restore.ts";
+import { incarnationView, isAlive, isPrepared, isServing } from "./raft-model.ts";
 import { observedRecovery } from "./recovery-model.ts";
-import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, TIGHT_TEMPLATE, type World } from "./world.ts";
+import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, LOW_QUOTA_TEMPLATE, type World } from "./world.ts";
 
 const [TIGHT_QUOTA, DATA_BYTES, QUOTA] = [16, 50, 128];
 
 /** How the model's members behave once they are removed. */
-export type RemovedMembers = "Tell" | "Crash";
+export type RemovedMemberBehavior = "Tell" | "Crash";
 
 /**
  * What the operator sees of a world: Kubernetes objects out of its cache, which may still show the world of before, and
  * the processes and members as they answer now.
  */
-export function observeWorld(world: World, removed: RemovedMembers, cached: World = world): Observation {
-  const { clusterId, seed, operation, life, restoring } = cached.latched;
-  const members = askedMembers(world, cached);
-  const seedRestore = observedFilling(cached);
+export function observeWorld(world: World, removed: RemovedMemberBehavior, cached: World = world): Observation {
+  const { clusterId, seed, operation, incarnation, restoring } = cached.recorded;
+  const members = listMembers(world, cached);
+  const seedRestore = observedSeedRestore(cached);
   const replacement = observedReplacement(cached);
   return {
     nowMs: NOW_MS,
@@ -24,7 +24,7 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
       name: "x",
       uid: "u",
       generation: 1,
-      desired: cached.wanted,
+      desired: cached.desiredSize,
       paused: false,
       hasFinalizer: true,
       restore: restoring !== undefined && !clusterId,
@@ -32,7 +32,7 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
       ...(cached.isAdopting && { adopt: FORMER_UID }),
     },
     recorded: {
-      ...(clusterId && { clusterId: clusterIdOf(life) }),
+      ...(clusterId && { clusterId: clusterIdOf(incarnation) }),
       ...(seed && { seed }),
       ...(cached.recovery && { voters: cached.members.filter(({ isLearner }) => !isLearner).length }),
       ...(operation && { operation }),
@@ -43,12 +43,12 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
         : {
             replicas: cached.replicas,
             templateObserved: true,
-            ...(cached.applied === TIGHT_TEMPLATE && { quotaBytes: TIGHT_QUOTA }),
-            ...(cached.template === TIGHT_TEMPLATE &&
-              cached.applied !== TIGHT_TEMPLATE && { desiredLimits: { quotaBytes: TIGHT_QUOTA } }),
-            ...(cached.appliedLife !== life && { isFormer: true }),
+            ...(cached.applied === LOW_QUOTA_TEMPLATE && { quotaBytes: TIGHT_QUOTA }),
+            ...(cached.template === LOW_QUOTA_TEMPLATE &&
+              cached.applied !== LOW_QUOTA_TEMPLATE && { desiredLimits: { quotaBytes: TIGHT_QUOTA } }),
+            ...(cached.appliedIncarnation !== incarnation && { isFormer: true }),
           },
-    pods: cached.slots.flatMap((slot, ordinal) => podOf(world, cached, slot, ordinal, removed)),
+    pods: cached.slots.flatMap((slot, ordinal) => observePod(world, cached, slot, ordinal, removed)),
     claims: cached.slots.flatMap(({ claim }, ordinal) =>
       claim
         ? [
@@ -56,9 +56,9 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
               ordinal,
               uid: claim.uid,
               terminating: claim.isTerminating,
-              isOwned: claim.isOurs,
-              ...(!claim.isOurs && { formerUid: FORMER_UID }),
-              isRestored: claim.filledFor === life,
+              isOwned: claim.isOwned,
+              ...(!claim.isOwned && { formerUid: FORMER_UID }),
+              isRestored: claim.filledFor === incarnation,
             },
           ]
         : [],
@@ -72,8 +72,8 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
     ...(seedRestore && { seedRestore }),
     ...(replacement && { replacement }),
     ...(cached.recovery && { recovery: observedRecovery(cached.recovery) }),
-    objects: objectsOf(cached),
-    refusals: world.heldBack.map((key) => ({
+    objects: observeObjects(cached),
+    refusals: world.backedOff.map((key) => ({
       key,
       reason: "ObjectRefused",
       message: `the API server refuses ${key}`,
@@ -83,46 +83,63 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
 }
 
 /** The id of the cluster in that life. */
-export function clusterIdOf(life: number): string {
-  return `c${String(life)}`;
+export function clusterIdOf(incarnation: number): string {
+  return `c${String(incarnation)}`;
 }
 
 /** The members as those of the latched cluster tell; before that, as anybody does who runs. */
-function askedMembers(world: World, { latched }: World): World["members"] | undefined {
-  const lives = latched.clusterId ? [latched.life] : [world.latched.life, ...world.others.map(({ life }) => life)];
-  return lives.map((life) => inLife(world, life)).find((seen) => isServing(seen) && isAnyVoterHeard(seen))?.members;
+function listMembers(world: World, { recorded }: World): World["members"] | undefined {
+  const incarnations = recorded.clusterId
+    ? [recorded.incarnation]
+    : [world.recorded.incarnation, ...world.otherIncarnations.map(({ incarnation }) => incarnation)];
+  return incarnations
+    .map((incarnation) => incarnationView(world, incarnation))
+    .find((view) => isServing(view) && isAnyVoterReachable(view))?.members;
 }
 
-function objectsOf({ isDrifted, replicas, applied, template, appliedLife, latched }: World): Observation["objects"] {
+function observeObjects({
+  isDrifted,
+  replicas,
+  applied,
+  template,
+  appliedIncarnation,
+  recorded,
+}: World): Observation["objects"] {
   const service = { kind: "Service", name: "x-client", state: isDrifted ? "Different" : "AsWanted" } as const;
   if (replicas === undefined) return [service];
-  const isAsWanted = applied === template && appliedLife === latched.life;
-  return [service, { kind: "StatefulSet", name: "x", state: isAsWanted ? "AsWanted" : "Different" }];
+  const isUpToDate = applied === template && appliedIncarnation === recorded.incarnation;
+  return [service, { kind: "StatefulSet", name: "x", state: isUpToDate ? "AsWanted" : "Different" }];
 }
 
-function isAnyVoterHeard(world: World): boolean {
+function isAnyVoterReachable(world: World): boolean {
   return world.members.some((member) => {
     return !member.isLearner && isAlive(world, member) && world.slots[member.ordinal]?.isHidden === false;
   });
 }
 
-function podOf(world: World, cached: World, { pod }: Slot, ordinal: number, removed: RemovedMembers): readonly Pod[] {
+function observePod(
+  world: World,
+  cached: World,
+  { pod }: Slot,
+  ordinal: number,
+  removed: RemovedMemberBehavior,
+): readonly Pod[] {
   if (!pod) return [];
   const slot = world.slots[ordinal];
-  const isHeard = slot?.pod?.uid === pod.uid && !slot.isHidden;
-  const process = isHeard ? processOf(world, slot, removed) : UNREACHABLE;
+  const isReachable = slot?.pod?.uid === pod.uid && !slot.isHidden;
+  const process = isReachable ? observeProcess(world, slot, removed) : UNREACHABLE;
   const cachedSlot = cached.slots[ordinal];
   // Readiness is what the kubelet said at that time.
-  const seen = cachedSlot ? processOf(cached, cachedSlot, removed) : UNREACHABLE;
+  const cachedProcess = cachedSlot ? observeProcess(cached, cachedSlot, removed) : UNREACHABLE;
   return [
     {
       ordinal,
       name: `x-${String(ordinal)}`,
       uid: pod.uid,
       terminating: pod.isTerminating,
-      ready: seen.kind === "Running" && seen.healthy,
-      upToDate: pod.template === cached.applied && pod.life === cached.appliedLife,
-      ...(pod.life !== cached.latched.life && { isFormer: true }),
+      ready: cachedProcess.kind === "Running" && cachedProcess.healthy,
+      upToDate: pod.template === cached.applied && pod.incarnation === cached.appliedIncarnation,
+      ...(pod.incarnation !== cached.recorded.incarnation && { isFormer: true }),
       ...(world.arePodsRefused && { replacementRefusal: "the API server would reject the new pod" }),
       sinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS,
       ...(process.kind === "Unreachable" && { silentSinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS }),
@@ -133,11 +150,11 @@ function podOf(world: World, cached: World, { pod }: Slot, ordinal: number, remo
 
 const UNREACHABLE: Process = { kind: "Unreachable" };
 
-function processOf(world: World, { pod, claim, isDown }: Slot, removed: RemovedMembers): Process {
+function observeProcess(world: World, { pod, claim, isDown }: Slot, removed: RemovedMemberBehavior): Process {
   if (!pod?.isUp || isDown || !claim) return UNREACHABLE;
   const { disk } = claim;
   if (isPrepared(pod, claim)) return { kind: "Waiting", volume: "Empty" };
-  if (disk.kind !== "Empty" && disk.life !== pod.life) return foreignProcess(world, disk);
+  if (disk.kind !== "Empty" && disk.incarnation !== pod.incarnation) return foreignProcess(world, disk);
   switch (disk.kind) {
     case "Empty":
       return { kind: "Waiting", volume: "Empty" };
@@ -151,10 +168,10 @@ function processOf(world: World, { pod, claim, isDown }: Slot, removed: RemovedM
     }
     case "Owned":
       return memberProcess(
-        inLife(world, disk.life),
+        incarnationView(world, disk.incarnation),
         disk,
         removed,
-        pod.template === TIGHT_TEMPLATE ? TIGHT_QUOTA : QUOTA,
+        pod.template === LOW_QUOTA_TEMPLATE ? TIGHT_QUOTA : QUOTA,
       );
   }
 }
@@ -162,9 +179,9 @@ function processOf(world: World, { pod, claim, isDown }: Slot, removed: RemovedM
 /** The EtcdCluster that has left the disks of life 0. */
 const FORMER_UID = "former";
 
-function foreignProcess({ isAdopting, latched }: World, disk: Exclude<Disk, { kind: "Empty" }>): Process {
+function foreignProcess({ isAdopting, recorded }: World, disk: Exclude<Disk, { kind: "Empty" }>): Process {
   if (!isAdopting || disk.memberId === undefined) return { kind: "Waiting", volume: "Foreign" };
-  const former = { clusterUid: FORMER_UID, clusterId: clusterIdOf(latched.life) };
+  const former = { clusterUid: FORMER_UID, clusterId: clusterIdOf(recorded.incarnation) };
   return { kind: "Waiting", volume: "Foreign", memberId: disk.memberId, former };
 }
 
@@ -172,8 +189,8 @@ type OwnedDisk = Extract<Disk, { kind: "Owned" }>;
 
 function memberProcess(
   world: World,
-  { memberId, life }: OwnedDisk,
-  removed: RemovedMembers,
+  { memberId, incarnation }: OwnedDisk,
+  removed: RemovedMemberBehavior,
   dbSizeQuota: number,
 ): Process {
   const member = world.members.find(({ id }) => id === memberId);
@@ -181,7 +198,7 @@ function memberProcess(
   return {
     kind: "Running",
     memberId,
-    clusterId: clusterIdOf(life),
+    clusterId: clusterIdOf(incarnation),
     isLearner: member.isLearner,
     isLeader: world.leader === memberId,
     healthy: isServing(world) && isAlive(world, member),

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { plan } from "../../../operator/plan/plan.ts";
 import { explore } from "./explorer.ts";
-import { ALL_FAULTS, explorationOf, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
+import { ALL_FAULTS, createExploration, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
 
 /** The long form: `node test/simulation/operator/explore.ts`. */
 const RUNS = [
@@ -32,8 +32,8 @@ test.each(RUNS)(
 );
 
 test("five members and two faults are too much to visit whole: some courses at random", () => {
-  const figures = runAndReport({ members: 5, faults: 2, removed: "Tell" }, ALL_FAULTS, { count: 300, seed: 1 });
-  expect(figures.states).toBeGreaterThan(3000);
+  const stats = runAndReport({ members: 5, faults: 2, removed: "Tell" }, ALL_FAULTS, { count: 300, seed: 1 });
+  expect(stats.states).toBeGreaterThan(3000);
 });
 
 test.each(RESTORES)(
@@ -70,8 +70,13 @@ test.each([
   ["desiredLimits", /the StatefulSet gets a quota below the data/],
   ["quotaBytes", /a member restarts with a quota below its data/],
 ])("a planner that overlooks %s is found out", (field, violation) => {
-  const without = (object) => object && { ...object, [field]: undefined };
-  const blind = (seen) => plan({ ...seen, pods: seen.pods.map(without), statefulSet: without(seen.statefulSet) });
-  const exploration = explorationOf({ members: 1, faults: 2, removed: "Tell" }, FORESEEABLE_FAULTS);
-  expect(() => explore({ ...exploration, plan: blind })).toThrow(violation);
+  const withoutField = (object) => object && { ...object, [field]: undefined };
+  const blindPlan = (observation) =>
+    plan({
+      ...observation,
+      pods: observation.pods.map(withoutField),
+      statefulSet: withoutField(observation.statefulSet),
+    });
+  const exploration = createExploration({ members: 1, faults: 2, removed: "Tell" }, FORESEEABLE_FAULTS);
+  expect(() => explore({ ...exploration, plan: blindPlan })).toThrow(violation);
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type Exploration, explore } from "./explorer.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { RECOVERY_BUGS } from "./recovery-bugs.ts";
-import { explorationOf } from "./runs.ts";
+import { createExploration } from "./runs.ts";
 import { healthyWorld } from "./world.ts";
 
 const BUGS = [...PLANTED_BUGS, ...RECOVERY_BUGS];
@@ -11,17 +11,17 @@ test.each(BUGS)(
   "a planner that $name is found out within $statesMax states",
   ({ plan, violation, statesMax, ...run }) => {
     const { members } = run;
-    const exploration = explorationOf({ ...run, removed: "Tell" });
-    const two = healthyWorld(members, members, 0);
-    two.wanted = members - 2;
-    const starts = members > 7 ? [two] : exploration.starts;
-    const finding = findingOf({ ...exploration, starts, plan });
+    const exploration = createExploration({ ...run, removed: "Tell" });
+    const shrinkingByTwo = healthyWorld(members, members, 0);
+    shrinkingByTwo.desiredSize = members - 2;
+    const starts = members > 7 ? [shrinkingByTwo] : exploration.starts;
+    const finding = exploreAndDescribe({ ...exploration, starts, plan });
     expect(finding).toMatch(violation);
     expect(Number(/found after (\d+) states/.exec(finding)?.[1])).toBeLessThanOrEqual(statesMax);
   },
 );
 
-function findingOf(exploration: Exploration): string {
+function exploreAndDescribe(exploration: Exploration): string {
   try {
     return `nothing in ${explore(exploration).states} states`;
   } catch (error) {
@@ -31,7 +31,7 @@ function findingOf(exploration: Exploration): string {
 
 test("eleven members shrink to nine as they should", () => {
   const start = healthyWorld(11, 11, 10);
-  start.wanted = 9;
-  const exploration = explorationOf({ members: 11, faults: 0, removed: "Tell" });
+  start.desiredSize = 9;
+  const exploration = createExploration({ members: 11, faults: 0, removed: "Tell" });
   expect(explore({ ...exploration, starts: [start] }).states).toBeGreaterThan(10);
 });

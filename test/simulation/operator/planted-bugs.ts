@@ -26,7 +26,7 @@ export interface PlantedBug {
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "sorts ordinals as text",
-    plan: removesByText,
+    plan: removeInTextOrder,
     violation: /RemoveMember 9 before 10/,
     members: 11,
     faults: 0,
@@ -74,7 +74,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "restarts the next pod before the last one is well",
-    plan: restartsAtOnce,
+    plan: restartWithoutWaiting,
     violation: /DeletePod \d before \d is well/,
     members: 3,
     faults: 1,
@@ -94,10 +94,10 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "forgets to which pod it gave leave to join",
     plan: (observation) => {
-      const { operation: known, ...decision } = plan(observation);
-      if (!known) return decision;
-      const { podUid: _, ...forgetful } = known;
-      return { ...decision, operation: forgetful };
+      const { operation, ...decision } = plan(observation);
+      if (!operation) return decision;
+      const { podUid: _, ...withoutPodUid } = operation;
+      return { ...decision, operation: withoutPodUid };
     },
     violation: /an empty disk gets the id of a member that has run/,
     members: 2,
@@ -133,8 +133,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "does nothing more while a write is refused",
     plan: (observation) => {
       const decision = plan(observation);
-      const isHeldUp = observation.refusals.length > 0 && decision.step.kind !== "None";
-      return isHeldUp ? wait("ObjectRefused", "a write is refused", 1000, observation.recorded.operation) : decision;
+      const isBlocked = observation.refusals.length > 0 && decision.step.kind !== "None";
+      return isBlocked ? wait("ObjectRefused", "a write is refused", 1000, observation.recorded.operation) : decision;
     },
     violation: /gets stuck/,
     members: 2,
@@ -261,11 +261,13 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-function removesByText(observation: Observation): Decision {
+function removeInTextOrder(observation: Observation): Decision {
   const decision = plan(observation);
   if (decision.step.kind !== "RemoveMember") return decision;
-  const leavers = (observation.members ?? []).filter(({ ordinal = 0 }) => ordinal >= observation.cluster.desired);
-  const last = leavers.toSorted((a, b) => (String(a.ordinal) < String(b.ordinal) ? 1 : -1))[0];
+  const surplusMembers = (observation.members ?? []).filter(
+    ({ ordinal = 0 }) => ordinal >= observation.cluster.desired,
+  );
+  const last = surplusMembers.toSorted((a, b) => (String(a.ordinal) < String(b.ordinal) ? 1 : -1))[0];
   if (last?.ordinal === undefined) return decision;
   return { ...decision, step: { kind: "RemoveMember", memberId: last.id, ordinal: last.ordinal } };
 }
@@ -274,7 +276,7 @@ function withoutDisk(pod: Observation["pods"][number]): Observation["pods"][numb
   return pod.process.kind === "Unreachable" ? { ...pod, process: { kind: "Waiting", volume: "Lost" } } : pod;
 }
 
-function restartsAtOnce(observation: Observation): Decision {
+function restartWithoutWaiting(observation: Observation): Decision {
   const decision = plan(observation);
   if (decision.step.kind !== "Wait" || decision.reason !== "RolloutInProgress") return decision;
   const next = observation.members?.find((member) => {

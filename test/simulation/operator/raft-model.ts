@@ -10,26 +10,26 @@ export type MemberStep = Extract<
 /** Whether the member's process runs with its own data, and may send and be heard. */
 export function isAlive(world: World, { id, ordinal }: ModelMember): boolean {
   const { pod, claim, isDown } = slotAt(world, ordinal);
-  if (isDown || pod?.isUp !== true || pod.isTerminating || pod.life !== lifeOf(claim)) return false;
+  if (isDown || pod?.isUp !== true || pod.isTerminating || pod.incarnation !== diskIncarnation(claim)) return false;
   return claim?.disk.kind === "Owned" && claim.disk.memberId === id;
 }
 
 /** The life that what is on the volume belongs to. */
-export function lifeOf(claim: ModelClaim | undefined): number | undefined {
-  return claim && claim.disk.kind !== "Empty" ? claim.disk.life : undefined;
+export function diskIncarnation(claim: ModelClaim | undefined): number | undefined {
+  return claim && claim.disk.kind !== "Empty" ? claim.disk.incarnation : undefined;
 }
 
 /** The world as the members of that life see it: they know no others. */
-export function inLife(world: World, life: number): World {
-  if (life === world.latched.life) return world;
-  const members = world.others.find((other) => other.life === life)?.members ?? [];
+export function incarnationView(world: World, incarnation: number): World {
+  if (incarnation === world.recorded.incarnation) return world;
+  const members = world.otherIncarnations.find((other) => other.incarnation === incarnation)?.members ?? [];
   const leader = members.find((member) => !member.isLearner && isAlive(world, member));
   return { ...world, members: [...members], leader: leader?.id, pending: undefined };
 }
 
 /** Whether the pod finds data on its volume that a restore has made for it, and that have yet to take their place. */
-export function isPrepared({ life }: ModelPod, claim: ModelClaim): boolean {
-  return claim.prepared === life && lifeOf(claim) !== life;
+export function isPrepared({ incarnation }: ModelPod, claim: ModelClaim): boolean {
+  return claim.prepared === incarnation && diskIncarnation(claim) !== incarnation;
 }
 
 /** Whether the data that the member voted with are still there. */
@@ -39,16 +39,16 @@ export function hasDisk({ slots }: World, { id, ordinal }: ModelMember): boolean
 }
 
 /** A majority of the voters that count is among those that pass; of both halves in a joint configuration. */
-export function majorityOf({ members }: World, passes: (member: ModelMember) => boolean): boolean {
+export function hasMajority({ members }: World, predicate: (member: ModelMember) => boolean): boolean {
   return (["outgoing", "incoming"] as const).every((half) => {
     const voters = members.filter(({ isLearner, joint }) => !isLearner && (joint === "both" || joint === half));
-    return voters.filter(passes).length > voters.length / 2;
+    return voters.filter(predicate).length > voters.length / 2;
   });
 }
 
 /** Whether raft can commit. */
 export function isQuorate(world: World): boolean {
-  return majorityOf(world, (member) => isAlive(world, member));
+  return hasMajority(world, (member) => isAlive(world, member));
 }
 
 /** Whether anybody leads, and is heard by a quorum. */
@@ -93,16 +93,16 @@ function addLearner(world: World, ordinal: number): boolean {
   const alive = voters.filter((voter) => isAlive(world, voter)).length;
   if (world.members.some((member) => member.ordinal === ordinal)) return false;
   if (voters.length > 1 && alive <= (voters.length + 1) / 2) return false;
-  return admit(world, ordinal);
+  return admitLearner(world, ordinal);
 }
 
 function startReplace(world: World, replaced: string): boolean {
   const voter = world.members.find(({ id, isLearner }) => id === replaced && !isLearner);
-  return voter !== undefined && admit(world, voter.ordinal);
+  return voter !== undefined && admitLearner(world, voter.ordinal);
 }
 
 /** The server has room for one learner. */
-function admit(world: World, ordinal: number): boolean {
+function admitLearner(world: World, ordinal: number): boolean {
   if (world.members.some(({ isLearner }) => isLearner)) return false;
   world.members.push({
     id: newId(world, "m"),
@@ -120,7 +120,7 @@ function promote(world: World, learner: string): boolean {
   const member = world.members.find(({ id }) => id === learner);
   if (!member?.isLearner || !member.isCaughtUp) return false;
   if (world.members.some(({ id, ordinal }) => id !== learner && ordinal === member.ordinal)) return false;
-  enter(world, [member], []);
+  enterJoint(world, [member], []);
   return true;
 }
 
@@ -129,36 +129,36 @@ function swap(world: World, replaced: string, successor: string): boolean {
   const incoming = world.members.find(({ id }) => id === successor);
   if (!outgoing || !incoming?.isLearner || !incoming.isCaughtUp) return false;
   if (outgoing.id === world.leader) return false;
-  enter(world, [incoming], [outgoing]);
+  enterJoint(world, [incoming], [outgoing]);
   return true;
 }
 
 /** etcd's strict reconfiguration check, and leadership goes on first. */
-function remove(world: World, leaver: string): boolean {
-  const member = world.members.find(({ id }) => id === leaver);
+function remove(world: World, removedId: string): boolean {
+  const member = world.members.find(({ id }) => id === removedId);
   if (!member) return false;
   if (member.isLearner) {
-    world.members = world.members.filter(({ id }) => id !== leaver);
+    world.members = world.members.filter(({ id }) => id !== removedId);
     return true;
   }
-  const others = world.members.filter(({ id, isLearner }) => id !== leaver && !isLearner);
+  const others = world.members.filter(({ id, isLearner }) => id !== removedId && !isLearner);
   const alive = others.filter((voter) => isAlive(world, voter));
-  const [heir] = alive;
-  if (!heir || alive.length <= others.length / 2) return false;
-  if (world.leader === leaver) world.leader = heir.id;
-  enter(world, [], [member]);
+  const [newLeader] = alive;
+  if (!newLeader || alive.length <= others.length / 2) return false;
+  if (world.leader === removedId) world.leader = newLeader.id;
+  enterJoint(world, [], [member]);
   return true;
 }
 
 function moveLeader(world: World, from: string, to: string): boolean {
-  const heir = world.members.find(({ id, isLearner }) => id === to && !isLearner);
-  if (world.leader !== from || !heir || !isAlive(world, heir)) return false;
+  const newLeader = world.members.find(({ id, isLearner }) => id === to && !isLearner);
+  if (world.leader !== from || !newLeader || !isAlive(world, newLeader)) return false;
   world.leader = to;
   return true;
 }
 
 /** The joint configuration is entered by the quorum of before, and left as soon as there is one of after as well. */
-function enter(world: World, incoming: readonly ModelMember[], outgoing: readonly ModelMember[]): void {
+function enterJoint(world: World, incoming: readonly ModelMember[], outgoing: readonly ModelMember[]): void {
   for (const member of incoming) {
     member.isLearner = false;
     member.joint = "incoming";

@@ -6,7 +6,7 @@ import type { PlantedBug } from "./planted-bugs.ts";
 export const RECOVERY_BUGS: readonly PlantedBug[] = [
   {
     name: "obeys a request of an earlier outage",
-    plan: misreading(() => ({ isCurrent: true })),
+    plan: planWithWrongRecovery(() => ({ isCurrent: true })),
     violation: /a recovery begins that nobody asks for/,
     members: 3,
     faults: 1,
@@ -14,7 +14,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "chooses the survivor by itself",
-    plan: misreading(() => ({ member: "x-1" })),
+    plan: planWithWrongRecovery(() => ({ member: "x-1" })),
     violation: /rebuilt from a member that was not named/,
     members: 5,
     faults: 0,
@@ -22,7 +22,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "stops the pods before the backup is verified",
-    plan: misreadingBackups({ state: "Verified" }),
+    plan: planWithWrongBackups({ state: "Verified" }),
     violation: /the backup of \d is Pending/,
     members: 3,
     faults: 0,
@@ -30,7 +30,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "restores a backup that the survivor has outgrown",
-    plan: misreadingBackups({ revision: Infinity }),
+    plan: planWithWrongBackups({ revision: Infinity }),
     violation: /the backup of \d is Stale/,
     members: 2,
     faults: 1,
@@ -38,7 +38,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "backs up only the named survivor",
-    plan: misreading(({ backups }) => ({
+    plan: planWithWrongRecovery(({ backups }) => ({
       backups: backups.flatMap((backup) => [backup, { ...backup, ordinal: backup.ordinal + 1 }]),
     })),
     violation: /the backup of 1 is None/,
@@ -48,7 +48,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "deletes the volume of a member that did not run without a backup",
-    plan: misreading(() => ({ volumes: [] })),
+    plan: planWithWrongRecovery(() => ({ volumes: [] })),
     violation: /the data of volume \d are to go without a backup/,
     members: 3,
     faults: 0,
@@ -97,11 +97,11 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
 ].map((bug) => ({ ...bug, recovered: true }));
 
-function misreading(change: (recovery: Recovery) => Partial<Recovery>): PlantedBug["plan"] {
+function planWithWrongRecovery(change: (recovery: Recovery) => Partial<Recovery>): PlantedBug["plan"] {
   return ({ recovery, ...rest }) =>
     plan({ ...rest, ...(recovery && { recovery: { ...recovery, ...change(recovery) } }) });
 }
 
-function misreadingBackups(change: Partial<SurvivorBackup>): PlantedBug["plan"] {
-  return misreading(({ backups }) => ({ backups: backups.map((backup) => ({ ...backup, ...change })) }));
+function planWithWrongBackups(change: Partial<SurvivorBackup>): PlantedBug["plan"] {
+  return planWithWrongRecovery(({ backups }) => ({ backups: backups.map((backup) => ({ ...backup, ...change })) }));
 }

@@ -1,24 +1,24 @@
 import type { Recovery } from "../../../operator/plan/cluster/observation.ts";
-import type { Happening } from "./environment.ts";
+import type { ModelEvent } from "./environment.ts";
 import { isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type ModelRecovery, type World, copyWorld, healthyWorld } from "./world.ts";
 
 /** The life that a recovery begins. */
-export const RECOVERED_LIFE = 1;
+export const RECOVERED_INCARNATION = 1;
 
 /**
  * Clusters without a quorum whose owner has named a survivor, the first or the last member. The lost ones have lost their disks,
  * but for none, one or all of them, which are on silent nodes and may return at any moment.
  */
-export function strandedWorlds(size: number): readonly World[] {
+export function lostQuorumWorlds(size: number): readonly World[] {
   const lost = Math.ceil(size / 2);
   return [0, size - 1].flatMap((ordinal) =>
-    [0, 1, lost].map((silent) => {
+    [0, 1, lost].map((unresponsive) => {
       const world = healthyWorld(size, size, 0);
       const slots = ordinal === 0 ? world.slots.slice(-lost) : world.slots.slice(0, lost);
-      for (const [at, slot] of slots.entries())
-        Object.assign(slot, at < silent ? { isDown: true } : { pod: undefined, claim: undefined });
+      for (const [index, slot] of slots.entries())
+        Object.assign(slot, index < unresponsive ? { isDown: true } : { pod: undefined, claim: undefined });
       world.leader = undefined;
       world.recovery = { ordinal, isCurrent: true, backups: world.slots.map(() => "None"), volumes: [] };
       return world;
@@ -27,9 +27,9 @@ export function strandedWorlds(size: number): readonly World[] {
 }
 
 /** Every member is at revision 1, so a stale backup is at 0. */
-export function observedRecovery({ ordinal: named, isCurrent, backups, volumes }: ModelRecovery): Recovery {
+export function observedRecovery({ ordinal: survivor, isCurrent, backups, volumes }: ModelRecovery): Recovery {
   return {
-    member: `x-${named}`,
+    member: `x-${survivor}`,
     isCurrent,
     backups: backups.flatMap((state, ordinal) => {
       if (state === "None") return [];
@@ -39,8 +39,8 @@ export function observedRecovery({ ordinal: named, isCurrent, backups, volumes }
     volumes: volumes.flatMap((state, ordinal): NonNullable<Recovery["volumes"]> => {
       if (state === "Unwanted") return [];
       if (state === "None") return [{ ordinal, backup: undefined }];
-      const known = { ordinal, name: `b-v${ordinal}`, revision: 1, message: "" };
-      return [{ ordinal, backup: { ...known, state: state === "Ended" ? "Verified" : state } }];
+      const fields = { ordinal, name: `b-v${ordinal}`, revision: 1, message: "" };
+      return [{ ordinal, backup: { ...fields, state: state === "Ended" ? "Verified" : state } }];
     }),
   };
 }
@@ -58,23 +58,24 @@ export function setVolume(world: World, ordinal: number, state: ModelRecovery["v
 }
 
 /** Writes down which volumes are to be read. */
-export function wantVolumes(world: World, ordinals: readonly number[] = []): void {
+export function requestVolumeBackups(world: World, ordinals: readonly number[] = []): void {
   if (world.recovery?.isCurrent !== true) return;
   const volumes = world.slots.map((_, ordinal) => (ordinals.includes(ordinal) ? "None" : "Unwanted"));
   world.recovery = { ...world.recovery, volumes };
 }
 
 /** The request counts no more. Its backups are forgotten, which saves states. */
-export function voidRecovery(world: World): World {
+export function cancelRecovery(world: World): World {
   world.recovery &&= { ...world.recovery, isCurrent: false, backups: world.slots.map(() => "None"), volumes: [] };
   return world;
 }
 
 /** Backups end, and clients write as soon as there is a quorum. */
-export function recoveryHappening(world: World): Happening | undefined {
-  const read = world.recovery?.volumes.indexOf("Pending") ?? -1;
-  if (read >= 0) return { label: `volume ${read} is read`, world: setVolume(copyWorld(world), read, "Ended") };
-  if (!world.recovery || world.latched.life === RECOVERED_LIFE) return undefined;
+export function nextRecoveryEvent(world: World): ModelEvent | undefined {
+  const pendingOrdinal = world.recovery?.volumes.indexOf("Pending") ?? -1;
+  if (pendingOrdinal >= 0)
+    return { label: `volume ${pendingOrdinal} is read`, world: setVolume(copyWorld(world), pendingOrdinal, "Ended") };
+  if (!world.recovery || world.recorded.incarnation === RECOVERED_INCARNATION) return undefined;
   for (const ordinal of runningMembers(world)) {
     const state = world.recovery.backups[ordinal];
     if (state === "Pending")
@@ -86,51 +87,59 @@ export function recoveryHappening(world: World): Happening | undefined {
 }
 
 /** The request is withdrawn, or one of its backups fails. */
-export function recoveryFaults(world: World): readonly Happening[] {
+export function recoveryFaults(world: World): readonly ModelEvent[] {
   if (world.recovery?.isCurrent !== true) return [];
   const failures = world.recovery.backups.flatMap((state, ordinal) =>
     state === "Pending"
       ? [{ label: `backup ${ordinal} fails`, world: setBackup(copyWorld(world), ordinal, "Failed") }]
       : [],
   );
-  const read = world.recovery.volumes.indexOf("Pending");
-  if (read >= 0)
-    failures.push({ label: `the backup of volume ${read} fails`, world: setVolume(copyWorld(world), read, "Failed") });
-  return [{ label: "the recovery is withdrawn", world: voidRecovery(copyWorld(world)) }, ...failures];
+  const pendingOrdinal = world.recovery.volumes.indexOf("Pending");
+  if (pendingOrdinal >= 0)
+    failures.push({
+      label: `the backup of volume ${pendingOrdinal} fails`,
+      world: setVolume(copyWorld(world), pendingOrdinal, "Failed"),
+    });
+  return [{ label: "the recovery is withdrawn", world: cancelRecovery(copyWorld(world)) }, ...failures];
 }
 
 /** Whether a recovery is asked for and nothing is in its way. */
 export function isRecoveryDue(world: World): boolean {
-  const { recovery, wanted, latched } = world;
-  if (recovery?.isCurrent !== true || wanted === 0 || latched.life === RECOVERED_LIFE) return false;
+  const { recovery, desiredSize, recorded } = world;
+  if (recovery?.isCurrent !== true || desiredSize === 0 || recorded.incarnation === RECOVERED_INCARNATION) return false;
   const running = runningMembers(world);
-  const isSpoilt = running.some((ordinal) => ["Failed", "Stale"].includes(recovery.backups[ordinal] ?? ""));
-  const votes = world.members.some(
+  const hasUnusableBackup = running.some((ordinal) => ["Failed", "Stale"].includes(recovery.backups[ordinal] ?? ""));
+  const isSurvivorVoting = world.members.some(
     (member) => member.ordinal === recovery.ordinal && !member.isLearner && isAlive(world, member),
   );
-  return votes && !isSpoilt;
+  return isSurvivorVoting && !hasUnusableBackup;
 }
 
 /** What has to hold when a cluster is stopped to be rebuilt from that member. */
-export function judgeRecovery(world: World, survivor: number): void {
+export function checkRecovery(world: World, survivor: number): void {
   const { recovery, slots } = world;
   mustHold(recovery?.isCurrent === true, "a recovery begins that nobody asks for");
   mustHold(recovery.ordinal === survivor, "the cluster is rebuilt from a member that was not named");
   mustHold(!isServing(world), "a cluster that serves is rebuilt");
-  for (const ordinal of [survivor, ...runningMembers(world).filter((each) => slots[each]?.isHidden === false)]) {
+  for (const ordinal of [survivor, ...runningMembers(world).filter((running) => slots[running]?.isHidden === false)]) {
     const state = recovery.backups[ordinal];
     mustHold(state === "Verified", `the pods are stopped while the backup of ${ordinal} is ${state}`);
   }
 }
 
 /** What has to hold when the new cluster gets its permit: from then on all former data are to go. */
-export function judgeVolumes({ recovery, slots, latched }: World): void {
-  if (recovery?.isCurrent !== true || latched.life !== RECOVERED_LIFE) return;
+export function checkVolumesBackedUp({ recovery, slots, recorded }: World): void {
+  if (recovery?.isCurrent !== true || recorded.incarnation !== RECOVERED_INCARNATION) return;
   for (const [ordinal, { claim }] of slots.entries()) {
-    if (claim?.isTerminating !== false || claim.disk.kind === "Empty" || claim.disk.life === RECOVERED_LIFE) continue;
-    const isCopied =
+    if (
+      claim?.isTerminating !== false ||
+      claim.disk.kind === "Empty" ||
+      claim.disk.incarnation === RECOVERED_INCARNATION
+    )
+      continue;
+    const isBackedUp =
       ["Verified", "Stale"].includes(recovery.backups[ordinal] ?? "") || recovery.volumes[ordinal] === "Ended";
-    mustHold(isCopied, `the data of volume ${ordinal} are to go without a backup`);
+    mustHold(isBackedUp, `the data of volume ${ordinal} are to go without a backup`);
   }
 }
 

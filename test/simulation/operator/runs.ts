@@ -1,9 +1,9 @@
 import { plan } from "../../../operator/plan/plan.ts";
-import { type Courses, type Exploration, type Figures, explore, wander } from "./explorer.ts";
+import { type RandomWalks, type Exploration, type ExplorationStats, explore, exploreRandomly } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";
-import type { RemovedMembers } from "./observe-world.ts";
-import { strandedWorlds } from "./recovery-model.ts";
-import { type World, emptyWorld, healthyWorld, leftWorld } from "./world.ts";
+import type { RemovedMemberBehavior } from "./observe-world.ts";
+import { lostQuorumWorlds } from "./recovery-model.ts";
+import { type World, emptyWorld, healthyWorld, adoptionWorld } from "./world.ts";
 
 /** Everything that can go wrong. */
 export const ALL_FAULTS: readonly FaultKind[] = [
@@ -40,7 +40,7 @@ export const FORESEEABLE_FAULTS: readonly FaultKind[] = [
 export interface Run {
   readonly members: number;
   readonly faults: number;
-  readonly removed: RemovedMembers;
+  readonly removed: RemovedMemberBehavior;
   /** Whether it is to get other data, by a restore in place. */
   readonly restored?: boolean;
   /** Whether it begins with the disks that a deleted EtcdCluster has left. */
@@ -50,53 +50,47 @@ export interface Run {
 }
 
 /** From before its first step, from when it is complete, and from a size that is no longer wanted. */
-export function startsOf(members: number): readonly World[] {
+export function startStates(members: number): readonly World[] {
   const smaller = healthyWorld(members, members, members - 1);
-  smaller.wanted = 1;
+  smaller.desiredSize = 1;
   return [emptyWorld(members, members), healthyWorld(members, members, 0), smaller];
 }
 
 /** The exploration of such a cluster under the plan. */
-export function explorationOf(
+export function createExploration(
   { members, faults, removed, restored = false, adopted = false, recovered = false }: Run,
   kinds = ALL_FAULTS,
 ): Exploration {
   const sizes = Array.from({ length: members + 1 }, (_, size) => size);
-  if (adopted) return { starts: [leftWorld(members)], faults, plan, removed, sizes, kinds };
+  if (adopted) return { starts: [adoptionWorld(members)], faults, plan, removed, sizes, kinds };
   if (recovered)
     return {
-      starts: strandedWorlds(members),
+      starts: lostQuorumWorlds(members),
       faults,
       plan,
       removed,
       sizes,
       kinds: [...kinds, "recovery upset", "job failed"],
     };
-  if (!restored) return { starts: startsOf(members), faults, plan, removed, sizes, kinds };
+  if (!restored) return { starts: startStates(members), faults, plan, removed, sizes, kinds };
   const start = healthyWorld(members, members, members - 1);
-  start.restore = { life: 1, isGivenUp: false };
+  start.restore = { incarnation: 1, isAbandoned: false };
   return { starts: [start], faults, plan, removed, sizes, kinds: [...kinds, ...RESTORE_FAULTS] };
 }
 
 /** Explores, or goes random ways, and says what it came to. */
-export function runAndReport(run: Run, kinds = ALL_FAULTS, courses?: Courses): Figures {
+export function runAndReport(run: Run, kinds = ALL_FAULTS, randomWalks?: RandomWalks): ExplorationStats {
   const startMs = performance.now();
-  const exploration = explorationOf(run, kinds);
-  const figures = courses ? wander(exploration, courses) : explore(exploration);
-  const { states, transitions, depth, perFaults } = figures;
+  const exploration = createExploration(run, kinds);
+  const stats = randomWalks ? exploreRandomly(exploration, randomWalks) : explore(exploration);
+  const { states, transitions, depth, perFaults } = stats;
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-  const restored = run.restored
-    ? ", restored in place"
-    : run.adopted
-      ? ", adopted"
-      : run.recovered
-        ? ", recovered"
-        : "";
-  const about = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${restored}`;
-  const ways = courses ? `, ${courses.count} random courses from seed ${courses.seed}` : "";
+  const variant = run.restored ? ", restored in place" : run.adopted ? ", adopted" : run.recovered ? ", recovered" : "";
+  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}`;
+  const walkSummary = randomWalks ? `, ${randomWalks.count} random courses from seed ${randomWalks.seed}` : "";
   process.stdout.write(
-    `operator plan, ${about}${ways}: ${states} states (${perFaults.join(" + ")}), ${transitions} transitions, ` +
+    `operator plan, ${summary}${walkSummary}: ${states} states (${perFaults.join(" + ")}), ${transitions} transitions, ` +
       `depth ${depth}, ${seconds} s\n`,
   );
-  return figures;
+  return stats;
 }

@@ -1,85 +1,86 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { plan } from "../../../operator/plan/plan.ts";
-import { nextHappening } from "./environment.ts";
+import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
-import { type RemovedMembers, observeWorld } from "./observe-world.ts";
-import { judgeDecision, judgeWorld } from "./safety.ts";
+import { type RemovedMemberBehavior, observeWorld } from "./observe-world.ts";
+import { checkDecision, checkWorld } from "./safety.ts";
 import { type World, copyWorld } from "./world.ts";
 import { worldKey } from "./world-key.ts";
 
 /** More steps than any story has. */
-const STEPS_MAX = 300;
+const MAX_STEPS = 300;
 
 /** One course of events, told step by step: nature goes as far as it can, then the operator does one step. */
-export class Story {
+export class PlanRunner {
   world: World;
-  readonly #removed: RemovedMembers;
-  #last: Decision | undefined;
+  readonly #removed: RemovedMemberBehavior;
+  #lastDecision: Decision | undefined;
 
-  constructor(world: World, removed: RemovedMembers = "Tell") {
+  constructor(world: World, removed: RemovedMemberBehavior = "Tell") {
     this.world = world;
     this.#removed = removed;
   }
 
   /** Something happens. */
-  change(act: (world: World) => void): this {
+  change(mutate: (world: World) => void): this {
     const next = copyWorld(this.world);
-    act(next);
+    mutate(next);
     this.world = next;
     return this;
   }
 
   /** Nature goes as far as it can, while the operator sleeps. */
   settle(): this {
-    for (let next = nextHappening(this.world); next; next = nextHappening(this.world)) this.world = next.world;
+    for (let next = nextEnvironmentEvent(this.world); next; next = nextEnvironmentEvent(this.world))
+      this.world = next.world;
     return this;
   }
 
   /** The steps that the operator takes until nothing moves any more; the last is what it says then. */
   untilSettled(): readonly string[] {
-    return this.#walk(() => false);
+    return this.#run(() => false);
   }
 
   /** The same, until that step has been done. */
-  through(step: string): readonly string[] {
-    return this.#walk((told) => told === step);
+  runThrough(step: string): readonly string[] {
+    return this.#run((description) => description === step);
   }
 
   /** The same, until the operator ends after it has written down that step and before it does it. */
-  crashingBefore(step: string): readonly string[] {
-    return this.#walk((told) => told === step, true);
+  crashBefore(step: string): readonly string[] {
+    return this.#run((description) => description === step, true);
   }
 
   /** What the operator said last. */
-  get said(): string {
-    return this.#last?.message ?? "";
+  get lastMessage(): string {
+    return this.#lastDecision?.message ?? "";
   }
 
-  #walk(isEnd: (told: string) => boolean, isCrash = false): readonly string[] {
+  #run(isEnd: (description: string) => boolean, isCrash = false): readonly string[] {
     const steps: string[] = [];
-    while (steps.length < STEPS_MAX) {
+    while (steps.length < MAX_STEPS) {
       this.settle();
       const decision = plan(observeWorld(this.world, this.#removed));
-      this.#last = decision;
-      judgeDecision(this.world, decision, true);
-      const told = tell(decision);
+      this.#lastDecision = decision;
+      checkDecision(this.world, decision, true);
+      const description = describeDecision(decision);
       // To say once more that nothing is to be done is no step.
       // The objects that follow from the spec are no part of the story.
-      const isTold = steps.at(-1) !== told || !["None", "Wait"].includes(decision.step.kind);
-      if (isTold && decision.step.kind !== "ApplyObject") steps.push(told);
+      const isNewStep = steps.at(-1) !== description || !["None", "Wait"].includes(decision.step.kind);
+      if (isNewStep && decision.step.kind !== "ApplyObject") steps.push(description);
       const { done, crashes } = executeStep(this.world, decision);
-      const next = isCrash && isEnd(told) ? (crashes[0] ?? this.world) : done;
-      const isStill = worldKey(next) === worldKey(this.world);
+      const next = isCrash && isEnd(description) ? (crashes[0] ?? this.world) : done;
+      const isUnchanged = worldKey(next) === worldKey(this.world);
       this.world = next;
-      judgeWorld(this.world);
-      if (isEnd(told) || (isStill && ["None", "Wait"].includes(decision.step.kind))) return steps;
+      checkWorld(this.world);
+      if (isEnd(description) || (isUnchanged && ["None", "Wait"].includes(decision.step.kind))) return steps;
     }
     throw new Error(`no end after ${steps.slice(-20).join(", ")}`);
   }
 }
 
 /** A decision in a few words: "AddLearner 2", "Wait QuorumLost". */
-export function tell({ step, reason }: Decision): string {
+export function describeDecision({ step, reason }: Decision): string {
   switch (step.kind) {
     case "None":
     case "Wait":

@@ -2,6 +2,6 @@
 export class Violation extends Error {}
 
 /** Fails with that sentence unless it holds. */
-export function mustHold(condition: boolean, otherwise: string): asserts condition {
-  if (!condition) throw new Violation(otherwise);
+export function mustHold(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new Violation(message);
 }

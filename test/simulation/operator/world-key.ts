@@ -8,18 +8,18 @@ import { type Disk, LONG_AGO_MS, type ModelMember, type Slot, type World } from 
  * It is made for millions of worlds, hence the plain loops.
  */
 export function worldKey(world: World): string {
-  const { wanted, template, applied, replicas, slots, members, latched, pending, leader } = world;
-  const { clusterId, seed, operation } = latched;
-  let key = `${wanted} ${template}${applied} ${replicas ?? "-"}|`;
+  const { desiredSize, template, applied, replicas, slots, members, recorded, pending, leader } = world;
+  const { clusterId, seed, operation } = recorded;
+  let key = `${desiredSize} ${template}${applied} ${replicas ?? "-"}|`;
   if (world.isDrifted) key += "d";
   if (world.arePodsRefused) key += "r";
-  if (world.refused.length + world.heldBack.length > 0) key += `${world.refused.join()};${world.heldBack.join()}|`;
+  if (world.refused.length + world.backedOff.length > 0) key += `${world.refused.join()};${world.backedOff.join()}|`;
   for (const member of members) key += memberKey(member, leader);
   for (const slot of slots) key += slotKey(world, slot);
   const { recovery } = world;
   if (recovery)
     key += `|${recovery.isCurrent ? recovery.ordinal : "x"}${recovery.backups.join()}${recovery.volumes.join()}`;
-  if (world.restore || recovery || world.isAdopting) key += lifeKey(world);
+  if (world.restore || recovery || world.isAdopting) key += incarnationKey(world);
   key += clusterId ? "|c" : "|";
   if (seed) key += (seed.started ? "S" : "s") + podRef(world, seed.podUid);
   if (operation) key += operationKey(world, operation);
@@ -27,20 +27,23 @@ export function worldKey(world: World): string {
 }
 
 /** What there is only if there is more than one life. */
-function lifeKey({ latched, restore, job, appliedLife, slots, others }: World): string {
-  const { life, restoring } = latched;
-  let key = `|${life}${appliedLife}${restoring?.formerLife ?? "-"}${restore?.life ?? "-"}${restore?.isGivenUp ? "x" : ""}`;
-  if (job) key += job.state + job.life;
+function incarnationKey({ recorded, restore, job, appliedIncarnation, slots, otherIncarnations }: World): string {
+  const { incarnation, restoring } = recorded;
+  let key = `|${incarnation}${appliedIncarnation}${restoring?.formerIncarnation ?? "-"}${restore?.incarnation ?? "-"}${restore?.isAbandoned ? "x" : ""}`;
+  if (job) key += job.state + job.incarnation;
   for (const { pod, claim } of slots) {
-    key += `/${pod?.life ?? "-"}`;
+    key += `/${pod?.incarnation ?? "-"}`;
     if (!claim) continue;
-    const { disk, prepared = "-", aside = "-", filledFor = "-", isOurs } = claim;
-    key += `${isOurs ? "" : "!"}${disk.kind === "Empty" ? "-" : disk.life}${prepared}${aside}${filledFor}`;
+    const { disk, prepared = "-", setAside = "-", filledFor = "-", isOwned } = claim;
+    key += `${isOwned ? "" : "!"}${disk.kind === "Empty" ? "-" : disk.incarnation}${prepared}${setAside}${filledFor}`;
   }
-  for (const other of others) {
+  for (const other of otherIncarnations) {
     // Members whose disks are all gone are remembered by nobody.
-    if (!slots.some(({ claim }) => claim && claim.disk.kind !== "Empty" && claim.disk.life === other.life)) continue;
-    key += `|${other.life}`;
+    if (
+      !slots.some(({ claim }) => claim && claim.disk.kind !== "Empty" && claim.disk.incarnation === other.incarnation)
+    )
+      continue;
+    key += `|${other.incarnation}`;
     for (const member of other.members) key += memberKey(member, undefined);
   }
   return key;
@@ -100,16 +103,16 @@ function stepKey(world: World, step: MemberStep): string {
   }
 }
 
-function memberRef({ members, others }: World, id: string | undefined): string {
+function memberRef({ members, otherIncarnations }: World, id: string | undefined): string {
   if (id === undefined) return "-";
-  const at = members.findIndex((member) => member.id === id);
-  if (at >= 0) return String(at);
-  const other = others.find((each) => each.members.some((member) => member.id === id));
-  return other ? `${other.life}.${other.members.findIndex((member) => member.id === id)}` : "x";
+  const index = members.findIndex((member) => member.id === id);
+  if (index >= 0) return String(index);
+  const other = otherIncarnations.find((candidate) => candidate.members.some((member) => member.id === id));
+  return other ? `${other.incarnation}.${other.members.findIndex((member) => member.id === id)}` : "x";
 }
 
 function podRef({ slots }: World, uid: string | undefined): string {
   if (uid === undefined) return "-";
-  const at = slots.findIndex(({ pod }) => pod?.uid === uid);
-  return at < 0 ? "x" : String(at);
+  const index = slots.findIndex(({ pod }) => pod?.uid === uid);
+  return index < 0 ? "x" : String(index);
 }

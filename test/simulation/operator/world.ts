@@ -5,7 +5,7 @@ import type { MemberStep } from "./raft-model.ts";
 export const TEMPLATES = { first: 0, bad: 1, next: 2 } as const;
 
 /** A template that runs, with a quota that the data exceeds. */
-export const TIGHT_TEMPLATE = 3;
+export const LOW_QUOTA_TEMPLATE = 3;
 
 /** The moment at which everything happens; what began long ago began at `LONG_AGO_MS`. */
 export const NOW_MS = 0;
@@ -16,7 +16,7 @@ export const LONG_AGO_MS = -660_000;
  * objects, what is on the disks, and the members as raft knows them. Functions of the model change a copy.
  */
 export interface World {
-  wanted: number;
+  desiredSize: number;
   /** The template that the spec gives. */
   template: number;
   /** The template of the StatefulSet. */
@@ -28,7 +28,7 @@ export interface World {
   /** Steps that the API server does not take, by `refusalKey`. */
   refused: readonly string[];
   /** Those of them, or of before, that the operator was told of and does not try again yet. */
-  heldBack: readonly string[];
+  backedOff: readonly string[];
   /** `spec.replicas` of the StatefulSet, if there is one. */
   replicas: number | undefined;
   /** One for every ordinal that can be. */
@@ -37,9 +37,9 @@ export interface World {
   members: ModelMember[];
   leader: string | undefined;
   /** The members of other lives, whose data may still be on disks, and whose pods may still run. */
-  others: readonly OtherLife[];
+  otherIncarnations: readonly OtherIncarnation[];
   /** The life that the template of the StatefulSet is for. */
-  appliedLife: number;
+  appliedIncarnation: number;
   /** The newest restore in place that anybody has asked for, by the life that it begins. */
   restore: ModelRestore | undefined;
   /** `spec.recovery`, if it was ever written. */
@@ -48,21 +48,21 @@ export interface World {
   isAdopting: boolean;
   /** What fills the first volume. */
   job: ModelJob | undefined;
-  latched: ModelStatus;
+  recorded: ModelStatus;
   /** A change of members that was proposed and not heard of again: it may still take effect. */
   pending: MemberStep | undefined;
   nextId: number;
 }
 
 /** The members of a cluster whose data a restore in place is to replace, or has failed to become. */
-export interface OtherLife {
-  readonly life: number;
+export interface OtherIncarnation {
+  readonly incarnation: number;
   readonly members: readonly ModelMember[];
 }
 
 /** The Job that makes the data of a life beside those on the first volume. */
 export interface ModelJob {
-  readonly life: number;
+  readonly incarnation: number;
   readonly state: "Running" | "Done" | "Failed" | "FailedLongAgo";
 }
 
@@ -78,9 +78,9 @@ export interface ModelRecovery {
 }
 
 export interface ModelRestore {
-  readonly life: number;
+  readonly incarnation: number;
   /** Whether its EtcdRestore has failed, or is gone. */
-  readonly isGivenUp: boolean;
+  readonly isAbandoned: boolean;
 }
 
 /** A place where a pod can be, with its node and its claim. */
@@ -98,7 +98,7 @@ export interface ModelPod {
   isTerminating: boolean;
   template: number;
   /** The life whose data it serves. */
-  life: number;
+  incarnation: number;
   /** Whether its process runs. */
   isUp: boolean;
   /** Whether it has been as it is for long. */
@@ -110,11 +110,11 @@ export interface ModelClaim {
   isTerminating: boolean;
   disk: Disk;
   /** Whether its label names this EtcdCluster. */
-  isOurs: boolean;
+  isOwned: boolean;
   /** The life for which a restore has made data beside those on the disk. */
   prepared: number | undefined;
   /** The life whose data lie aside, until those that took their place serve. */
-  aside: number | undefined;
+  setAside: number | undefined;
   /** The life for which the claim says that its volume is filled. */
   filledFor: number | undefined;
 }
@@ -127,12 +127,12 @@ export type Disk =
   | { readonly kind: "Empty" }
   | {
       readonly kind: "Granted";
-      readonly life: number;
+      readonly incarnation: number;
       readonly memberId: string | undefined;
       readonly podUid: string;
     }
-  | { readonly kind: "Owned"; readonly life: number; readonly memberId: string }
-  | { readonly kind: "Lost"; readonly life: number; readonly memberId: string };
+  | { readonly kind: "Owned"; readonly incarnation: number; readonly memberId: string }
+  | { readonly kind: "Lost"; readonly incarnation: number; readonly memberId: string };
 
 export interface ModelMember {
   id: string;
@@ -147,24 +147,24 @@ export interface ModelMember {
 }
 
 export interface ModelStatus {
-  life: number;
+  incarnation: number;
   /** The restore in place that is under way, and the life that it can give back, if there is one. */
-  restoring: { readonly formerLife: number | undefined } | undefined;
+  restoring: { readonly formerIncarnation: number | undefined } | undefined;
   clusterId: boolean;
   seed: { podUid: string; started: boolean } | undefined;
   operation: Operation | undefined;
 }
 
 /** Before anything was done. */
-export function emptyWorld(capacity: number, wanted: number): World {
+export function emptyWorld(capacity: number, desiredSize: number): World {
   return {
-    wanted,
+    desiredSize,
     template: TEMPLATES.first,
     applied: TEMPLATES.first,
     isDrifted: false,
     arePodsRefused: false,
     refused: [],
-    heldBack: [],
+    backedOff: [],
     replicas: undefined,
     slots: Array.from({ length: capacity }, () => ({
       pod: undefined,
@@ -174,13 +174,13 @@ export function emptyWorld(capacity: number, wanted: number): World {
     })),
     members: [],
     leader: undefined,
-    others: [],
-    appliedLife: 0,
+    otherIncarnations: [],
+    appliedIncarnation: 0,
     restore: undefined,
     recovery: undefined,
     isAdopting: false,
     job: undefined,
-    latched: { life: 0, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },
+    recorded: { incarnation: 0, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },
     pending: undefined,
     nextId: 1,
   };
@@ -194,41 +194,49 @@ export function healthyWorld(capacity: number, size: number, leader: number): Wo
     const id = newId(world, "m");
     world.members.push({ id, ordinal, isLearner: false, isCaughtUp: true, hasRun: true, joint: "both" });
     const slot = slotAt(world, ordinal);
-    slot.claim = newClaim(world, { kind: "Owned", life: 0, memberId: id });
+    slot.claim = newClaim(world, { kind: "Owned", incarnation: 0, memberId: id });
     slot.pod = newPod(world);
     slot.pod.isUp = true;
     if (ordinal === leader) world.leader = id;
-    if (ordinal === 0) world.latched.seed = { podUid: slot.pod.uid, started: true };
+    if (ordinal === 0) world.recorded.seed = { podUid: slot.pod.uid, started: true };
   }
-  world.latched.clusterId = true;
+  world.recorded.clusterId = true;
   return world;
 }
 
 /** What is left of a cluster of that size, and another EtcdCluster that is to go on with it. */
-export function leftWorld(size: number): World {
+export function adoptionWorld(size: number): World {
   const world = healthyWorld(size, size, 0);
   for (const slot of world.slots) {
     slot.pod = undefined;
-    if (slot.claim) slot.claim.isOurs = false;
+    if (slot.claim) slot.claim.isOwned = false;
   }
   return {
     ...world,
     replicas: undefined,
     leader: undefined,
-    appliedLife: 1,
+    appliedIncarnation: 1,
     isAdopting: true,
-    latched: { life: 1, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },
+    recorded: { incarnation: 1, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },
   };
 }
 
 export function newPod(world: World): ModelPod {
-  const { applied: template, appliedLife: life } = world;
-  return { uid: newId(world, "p"), isTerminating: false, template, life, isUp: false, isOld: false };
+  const { applied: template, appliedIncarnation: incarnation } = world;
+  return { uid: newId(world, "p"), isTerminating: false, template, incarnation, isUp: false, isOld: false };
 }
 
 export function newClaim(world: World, disk: Disk = { kind: "Empty" }): ModelClaim {
   const uid = newId(world, "c");
-  return { uid, isTerminating: false, isOurs: true, disk, prepared: undefined, aside: undefined, filledFor: undefined };
+  return {
+    uid,
+    isTerminating: false,
+    isOwned: true,
+    disk,
+    prepared: undefined,
+    setAside: undefined,
+    filledFor: undefined,
+  };
 }
 
 /** Ids are never used twice within a course of events. */
@@ -253,6 +261,6 @@ export function copyWorld(world: World): World {
       isHidden,
     })),
     members: world.members.map((member) => ({ ...member })),
-    latched: { ...world.latched },
+    recorded: { ...world.recorded },
   };
 }

@@ -15,7 +15,7 @@ const HEALING_ROUNDS = 2000;
 const FIRST_INDEX = 5;
 
 /** What a run has seen, to show that it was not idle. */
-export interface SimulationFigures {
+export interface SimulationStats {
   readonly elections: number;
   readonly committed: Index;
   readonly confChanges: number;
@@ -30,77 +30,81 @@ export class SimulatedCluster {
   readonly #checker = new RaftChecker();
   readonly #members: readonly SimulatedMember[];
   readonly #mustRecover: boolean;
-  readonly #changes: Parameters<typeof randomConfChange>[1];
+  readonly #confChangeOptions: Parameters<typeof randomConfChange>[1];
   #messages: Message[] = [];
-  #cut = new Set<string>();
+  #cutLinks = new Set<string>();
   #isHealthy = false;
   #proposals = 0;
   /** Reads by context: what they have to see at least. */
   readonly #reads = new Map<number, Index>();
-  #figures = { confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
+  #stats = { confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
 
   constructor(seed: number) {
     this.#random = seededRandom(seed);
-    this.#changes = { ids: IDS, manner: this.#random.below(3) === 0 ? "rough" : "gentle", random: this.#random };
+    this.#confChangeOptions = {
+      ids: IDS,
+      manner: this.#random.below(3) === 0 ? "rough" : "gentle",
+      random: this.#random,
+    };
     const options = randomOptions(this.#random);
-    this.#mustRecover = this.#changes.manner === "gentle" && (options.checkQuorum || options.preVote);
+    this.#mustRecover = this.#confChangeOptions.manner === "gentle" && (options.checkQuorum || options.preVote);
     const world = {
       checker: this.#checker,
       random: this.#random,
       send: (message: Message) => this.#send(message),
-      answerRead: (context: Uint8Array, index: Index) => this.#answerRead(context, index),
+      onReadState: (context: Uint8Array, index: Index) => this.#checkReadState(context, index),
     };
-    this.#members = IDS.map((id) => new SimulatedMember(id, options, world, id <= 3n ? start : undefined));
+    this.#members = IDS.map((id) => new SimulatedMember(id, options, world, id <= 3n ? initialSnapshot : undefined));
   }
 
   /** Runs with faults, then without any, and checks that the cluster then comes back to work. */
-  run(steps: number): SimulationFigures {
+  run(steps: number): SimulationStats {
     for (let i = 0; i < steps; i++) this.#step();
     this.#heal();
-    return { ...this.#figures, elections: this.#checker.elections, committed: this.#checker.maxCommitted };
+    return { ...this.#stats, elections: this.#checker.elections, committed: this.#checker.maxCommitted };
   }
 
   #step(): void {
     const member = this.#pick(this.#members);
-    const dice = this.#random.below(1000);
+    const roll = this.#random.below(1000);
     if (!member.isRunning) {
-      if (dice < 100) member.restart();
-    } else if (dice < 100) member.node.tick();
-    else if (dice < 450) this.#deliver();
-    else if (dice < 650) member.work(() => this.#random.below(1000) === 0 && this.#count("crashes"));
-    else if (dice < 780) member.workOnAppend();
-    else if (dice < 860) member.workOnApply();
-    else if (dice < 960) member.workOnInbox();
-    else if (dice < 980) this.#propose(member);
-    else if (dice < 988) this.#proposeConfChange(member);
-    else if (dice < 994) this.#read(member);
-    else if (this.#random.below(3) === 0) this.#disturb(member, this.#random.below(100));
+      if (roll < 100) member.restart();
+    } else if (roll < 100) member.node.tick();
+    else if (roll < 450) this.#deliver();
+    else if (roll < 650) member.processReady(() => this.#random.below(1000) === 0 && this.#count("crashes"));
+    else if (roll < 780) member.processAppend();
+    else if (roll < 860) member.processApply();
+    else if (roll < 960) member.processInbox();
+    else if (roll < 980) this.#propose(member);
+    else if (roll < 988) this.#proposeConfChange(member);
+    else if (roll < 994) this.#read(member);
+    else if (this.#random.below(3) === 0) this.#injectFault(member, this.#random.below(100));
     member.check();
   }
 
-  #disturb(member: SimulatedMember, dice: number): void {
-    if (dice < 20) {
+  #injectFault(member: SimulatedMember, roll: number): void {
+    if (roll < 20) {
       member.crash();
       this.#count("crashes");
-    } else if (dice < 35) this.#partition();
-    else if (dice < 60) this.#cut.clear();
-    else if (dice < 75) member.compact(this.#random.below(4));
-    else if (dice < 85) member.node.transferLeader(this.#pick(IDS));
-    else if (dice < 90) member.node.campaign();
-    else if (dice < 95) member.node.reportUnreachable(this.#pick(IDS));
+    } else if (roll < 35) this.#partition();
+    else if (roll < 60) this.#cutLinks.clear();
+    else if (roll < 75) member.compact(this.#random.below(4));
+    else if (roll < 85) member.node.transferLeader(this.#pick(IDS));
+    else if (roll < 90) member.node.campaign();
+    else if (roll < 95) member.node.reportUnreachable(this.#pick(IDS));
     else member.node.forgetLeader();
   }
 
   /** Any message of the many under way: late, out of order, more than once or never. */
   #deliver(): void {
     if (this.#messages.length === 0) return;
-    const at = this.#isHealthy ? 0 : this.#random.below(this.#messages.length);
-    const message = this.#messages[at]!;
+    const position = this.#isHealthy ? 0 : this.#random.below(this.#messages.length);
+    const message = this.#messages[position]!;
     // A database takes long, often longer than its leader leads.
     if (message.type === MessageType.Snap && !this.#isHealthy && this.#random.below(100) > 0) return;
-    const dice = this.#isHealthy ? 99 : this.#random.below(100);
-    if (dice >= 5) this.#messages.splice(at, 1);
-    const isLost = (dice >= 5 && dice < 15) || this.#cut.has(`${message.from}-${message.to}`);
+    const roll = this.#isHealthy ? 99 : this.#random.below(100);
+    if (roll >= 5) this.#messages.splice(position, 1);
+    const isLost = (roll >= 5 && roll < 15) || this.#cutLinks.has(`${message.from}-${message.to}`);
     const target = this.#members.find(({ id }) => id === message.to);
     const isDelivered = !isLost && target?.isRunning === true;
     if (isDelivered) {
@@ -118,9 +122,9 @@ export class SimulatedCluster {
 
   #send(message: Message): void {
     if (this.#messages.length >= MAX_MESSAGES) {
-      const at = this.#random.below(MAX_MESSAGES);
+      const position = this.#random.below(MAX_MESSAGES);
       // A database is never lost in silence: its sender would wait for good.
-      if (this.#messages[at]!.type !== MessageType.Snap) this.#messages.splice(at, 1);
+      if (this.#messages[position]!.type !== MessageType.Snap) this.#messages.splice(position, 1);
     }
     this.#messages.push(message);
   }
@@ -130,7 +134,7 @@ export class SimulatedCluster {
     const isOneWay = this.#random.below(4) === 0;
     for (const from of IDS) {
       for (const to of IDS) {
-        if (side.has(from) && !side.has(to)) this.#cut.add(`${from}-${to}`).add(isOneWay ? "" : `${to}-${from}`);
+        if (side.has(from) && !side.has(to)) this.#cutLinks.add(`${from}-${to}`).add(isOneWay ? "" : `${to}-${from}`);
       }
     }
   }
@@ -143,7 +147,7 @@ export class SimulatedCluster {
 
   #proposeConfChange(member: SimulatedMember): void {
     const { role, configuration } = member.node.status();
-    const change = role === "leader" ? randomConfChange(configuration, this.#changes) : undefined;
+    const change = role === "leader" ? randomConfChange(configuration, this.#confChangeOptions) : undefined;
     if (change !== undefined && member.node.proposeConfChange(change) === "accepted") this.#count("confChanges");
   }
 
@@ -153,9 +157,9 @@ export class SimulatedCluster {
     member.node.readIndex(new Uint8Array(new Uint32Array([key]).buffer));
   }
 
-  #answerRead(context: Uint8Array, index: Index): void {
-    const atLeast = must(this.#reads.get(new DataView(context.buffer, context.byteOffset).getUint32(0, true)));
-    assert(index >= atLeast, `linearizable reads: index ${index} although ${atLeast} was committed before`);
+  #checkReadState(context: Uint8Array, index: Index): void {
+    const minIndex = must(this.#reads.get(new DataView(context.buffer, context.byteOffset).getUint32(0, true)));
+    assert(index >= minIndex, `linearizable reads: index ${index} although ${minIndex} was committed before`);
     this.#count("reads");
   }
 
@@ -166,12 +170,12 @@ export class SimulatedCluster {
    */
   #heal(): void {
     this.#isHealthy = true;
-    this.#cut.clear();
+    this.#cutLinks.clear();
     for (const member of this.#members) if (!member.isRunning) member.restart();
     for (let round = 0; round < HEALING_ROUNDS; round++) {
       for (const member of this.#members) this.#settle(member);
       for (let i = this.#messages.length; i > 0; i--) this.#deliver();
-      if (round % 10 === 0 && this.#isWhole()) return;
+      if (round % 10 === 0 && this.#hasRecovered()) return;
     }
     assert(!this.#mustRecover, "a healthy cluster comes back to work");
   }
@@ -180,18 +184,18 @@ export class SimulatedCluster {
     if (!member.isRunning) return;
     member.node.tick();
     while (member.isBusy) {
-      member.work(() => false);
-      member.workOnAppend();
-      member.workOnApply();
-      member.workOnInbox();
+      member.processReady(() => false);
+      member.processAppend();
+      member.processApply();
+      member.processInbox();
       member.check();
     }
   }
 
-  #isWhole(): boolean {
-    const ahead = this.#members.toSorted((a, b) => b.applied - a.applied)[0]!;
-    const { votersOutgoing } = ahead.confState;
-    const ids = memberIds(ahead.confState);
+  #hasRecovered(): boolean {
+    const mostAdvanced = this.#members.toSorted((a, b) => b.applied - a.applied)[0]!;
+    const { votersOutgoing } = mostAdvanced.confState;
+    const ids = memberIds(mostAdvanced.confState);
     const members = this.#members.filter(({ id }) => ids.has(id));
     // Who was removed is needed until nobody counts its vote any more.
     const needed = new Set([...ids, ...members.flatMap(({ confState }) => [...memberIds(confState)])]);
@@ -206,12 +210,12 @@ export class SimulatedCluster {
       this.#proposeConfChange(leader);
       return false;
     }
-    const isEven = members.every(({ applied }) => applied === leader.applied);
-    return !this.#propose(leader) ? false : isEven && leader.node.basicStatus().commit > FIRST_INDEX;
+    const isCaughtUp = members.every(({ applied }) => applied === leader.applied);
+    return !this.#propose(leader) ? false : isCaughtUp && leader.node.basicStatus().commit > FIRST_INDEX;
   }
 
-  #count(what: "confChanges" | "crashes" | "reads" | "snapshots"): true {
-    this.#figures[what]++;
+  #count(counter: "confChanges" | "crashes" | "reads" | "snapshots"): true {
+    this.#stats[counter]++;
     return true;
   }
 
@@ -224,7 +228,7 @@ function memberIds({ voters, votersOutgoing, learners }: ConfState): ReadonlySet
   return new Set([...voters, ...votersOutgoing, ...learners]);
 }
 
-const start: Snapshot = {
+const initialSnapshot: Snapshot = {
   data: new Uint8Array(4),
   metadata: {
     index: FIRST_INDEX,
@@ -234,22 +238,22 @@ const start: Snapshot = {
 };
 
 function randomOptions(random: Random): MemberOptions {
-  const is = () => random.below(2) === 0;
-  const maxSizePerMessage = is() ? Infinity : 20 + random.below(40);
+  const randomBoolean = () => random.below(2) === 0;
+  const maxSizePerMessage = randomBoolean() ? Infinity : 20 + random.below(40);
   return {
     electionTicks: 4 + random.below(4),
     heartbeatTicks: 1 + random.below(2),
-    asyncStorageWrites: is(),
+    asyncStorageWrites: randomBoolean(),
     maxSizePerMessage,
-    maxCommittedSizePerReady: is() ? 0 : 20 + random.below(40),
-    maxUncommittedEntriesSize: is() ? 0 : 30,
+    maxCommittedSizePerReady: randomBoolean() ? 0 : 20 + random.below(40),
+    maxUncommittedEntriesSize: randomBoolean() ? 0 : 30,
     maxInflightMessages: 1 + random.below(4),
-    maxInflightBytes: maxSizePerMessage > 100 || is() ? 0 : 100,
-    checkQuorum: is(),
-    preVote: is(),
+    maxInflightBytes: maxSizePerMessage > 100 || randomBoolean() ? 0 : 100,
+    checkQuorum: randomBoolean(),
+    preVote: randomBoolean(),
     readOnly: "safe",
-    disableProposalForwarding: is(),
+    disableProposalForwarding: randomBoolean(),
     disableConfChangeValidation: false,
-    stepDownOnRemoval: is(),
+    stepDownOnRemoval: randomBoolean(),
   };
 }

@@ -19,7 +19,7 @@ export interface MemberWorld {
   readonly checker: RaftChecker;
   readonly random: Random;
   readonly send: (message: Message) => void;
-  readonly answerRead: (context: Uint8Array, index: Index) => void;
+  readonly onReadState: (context: Uint8Array, index: Index) => void;
 }
 
 /** A member with its disk, its application and the work that is under way; `undefined` parts are lost in a crash. */
@@ -29,8 +29,8 @@ export class SimulatedMember {
   readonly #world: MemberWorld;
   readonly #storage = new SimulatedStorage();
   #node: RawNode | undefined;
-  #appendWork: Message[] = [];
-  #applyWork: Message[] = [];
+  #appendQueue: Message[] = [];
+  #applyQueue: Message[] = [];
   /** Answers of the disk and the application to their own member: delayed, but never lost or reordered. */
   #inbox: Message[] = [];
   #state = 0;
@@ -41,11 +41,11 @@ export class SimulatedMember {
   /** The log as handed out in Readys. */
   #log: { base: Index; terms: Term[] } = { base: 0, terms: [0] };
 
-  constructor(id: NodeId, options: MemberOptions, world: MemberWorld, start: Snapshot | undefined) {
+  constructor(id: NodeId, options: MemberOptions, world: MemberWorld, initialSnapshot: Snapshot | undefined) {
     this.id = id;
     this.#options = options;
     this.#world = world;
-    if (start !== undefined) this.#storage.applySnapshot(start);
+    if (initialSnapshot !== undefined) this.#storage.applySnapshot(initialSnapshot);
     this.#confState = this.#storage.initialState().confState;
     this.restart();
   }
@@ -70,13 +70,13 @@ export class SimulatedMember {
 
   /** Loses everything but the disk; of the write under way some of the entries may have got there. */
   crash(): void {
-    const torn = this.#appendWork[0];
-    if (torn !== undefined && this.#world.random.below(2) === 0 && torn.snapshot === undefined) {
-      this.#storage.append(torn.entries.slice(0, this.#world.random.below(torn.entries.length + 1)));
+    const tornWrite = this.#appendQueue[0];
+    if (tornWrite !== undefined && this.#world.random.below(2) === 0 && tornWrite.snapshot === undefined) {
+      this.#storage.append(tornWrite.entries.slice(0, this.#world.random.below(tornWrite.entries.length + 1)));
     }
     this.#node = undefined;
-    this.#appendWork = [];
-    this.#applyWork = [];
+    this.#appendQueue = [];
+    this.#applyQueue = [];
     this.#inbox = [];
   }
 
@@ -102,27 +102,27 @@ export class SimulatedMember {
   }
 
   /** Takes a Ready, if there is one; `mayCrash` decides at each point where a process can end. */
-  work(mayCrash: () => boolean): void {
+  processReady(shouldCrash: () => boolean): void {
     if (!this.node.hasReady()) return;
     const ready = this.node.ready();
-    for (const { context, index } of ready.readStates) this.#world.answerRead(context, index);
-    this.#see(ready);
+    for (const { context, index } of ready.readStates) this.#world.onReadState(context, index);
+    this.#trackLog(ready);
     if (this.#options.asyncStorageWrites) {
       for (const message of ready.messages) this.#route(message);
       return;
     }
-    if (mayCrash()) return this.crash();
+    if (shouldCrash()) return this.crash();
     this.#write(ready.hardState, ready.entries, ready.snapshot);
-    if (mayCrash()) return this.crash();
+    if (shouldCrash()) return this.crash();
     for (const message of ready.messages) this.#world.send(message);
     this.#apply(ready.committedEntries);
-    if (mayCrash()) return this.crash();
+    if (shouldCrash()) return this.crash();
     this.node.advance();
   }
 
   /** The disk does one write. */
-  workOnAppend(): void {
-    const message = this.#appendWork.shift();
+  processAppend(): void {
+    const message = this.#appendQueue.shift();
     if (message === undefined) return;
     const { term, vote, commit } = message;
     const hardState = term === 0 && vote === 0n && commit === 0 ? undefined : { term, vote, commit };
@@ -131,22 +131,22 @@ export class SimulatedMember {
   }
 
   /** The application does one step. */
-  workOnApply(): void {
-    const message = this.#applyWork.shift();
+  processApply(): void {
+    const message = this.#applyQueue.shift();
     if (message === undefined) return;
     this.#apply(message.entries);
     this.#respond(message);
   }
 
   /** The member hears of something that is done. */
-  workOnInbox(): void {
+  processInbox(): void {
     const message = this.#inbox.shift();
     if (message !== undefined) this.node.step(message);
   }
 
   /** Whether something is left to do without hearing from outside. */
   get isBusy(): boolean {
-    const queued = this.#appendWork.length + this.#applyWork.length + this.#inbox.length;
+    const queued = this.#appendQueue.length + this.#applyQueue.length + this.#inbox.length;
     return this.isRunning && (queued > 0 || this.node.hasReady());
   }
 
@@ -160,7 +160,7 @@ export class SimulatedMember {
   check(): void {
     if (!this.isRunning) return;
     const { role, term } = this.node.basicStatus();
-    if (role === "leader") this.#world.checker.leads(this.id, term);
+    if (role === "leader") this.#world.checker.checkElectionSafety(this.id, term);
   }
 
   #visibleLog(): VisibleLog {
@@ -168,12 +168,12 @@ export class SimulatedMember {
     return { firstIndex: base, lastIndex: base + terms.length - 1, term: (index) => terms[index - base] };
   }
 
-  #see({ entries, snapshot }: Ready): void {
+  #trackLog({ entries, snapshot }: Ready): void {
     if (snapshot !== undefined) this.#log = { base: snapshot.metadata.index, terms: [snapshot.metadata.term] };
     for (const entry of entries) {
-      const at = entry.index - this.#log.base;
-      this.#world.checker.appends(entry, this.#log.terms[at - 1]!);
-      this.#log.terms.length = at;
+      const offset = entry.index - this.#log.base;
+      this.#world.checker.checkLogMatching(entry, this.#log.terms[offset - 1]!);
+      this.#log.terms.length = offset;
       this.#log.terms.push(entry.term);
     }
     this.#checkCommitted();
@@ -183,16 +183,16 @@ export class SimulatedMember {
   #checkCommitted(): void {
     const { role, term, commit } = this.node.basicStatus();
     const log = this.#visibleLog();
-    if (role === "leader") this.#world.checker.isComplete(this.id, term, log);
+    if (role === "leader") this.#world.checker.checkLeaderCompleteness(this.id, term, log);
     for (; this.#seenCommit < commit; this.#seenCommit++) {
       const entryTerm = log.term(this.#seenCommit + 1);
-      if (entryTerm !== undefined) this.#world.checker.commits(this.#seenCommit + 1, entryTerm, term);
+      if (entryTerm !== undefined) this.#world.checker.checkCommitSafety(this.#seenCommit + 1, entryTerm, term);
     }
   }
 
   #route(message: Message): void {
     if (!isLocalTarget(message.to)) this.#world.send(message);
-    else (message.type === MessageType.StorageAppend ? this.#appendWork : this.#applyWork).push(message);
+    else (message.type === MessageType.StorageAppend ? this.#appendQueue : this.#applyQueue).push(message);
   }
 
   #respond({ responses }: Message): void {
@@ -215,7 +215,7 @@ export class SimulatedMember {
     this.#appliedTerm = term;
     this.#confState = confState;
     this.#state = decodeState(data!);
-    this.#world.checker.applies(index, this.#state);
+    this.#world.checker.checkStateMachineSafety(index, this.#state);
   }
 
   #apply(entries: readonly Entry[]): void {
@@ -229,7 +229,7 @@ export class SimulatedMember {
       for (const byte of [entry.term, entry.type, ...(entry.data ?? [])]) {
         this.#state = Math.imul(this.#state ^ byte, 16777619) >>> 0;
       }
-      this.#world.checker.applies(entry.index, this.#state);
+      this.#world.checker.checkStateMachineSafety(entry.index, this.#state);
     }
   }
 

@@ -1,5 +1,5 @@
 import type { JsonObject, StoredObject } from "./json-object.ts";
-import { type ObjectStore, Refusal, type Target } from "./object-store.ts";
+import { type ObjectStore, StatusError, type Target } from "./object-store.ts";
 
 const BUDGETS = "policy/v1/poddisruptionbudgets";
 
@@ -14,12 +14,12 @@ export function evict(store: ObjectStore, pod: Target, body: JsonObject): Stored
     .filter(({ selector }) => isSelected(found, selector));
   if (budgets.length > 1) {
     const message = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
-    throw new Refusal(500, "InternalError", message);
+    throw new StatusError(500, "InternalError", message);
   }
   const [budget] = budgets;
-  if (budget && found.metadata.deletionTimestamp === undefined && !mayGo(store, found, budget)) {
+  if (budget && found.metadata.deletionTimestamp === undefined && !canEvict(store, found, budget)) {
     const message = "Cannot evict pod as it would violate the pod's disruption budget.";
-    throw new Refusal(429, "TooManyRequests", message);
+    throw new StatusError(429, "TooManyRequests", message);
   }
   return store.delete(target, deleteOptions?.preconditions ?? {});
 }
@@ -30,7 +30,7 @@ interface BudgetSpec {
   readonly selector: { readonly matchLabels: Readonly<Record<string, string>> };
 }
 
-function mayGo(store: ObjectStore, pod: StoredObject, budget: BudgetSpec): boolean {
+function canEvict(store: ObjectStore, pod: StoredObject, budget: BudgetSpec): boolean {
   const healthy = store
     .list({ resource: "v1/pods", namespace: pod.metadata.namespace })
     .filter((other) => isSelected(other, budget.selector) && isReady(other)).length;

@@ -3,8 +3,8 @@ import type { AddressInfo, Socket } from "node:net";
 import type { JsonObject, StoredObject } from "./json-object.ts";
 import { evict } from "./eviction.ts";
 import type { Writer } from "./managed-fields.ts";
-import { ObjectStore, Refusal, type Change, type Target } from "./object-store.ts";
-import { fitsSelector, requestTarget } from "./request-target.ts";
+import { ObjectStore, StatusError, type Change, type Target } from "./object-store.ts";
+import { matchesLabelSelector, requestTarget } from "./request-target.ts";
 
 /** What is done to objects. */
 export type FakeVerb = "get" | "list" | "watch" | "create" | "update" | "patch" | "apply" | "delete";
@@ -70,7 +70,7 @@ export class FakeKube {
 
   /** Begins to listen; the address. */
   async start(): Promise<string> {
-    this.store.onChange((change) => this.#announce(change));
+    this.store.onChange((change) => this.#broadcast(change));
     await this.up();
     return this.url;
   }
@@ -149,7 +149,7 @@ export class FakeKube {
     const url = new URL(request.url ?? "/", this.url);
     const target = requestTarget(url.pathname);
     const body = await readJson(request);
-    if (!target) return answer(response, 404, status(new Refusal(404, "NotFound", "there is nothing here")));
+    if (!target) return sendJson(response, 404, statusBody(new StatusError(404, "NotFound", "there is nothing here")));
     const call: FakeCall = {
       ...target,
       verb: verbOf(request, url, target),
@@ -158,10 +158,10 @@ export class FakeKube {
       body,
     };
     this.calls.push(call);
-    const fault = this.#faultOf(call);
+    const fault = this.#nextFault(call);
     switch (fault?.kind) {
       case "status":
-        return answerFault(response, fault);
+        return sendFault(response, fault);
       case "reset":
         request.socket.destroy();
         return;
@@ -176,23 +176,29 @@ export class FakeKube {
       case undefined:
     }
     try {
-      this.#act(call, target, request, response, fault?.kind === "lost-answer");
+      this.#execute(call, target, request, response, fault?.kind === "lost-answer");
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      answer(response, error.code, status(error));
+      if (!(error instanceof StatusError)) throw error;
+      sendJson(response, error.code, statusBody(error));
     }
   }
 
-  #act(call: FakeCall, target: Target, request: IncomingMessage, response: ServerResponse, isLost: boolean): void {
+  #execute(
+    call: FakeCall,
+    target: Target,
+    request: IncomingMessage,
+    response: ServerResponse,
+    isResponseLost: boolean,
+  ): void {
     if (this.missing.has(target.resource))
-      throw new Refusal(404, "NotFound", "the server could not find the requested resource");
+      throw new StatusError(404, "NotFound", "the server could not find the requested resource");
     if (call.verb === "watch") return this.#watch(call, target, response);
-    const { code, body } = this.#answerTo(call, target);
-    if (isLost) request.socket.destroy();
-    else answer(response, code, body);
+    const { code, body } = this.#computeResponse(call, target);
+    if (isResponseLost) request.socket.destroy();
+    else sendJson(response, code, body);
   }
 
-  #faultOf(call: FakeCall): Fault | undefined {
+  #nextFault(call: FakeCall): Fault | undefined {
     for (const entry of this.#rules) {
       const fault = entry.times > 0 ? entry.rule(call) : undefined;
       if (!fault) continue;
@@ -202,7 +208,7 @@ export class FakeKube {
     return undefined;
   }
 
-  #answerTo(call: FakeCall, target: Target): { readonly code: number; readonly body: JsonObject } {
+  #computeResponse(call: FakeCall, target: Target): { readonly code: number; readonly body: JsonObject } {
     const { store } = this;
     const manager = call.query.get("fieldManager") ?? call.headers["user-agent"]?.split("/")[0] ?? "unknown";
     const writer: Writer = { manager, isStatus: target.subresource === "status" };
@@ -210,7 +216,7 @@ export class FakeKube {
       case "get":
         return { code: 200, body: store.get(target) };
       case "list":
-        return { code: 200, body: this.#page(call, target) };
+        return { code: 200, body: this.#listPage(call, target) };
       case "create":
         if (target.subresource === "eviction") return { code: 201, body: evict(store, target, call.body) };
         return { code: 201, body: store.create(target, call.body, writer) };
@@ -229,16 +235,16 @@ export class FakeKube {
     }
   }
 
-  #page({ query }: FakeCall, target: Target): JsonObject {
+  #listPage({ query }: FakeCall, target: Target): JsonObject {
     const [version, startText] = (query.get("continue") ?? `${String(this.store.version)}:0`).split(":");
     if (Number(version) < this.store.compacted) {
-      throw new Refusal(410, "Expired", "The provided continue parameter is too old");
+      throw new StatusError(410, "Expired", "The provided continue parameter is too old");
     }
-    const fitting = this.store.list(target).filter((object) => isSelected(object, query.get("labelSelector")));
+    const matching = this.store.list(target).filter((object) => isSelected(object, query.get("labelSelector")));
     const start = Number(startText);
-    const limit = Number(query.get("limit") ?? "0") || fitting.length;
-    const items = fitting.slice(start, start + limit).map(({ apiVersion: _version, kind: _kind, ...item }) => item);
-    const next = start + limit < fitting.length ? { continue: `${String(version)}:${String(start + limit)}` } : {};
+    const limit = Number(query.get("limit") ?? "0") || matching.length;
+    const items = matching.slice(start, start + limit).map(({ apiVersion: _version, kind: _kind, ...item }) => item);
+    const next = start + limit < matching.length ? { continue: `${String(version)}:${String(start + limit)}` } : {};
     return { apiVersion: target.apiVersion, kind: "List", metadata: { resourceVersion: version, ...next }, items };
   }
 
@@ -247,13 +253,13 @@ export class FakeKube {
     response.writeHead(200, { "Content-Type": "application/json" });
     response.flushHeaders();
     if (from < this.store.compacted) {
-      const expired = new Refusal(410, "Expired", `too old resource version: ${String(from)}`);
-      response.end(`${JSON.stringify({ type: "ERROR", object: status(expired) })}\n`);
+      const expired = new StatusError(410, "Expired", `too old resource version: ${String(from)}`);
+      response.end(`${JSON.stringify({ type: "ERROR", object: statusBody(expired) })}\n`);
       return;
     }
     // From a version that is still to come on nothing is said before it has come.
     const watcher: Watcher = { target, from, selector: query.get("labelSelector"), response };
-    for (const change of this.store.since(from)) tell(watcher, change);
+    for (const change of this.store.since(from)) notifyWatcher(watcher, change);
     this.#watchers.add(watcher);
     const timer = setTimeout(() => response.end(), Number(query.get("timeoutSeconds") ?? "1800") * 1000);
     const bookmarks = this.bookmarkMs > 0 ? setInterval(() => this.#bookmark(watcher), this.bookmarkMs) : undefined;
@@ -272,22 +278,25 @@ export class FakeKube {
     send(response, { type: "BOOKMARK", object: { apiVersion: target.apiVersion, kind: "Bookmark", metadata } });
   }
 
-  #announce(change: Change): void {
-    for (const watcher of this.#watchers) tell(watcher, change);
+  #broadcast(change: Change): void {
+    for (const watcher of this.#watchers) notifyWatcher(watcher, change);
   }
 }
 
 /** A watch with a selector sees an object that stops to fit as deleted. */
-function tell({ target, from, selector, response }: Watcher, { resource, type, version, object }: Change): void {
+function notifyWatcher(
+  { target, from, selector, response }: Watcher,
+  { resource, type, version, object }: Change,
+): void {
   if (version <= from) return;
-  const isPlace = target.namespace === undefined || target.namespace === object.metadata.namespace;
-  if (resource !== target.resource || !isPlace) return;
+  const isInNamespace = target.namespace === undefined || target.namespace === object.metadata.namespace;
+  if (resource !== target.resource || !isInNamespace) return;
   if (isSelected(object, selector)) send(response, { type, object });
   else if (type === "MODIFIED") send(response, { type: "DELETED", object });
 }
 
 function isSelected({ metadata }: StoredObject, selector: string | null): boolean {
-  return fitsSelector(metadata.labels ?? {}, selector);
+  return matchesLabelSelector(metadata.labels ?? {}, selector);
 }
 
 function send(response: ServerResponse, event: object): void {
@@ -317,17 +326,17 @@ async function readJson(request: IncomingMessage): Promise<JsonObject> {
   return text === "" ? {} : (JSON.parse(text) as JsonObject);
 }
 
-function answer(response: ServerResponse, code: number, body: JsonObject): void {
+function sendJson(response: ServerResponse, code: number, body: JsonObject): void {
   response.writeHead(code, { "Content-Type": "application/json" }).end(JSON.stringify(body));
 }
 
-function answerFault(response: ServerResponse, fault: Extract<Fault, { kind: "status" }>): void {
+function sendFault(response: ServerResponse, fault: Extract<Fault, { kind: "status" }>): void {
   const { code, reason = "", retryAfterSeconds, body } = fault;
   const headers = retryAfterSeconds === undefined ? {} : { "Retry-After": String(retryAfterSeconds) };
-  const text = body ?? JSON.stringify(status(new Refusal(code, reason, "as the test wants it")));
+  const text = body ?? JSON.stringify(statusBody(new StatusError(code, reason, "as the test wants it")));
   response.writeHead(code, headers).end(text);
 }
 
-function status({ code, reason, message, details }: Refusal): JsonObject {
+function statusBody({ code, reason, message, details }: StatusError): JsonObject {
   return { apiVersion: "v1", kind: "Status", status: "Failure", code, reason, message, details };
 }

@@ -25,7 +25,7 @@ export function leavesOf(object: JsonObject, isStatus: boolean): Map<FieldPath, 
   for (const [name, value] of Object.entries(object)) {
     if (name === "apiVersion" || name === "kind" || (name === "status") !== isStatus) continue;
     if (name !== "metadata") collect(leaves, [name], value);
-    else for (const [field, part] of Object.entries(value as JsonObject)) collectMeta(leaves, field, part);
+    else for (const [field, fieldValue] of Object.entries(value as JsonObject)) collectMeta(leaves, field, fieldValue);
   }
   return leaves;
 }
@@ -43,32 +43,32 @@ export function setLeaf(object: JsonObject, path: FieldPath, value: unknown): vo
 
 /** Takes a leaf away, and what is empty without it. */
 export function removeLeaf(object: JsonObject, path: FieldPath): void {
-  const { parent, last, above } = walk(object, path, false);
+  const { parent, last, parentPath } = walk(object, path, false);
   if (!parent) return;
   if (Array.isArray(parent)) {
-    const at = parent.findIndex((item) => matches(item, last));
-    if (at >= 0) parent.splice(at, 1);
+    const index = parent.findIndex((item) => matches(item, last));
+    if (index >= 0) parent.splice(index, 1);
   } else {
     delete parent[last as string];
   }
-  const isBare = Array.isArray(parent) ? parent.length === 0 : isKeyOnly(parent, above.at(-1));
-  if (above.length > 1 && isBare) removeLeaf(object, JSON.stringify(above));
+  const isEmpty = Array.isArray(parent) ? parent.length === 0 : isKeyOnly(parent, parentPath.at(-1));
+  if (parentPath.length > 1 && isEmpty) removeLeaf(object, JSON.stringify(parentPath));
 }
 
 function collectMeta(leaves: Map<FieldPath, unknown>, field: string, value: unknown): void {
   if (!NOT_OWNED.has(field)) collect(leaves, ["metadata", field], value);
 }
 
-function collect(leaves: Map<FieldPath, unknown>, way: readonly Segment[], value: unknown): void {
-  const key = Array.isArray(value) ? listKeyOf(value, way.at(-1)) : undefined;
+function collect(leaves: Map<FieldPath, unknown>, segments: readonly Segment[], value: unknown): void {
+  const key = Array.isArray(value) ? listKeyOf(value, segments.at(-1)) : undefined;
   if (isObject(value) && Object.keys(value).length > 0) {
-    for (const [name, part] of Object.entries(value)) collect(leaves, [...way, name], part);
+    for (const [name, fieldValue] of Object.entries(value)) collect(leaves, [...segments, name], fieldValue);
   } else if (Array.isArray(value) && key === "") {
-    for (const item of value) leaves.set(JSON.stringify([...way, { "": item as unknown }]), item);
+    for (const item of value) leaves.set(JSON.stringify([...segments, { "": item as unknown }]), item);
   } else if (Array.isArray(value) && key !== undefined) {
-    for (const item of value as JsonObject[]) collect(leaves, [...way, { [key]: item[key] }], item);
+    for (const item of value as JsonObject[]) collect(leaves, [...segments, { [key]: item[key] }], item);
   } else {
-    leaves.set(JSON.stringify(way), value);
+    leaves.set(JSON.stringify(segments), value);
   }
 }
 
@@ -82,26 +82,30 @@ function listKeyOf(list: readonly unknown[], name: Segment | undefined): string 
 function walk(
   object: JsonObject,
   path: FieldPath,
-  isMaking: boolean,
-): { readonly parent: JsonObject | unknown[] | undefined; readonly last: Segment; readonly above: readonly Segment[] } {
-  const way = JSON.parse(path) as Segment[];
-  const above = way.slice(0, -1);
-  const last = way.at(-1)!;
-  let at: unknown = object;
-  for (const [index, segment] of above.entries()) {
-    at = into(at, segment, isMaking ? emptyFor(way[index + 1]!) : undefined);
-    if (at === undefined) return { parent: undefined, last, above };
+  shouldCreate: boolean,
+): {
+  readonly parent: JsonObject | unknown[] | undefined;
+  readonly last: Segment;
+  readonly parentPath: readonly Segment[];
+} {
+  const segments = JSON.parse(path) as Segment[];
+  const parentPath = segments.slice(0, -1);
+  const last = segments.at(-1)!;
+  let current: unknown = object;
+  for (const [index, segment] of parentPath.entries()) {
+    current = descend(current, segment, shouldCreate ? emptyFor(segments[index + 1]!) : undefined);
+    if (current === undefined) return { parent: undefined, last, parentPath };
   }
-  return { parent: at as JsonObject | unknown[], last, above };
+  return { parent: current as JsonObject | unknown[], last, parentPath };
 }
 
-function into(parent: unknown, segment: Segment, empty: unknown): unknown {
+function descend(parent: unknown, segment: Segment, empty: unknown): unknown {
   if (Array.isArray(parent)) {
     const found: unknown = parent.find((item) => matches(item, segment));
     if (found !== undefined || empty === undefined) return found;
-    const made = { ...(segment as JsonObject), ...(empty as JsonObject) };
-    parent.push(made);
-    return made;
+    const created = { ...(segment as JsonObject), ...(empty as JsonObject) };
+    parent.push(created);
+    return created;
   }
   const fields = parent as JsonObject;
   if (fields[segment as string] === undefined && empty !== undefined) fields[segment as string] = empty;

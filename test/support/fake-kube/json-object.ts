@@ -40,7 +40,7 @@ export function isObject(value: unknown): value is JsonObject {
 /** Whether two JSON values say the same. */
 export function isEqual(left: unknown, right: unknown): boolean {
   if (Array.isArray(left) && Array.isArray(right)) {
-    return left.length === right.length && left.every((item, at) => isEqual(item, right[at]));
+    return left.length === right.length && left.every((item, index) => isEqual(item, right[index]));
   }
   if (!isObject(left) || !isObject(right)) return left === right;
   const names = new Set([...Object.keys(left), ...Object.keys(right)]);

@@ -12,7 +12,7 @@ export class KubeHarness {
   readonly clock = new ManualClock();
   readonly #clients: KubeClient[] = [];
   /** Requests that clients have begun and that have neither been answered nor failed. */
-  #open = 0;
+  #pendingRequests = 0;
 
   static async start(): Promise<KubeHarness> {
     const harness = new KubeHarness();
@@ -25,7 +25,7 @@ export class KubeHarness {
       server: this.kube.url,
       namespace: "operator",
       credentials: async () => {
-        this.#open++;
+        this.#pendingRequests++;
         return { headers: {}, tls: {} };
       },
     };
@@ -40,7 +40,7 @@ export class KubeHarness {
       userAgent: "test/1",
       ...options,
       observe: (call) => {
-        this.#open--;
+        this.#pendingRequests--;
         options.observe?.(call);
       },
     });
@@ -51,10 +51,10 @@ export class KubeHarness {
   /** Lets time pass until a promise is settled; as much as it takes. */
   async pass<T>(promise: Promise<T>, stepMs = 50): Promise<T> {
     const state = { isSettled: false };
-    const settled = (): void => {
+    const onSettled = (): void => {
       state.isSettled = true;
     };
-    promise.then(settled, settled);
+    promise.then(onSettled, onSettled);
     // The network is real: give it its time between two steps of the clock.
     await sleep(5);
     while (!state.isSettled) {
@@ -65,14 +65,14 @@ export class KubeHarness {
   }
 
   /** Waits for what the network brings, while the clock stands. */
-  async until(what: string, condition: () => boolean): Promise<void> {
-    await waitUntil(what, () => (condition() ? true : undefined), { timeoutMs: 10_000, everyMs: 1 });
+  async until(description: string, condition: () => boolean): Promise<void> {
+    await waitUntil(description, () => (condition() ? true : undefined), { timeoutMs: 10_000, everyMs: 1 });
   }
 
   /** Lets time pass until something has happened. */
-  async untilInTime(what: string, condition: () => boolean, stepMs = 50): Promise<void> {
+  async untilInTime(description: string, condition: () => boolean, stepMs = 50): Promise<void> {
     await waitUntil(
-      what,
+      description,
       () => {
         if (condition()) return true;
         this.clock.advance(stepMs);
@@ -91,8 +91,8 @@ export class KubeHarness {
   async answered(): Promise<void> {
     do {
       // What follows from an answer may be the next request.
-      for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
-    } while (this.#open > this.kube.hanging);
+      for (let iteration = 0; iteration < 5; iteration++) await new Promise((resolve) => setImmediate(resolve));
+    } while (this.#pendingRequests > this.kube.hanging);
   }
 
   async stop(): Promise<void> {

@@ -13,43 +13,52 @@ export interface Writer {
  */
 export function applyFields(live: StoredObject, applied: JsonObject, { manager, isStatus }: Writer): StoredObject {
   const after = structuredClone(live);
-  const wanted = leavesOf(applied, isStatus);
+  const appliedLeaves = leavesOf(applied, isStatus);
   const entries = after.metadata.managedFields ?? [];
   const others = entries.filter((entry) => !isEntry(entry, manager, "Apply", isStatus));
-  const own = entries.find((entry) => isEntry(entry, manager, "Apply", isStatus));
-  for (const path of Object.keys(own?.fieldsV1 ?? {})) {
-    if (!wanted.has(path) && !others.some(({ fieldsV1 }) => path in fieldsV1)) removeLeaf(after, path);
+  const ownEntry = entries.find((entry) => isEntry(entry, manager, "Apply", isStatus));
+  for (const path of Object.keys(ownEntry?.fieldsV1 ?? {})) {
+    if (!appliedLeaves.has(path) && !others.some(({ fieldsV1 }) => path in fieldsV1)) removeLeaf(after, path);
   }
-  const known = leavesOf(after, isStatus);
-  for (const [path, value] of wanted) {
-    if (known.has(path) && isEqual(known.get(path), value)) continue;
+  const currentLeaves = leavesOf(after, isStatus);
+  for (const [path, value] of appliedLeaves) {
+    if (currentLeaves.has(path) && isEqual(currentLeaves.get(path), value)) continue;
     for (const { fieldsV1 } of others) delete fieldsV1[path];
     setLeaf(after, path, value);
   }
-  setEntries(after, [...others, entryOf(manager, "Apply", isStatus, [...wanted.keys()])]);
+  setEntries(after, [...others, createEntry(manager, "Apply", isStatus, [...appliedLeaves.keys()])]);
   return after;
 }
 
 /** Any other write: what it changes is the writer's from now on and nobody else's. */
-export function ownChanges(before: StoredObject | undefined, after: StoredObject, { manager, isStatus }: Writer): void {
-  const was = before ? leavesOf(before, isStatus) : new Map<FieldPath, unknown>();
-  const is = leavesOf(after, isStatus);
-  const changed = [...is].filter(([path, value]) => !was.has(path) || !isEqual(was.get(path), value));
-  const removed = [...was.keys()].filter((path) => !is.has(path));
+export function takeOwnershipOfChanges(
+  before: StoredObject | undefined,
+  after: StoredObject,
+  { manager, isStatus }: Writer,
+): void {
+  const leavesBefore = before ? leavesOf(before, isStatus) : new Map<FieldPath, unknown>();
+  const leavesAfter = leavesOf(after, isStatus);
+  const changed = [...leavesAfter].filter(
+    ([path, value]) => !leavesBefore.has(path) || !isEqual(leavesBefore.get(path), value),
+  );
+  const removed = [...leavesBefore.keys()].filter((path) => !leavesAfter.has(path));
   const entries = structuredClone(before?.metadata.managedFields ?? []);
   for (const { fieldsV1 } of entries) {
     for (const path of [...changed.map(([changedPath]) => changedPath), ...removed]) delete fieldsV1[path];
   }
-  const own = entries.find((entry) => isEntry(entry, manager, "Update", isStatus));
-  const paths = [...Object.keys(own?.fieldsV1 ?? {}), ...changed.map(([path]) => path)];
-  setEntries(after, [...entries.filter((entry) => entry !== own), entryOf(manager, "Update", isStatus, paths)]);
+  const ownEntry = entries.find((entry) => isEntry(entry, manager, "Update", isStatus));
+  const paths = [...Object.keys(ownEntry?.fieldsV1 ?? {}), ...changed.map(([path]) => path)];
+  setEntries(after, [
+    ...entries.filter((entry) => entry !== ownEntry),
+    createEntry(manager, "Update", isStatus, paths),
+  ]);
 }
 
 function setEntries(object: StoredObject, entries: readonly ManagedEntry[]): void {
   object.metadata.managedFields = entries.filter(({ fieldsV1 }) => Object.keys(fieldsV1).length > 0);
 }
 
-function entryOf(
+function createEntry(
   manager: string,
   operation: ManagedEntry["operation"],
   isStatus: boolean,

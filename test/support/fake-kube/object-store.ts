@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { isEqual, isObject, type JsonObject, type StoredObject } from "./json-object.ts";
-import { applyFields, ownChanges, type Writer } from "./managed-fields.ts";
+import { applyFields, takeOwnershipOfChanges, type Writer } from "./managed-fields.ts";
 
 /** Which objects a request is about. */
 export interface Target {
@@ -21,7 +21,7 @@ export interface Change {
 }
 
 /** What the API server answers instead of doing it. */
-export class Refusal extends Error {
+export class StatusError extends Error {
   readonly code: number;
   readonly reason: string;
   readonly details: JsonObject;
@@ -85,7 +85,7 @@ export class ObjectStore {
 
   get(target: Target): StoredObject {
     const found = this.find(target);
-    if (!found) throw new Refusal(404, "NotFound", `${target.resource} "${target.name ?? ""}" not found`);
+    if (!found) throw new StatusError(404, "NotFound", `${target.resource} "${target.name ?? ""}" not found`);
     return found;
   }
 
@@ -97,16 +97,16 @@ export class ObjectStore {
   }
 
   create(target: Target, body: JsonObject, writer: Writer): StoredObject {
-    const object = this.#fresh(target, body);
-    ownChanges(undefined, object, writer);
-    return this.#keep(target.resource, "ADDED", object);
+    const object = this.#newObject(target, body);
+    takeOwnershipOfChanges(undefined, object, writer);
+    return this.#save(target.resource, "ADDED", object);
   }
 
   update(target: Target, body: JsonObject, writer: Writer): StoredObject {
     const before = this.get(target);
     this.#checkPreconditions(before, (body["metadata"] ?? {}) as JsonObject);
-    const after = merged(before, structuredClone(body), writer.isStatus);
-    ownChanges(before, after, writer);
+    const after = mergeWrite(before, structuredClone(body), writer.isStatus);
+    takeOwnershipOfChanges(before, after, writer);
     return this.#replace(target.resource, before, after);
   }
 
@@ -114,8 +114,8 @@ export class ObjectStore {
     const before = this.get(target);
     this.#checkPreconditions(before, (patch["metadata"] ?? {}) as JsonObject);
     const patched = patchValue(before, patch) as JsonObject;
-    const after = merged(before, patched, writer.isStatus);
-    ownChanges(before, after, writer);
+    const after = mergeWrite(before, patched, writer.isStatus);
+    takeOwnershipOfChanges(before, after, writer);
     return this.#replace(target.resource, before, after);
   }
 
@@ -127,8 +127,8 @@ export class ObjectStore {
     const before = this.find(target);
     if (!before) {
       const { apiVersion, kind, metadata } = applied;
-      const bare = this.#fresh(target, { apiVersion, kind, metadata: { name: (metadata as JsonObject)["name"] } });
-      return { object: this.#keep(target.resource, "ADDED", applyFields(bare, applied, writer)), isNew: true };
+      const bare = this.#newObject(target, { apiVersion, kind, metadata: { name: (metadata as JsonObject)["name"] } });
+      return { object: this.#save(target.resource, "ADDED", applyFields(bare, applied, writer)), isNew: true };
     }
     this.#checkPreconditions(before, (applied["metadata"] ?? {}) as JsonObject);
     return { object: this.#replace(target.resource, before, applyFields(before, applied, writer)), isNew: false };
@@ -142,14 +142,14 @@ export class ObjectStore {
     const after = structuredClone(before);
     after.metadata.deletionTimestamp = new Date().toISOString();
     after.metadata.generation++;
-    return this.#keep(target.resource, "MODIFIED", after);
+    return this.#save(target.resource, "MODIFIED", after);
   }
 
   #checkPreconditions({ metadata }: StoredObject, { uid, resourceVersion }: JsonObject): void {
-    const isOther = uid !== undefined && uid !== metadata.uid;
-    const isOld = resourceVersion !== undefined && resourceVersion !== metadata.resourceVersion;
-    if (!isOther && !isOld) return;
-    throw new Refusal(
+    const isUidMismatch = uid !== undefined && uid !== metadata.uid;
+    const isStale = resourceVersion !== undefined && resourceVersion !== metadata.resourceVersion;
+    if (!isUidMismatch && !isStale) return;
+    throw new StatusError(
       409,
       "Conflict",
       `"${metadata.name}": the object has been modified; please apply your changes again`,
@@ -159,16 +159,17 @@ export class ObjectStore {
   #replace(resource: string, before: StoredObject, after: StoredObject): StoredObject {
     if (isEqual(before, after)) return before;
     if (!isEqual(contentOf(before), contentOf(after))) after.metadata.generation = before.metadata.generation + 1;
-    const isLeft = after.metadata.deletionTimestamp !== undefined && (after.metadata.finalizers ?? []).length === 0;
-    return isLeft ? this.#remove(resource, after) : this.#keep(resource, "MODIFIED", after);
+    const isFinalized =
+      after.metadata.deletionTimestamp !== undefined && (after.metadata.finalizers ?? []).length === 0;
+    return isFinalized ? this.#remove(resource, after) : this.#save(resource, "MODIFIED", after);
   }
 
-  #fresh(target: Target, { status: _status, metadata, ...content }: JsonObject): StoredObject {
+  #newObject(target: Target, { status: _status, metadata, ...content }: JsonObject): StoredObject {
     const meta = (metadata ?? {}) as JsonObject;
     const name = (meta["name"] as string | undefined) ?? target.name ?? "";
-    if (name === "") throw new Refusal(422, "Invalid", "metadata.name: Required value");
+    if (name === "") throw new StatusError(422, "Invalid", "metadata.name: Required value");
     if (this.find({ ...target, name })) {
-      throw new Refusal(409, "AlreadyExists", `${target.resource} "${name}" already exists`);
+      throw new StatusError(409, "AlreadyExists", `${target.resource} "${name}" already exists`);
     }
     return {
       ...structuredClone(content),
@@ -184,22 +185,22 @@ export class ObjectStore {
     } as unknown as StoredObject;
   }
 
-  #keep(resource: string, type: "ADDED" | "MODIFIED", object: StoredObject): StoredObject {
+  #save(resource: string, type: "ADDED" | "MODIFIED", object: StoredObject): StoredObject {
     const { namespace = "", name } = object.metadata;
-    const kept = this.#tell(resource, type, object);
-    this.#objects.set(keyOf(resource, namespace, name), kept);
-    return kept;
+    const saved = this.#recordChange(resource, type, object);
+    this.#objects.set(keyOf(resource, namespace, name), saved);
+    return saved;
   }
 
   #remove(resource: string, object: StoredObject): StoredObject {
     const { namespace = "", name, uid } = object.metadata;
     this.#objects.delete(keyOf(resource, namespace, name));
-    const removed = this.#tell(resource, "DELETED", object);
-    this.#collect(uid);
+    const removed = this.#recordChange(resource, "DELETED", object);
+    this.#collectGarbage(uid);
     return removed;
   }
 
-  #tell(resource: string, type: Change["type"], object: StoredObject): StoredObject {
+  #recordChange(resource: string, type: Change["type"], object: StoredObject): StoredObject {
     const version = ++this.#version;
     const copy = structuredClone(object);
     copy.metadata.resourceVersion = String(version);
@@ -210,7 +211,7 @@ export class ObjectStore {
   }
 
   /** The garbage collector: what was owned by it alone goes after it. */
-  #collect(uid: string): void {
+  #collectGarbage(uid: string): void {
     for (const [key, object] of this.#objects) {
       const owners = object.metadata.ownerReferences ?? [];
       if (owners.length === 0 || !owners.every((owner) => owner.uid === uid)) continue;
@@ -230,14 +231,18 @@ function contentOf({ metadata: _metadata, status: _status, ...content }: StoredO
 }
 
 /** The part of a write that counts: of a status write the status, of any other all but the status. */
-function merged(before: StoredObject, given: JsonObject, isStatus: boolean): StoredObject {
-  if (isStatus) return { ...structuredClone(before), status: given["status"] };
-  const { status: _status, metadata, ...content } = given;
+function mergeWrite(before: StoredObject, incoming: JsonObject, isStatus: boolean): StoredObject {
+  if (isStatus) return { ...structuredClone(before), status: incoming["status"] };
+  const { status: _status, metadata, ...content } = incoming;
   const { uid, resourceVersion, generation, deletionTimestamp, creationTimestamp, managedFields } = before.metadata;
-  const kept = { uid, resourceVersion, generation, creationTimestamp, managedFields };
+  const serverFields = { uid, resourceVersion, generation, creationTimestamp, managedFields };
   return {
     ...content,
-    metadata: { ...(metadata as JsonObject), ...kept, ...(deletionTimestamp !== undefined && { deletionTimestamp }) },
+    metadata: {
+      ...(metadata as JsonObject),
+      ...serverFields,
+      ...(deletionTimestamp !== undefined && { deletionTimestamp }),
+    },
     ...(before["status"] !== undefined && { status: before["status"] }),
   } as unknown as StoredObject;
 }

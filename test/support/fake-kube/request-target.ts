@@ -18,7 +18,7 @@ export function requestTarget(path: string): Target | undefined {
 }
 
 /** Whether labels fit a selector of equalities and existences. */
-export function fitsSelector(labels: Readonly<Record<string, string>>, selector: string | null): boolean {
+export function matchesLabelSelector(labels: Readonly<Record<string, string>>, selector: string | null): boolean {
   return (selector ?? "")
     .split(",")
     .filter((term) => term !== "")

@@ -15,14 +15,14 @@ import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
-let m: TestMachine;
+let member: TestMachine;
 let node: Node;
 let logins: Logins;
 let proposed: Command[];
 
 /** alice may read `a`; auth is on. */
 beforeEach(() => {
-  m = new TestMachine();
+  member = new TestMachine();
   proposed = [];
   logins = new Logins({ clock: new ManualClock(), applied: new AppliedIndex(100), ttlMs: 300_000, timeoutMs: 7000 });
   for (const request of [
@@ -35,10 +35,10 @@ beforeEach(() => {
     { authUserGrantRole: { user: "alice", role: "reader" } },
     { authEnable: {} },
   ]) {
-    m.apply(request);
+    member.apply(request);
   }
   node = {
-    machine: m.machine,
+    machine: member.machine,
     logins,
     logger: silentLogger,
     clusterId: 1n,
@@ -46,10 +46,10 @@ beforeEach(() => {
     raftStatus: { term: 3 },
     linearizable: async () => undefined,
     checkQuota: () => undefined,
-    resolve: (deferred: Parameters<TestMachine["resolve"]>[0]) => m.resolve(deferred),
+    resolve: (deferred: Parameters<TestMachine["resolve"]>[0]) => member.resolve(deferred),
     propose: async (command: Command) => {
       proposed.push(command);
-      const outcome = m.apply(command);
+      const outcome = member.apply(command);
       for (const fact of outcome.facts) if (fact.kind === "logged-in") logins.add(fact.username, fact.token);
       return outcome;
     },
@@ -82,20 +82,20 @@ const signer = (claims: TokenClaims, canSign = true): TokenScheme => ({
   },
 });
 
-const now = (username: string): Caller => ({ username, revision: m.machine.auth.revision });
+const currentCaller = (username: string): Caller => ({ username, revision: member.machine.auth.revision });
 
 /** Passes for who may read `a`. */
 function checkRead(caller: Caller): void {
-  m.machine.auth.rights.checkRead(caller, { key: bytes("a"), rangeEnd: bytes("") });
+  member.machine.auth.rights.checkRead(caller, { key: bytes("a"), rangeEnd: bytes("") });
 }
 
 /** Takes a password for right if it is `right`; `onMatch` happens while it looks. */
 function loginAs(name: string, password: string, tokens?: TokenScheme, onMatch: () => void = () => undefined) {
   const hasher = {
     hash: async () => "",
-    matches: async (given: string, hash: string) => {
+    matches: async (candidate: string, hash: string) => {
       onMatch();
-      return given === "right" && hash === "hash of alice";
+      return candidate === "right" && hash === "hash of alice";
     },
   };
   const options = { node, access: accessWith(tokens), hasher, newPrefix: () => "prefix" };
@@ -106,15 +106,15 @@ describe("who calls", () => {
   test("is told by the first of several tokens, which arrive joined", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();
-    expect(await access.caller(callWith({ token: "abc.1, abc.1" }))).toEqual(now("alice"));
+    expect(await access.caller(callWith({ token: "abc.1, abc.1" }))).toEqual(currentCaller("alice"));
   });
 
   test("is told by a simple token, in either place, at the present revision", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();
-    expect(await access.caller(callWith({ token: "abc.1" }))).toEqual(now("alice"));
-    expect(await access.caller(callWith({ authorization: "abc.1" }))).toEqual(now("alice"));
-    expect(await access.caller(callWith({ authorization: "Bearer abc.1" }))).toEqual(now("alice"));
+    expect(await access.caller(callWith({ token: "abc.1" }))).toEqual(currentCaller("alice"));
+    expect(await access.caller(callWith({ authorization: "abc.1" }))).toEqual(currentCaller("alice"));
+    expect(await access.caller(callWith({ authorization: "Bearer abc.1" }))).toEqual(currentCaller("alice"));
     await expect(access.caller(callWith({ token: "", authorization: "abc.1" }))).rejects.toMatchObject({
       fault: "invalid-auth-token",
     });
@@ -128,22 +128,26 @@ describe("who calls", () => {
 
   test("is told by a certificate where those are trusted, unless a proxy shows it or there is a token", async () => {
     const certified = callWith({}, "certificate");
-    expect(await accessWith(undefined, true).caller(certified)).toEqual(now("certificate"));
+    expect(await accessWith(undefined, true).caller(certified)).toEqual(currentCaller("certificate"));
     expect(await accessWith(undefined, false).caller(certified)).toBe(ANONYMOUS_CALLER);
     expect(await accessWith(undefined, true).caller(callWith({ "grpcgateway-accept": "x" }, "certificate"))).toBe(
       ANONYMOUS_CALLER,
     );
     logins.add("alice", "abc.1");
-    expect(await accessWith(undefined, true).caller(callWith({ token: "abc.1" }, "certificate"))).toEqual(now("alice"));
+    expect(await accessWith(undefined, true).caller(callWith({ token: "abc.1" }, "certificate"))).toEqual(
+      currentCaller("alice"),
+    );
   });
 
   test("no token is good where none are given out", async () => {
-    const none = accessWith({ kind: "none" });
-    await expect(none.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({ fault: "invalid-auth-token" });
+    const withoutTokens = accessWith({ kind: "none" });
+    await expect(withoutTokens.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({
+      fault: "invalid-auth-token",
+    });
   });
 
   test("does not matter while auth is off", async () => {
-    m.machine.auth.disable();
+    member.machine.auth.disable();
     const access = accessWith();
     expect(await access.caller(callWith({ token: "nonsense" }))).toBe(ANONYMOUS_CALLER);
     await expect(access.requireCaller(callWith({}))).resolves.toBe(ANONYMOUS_CALLER);
@@ -157,7 +161,7 @@ describe("what is asked for", () => {
     logins.add("alice", "a.1");
     logins.add("root", "r.1");
     await expect(access.requireCaller(callWith({}))).rejects.toMatchObject({ fault: "user-empty" });
-    await expect(access.requireCaller(callWith({ token: "a.1" }))).resolves.toEqual(now("alice"));
+    await expect(access.requireCaller(callWith({ token: "a.1" }))).resolves.toEqual(currentCaller("alice"));
     await expect(access.requireAdmin(callWith({}))).rejects.toMatchObject({ fault: "user-empty" });
     await expect(access.requireAdmin(callWith({ token: "a.1" }))).rejects.toMatchObject({ fault: "permission-denied" });
     await expect(access.requireAdmin(callWith({ token: "r.1" }))).resolves.toBe(undefined);
@@ -169,7 +173,7 @@ describe("what is asked for", () => {
     const call = callWith({ token: "a.1" });
     expect(await access.authorizedRead(call, checkRead, () => "read")).toBe("read");
     const changing = access.authorizedRead(call, checkRead, () => {
-      m.machine.auth.addRole("new");
+      member.machine.auth.addRole("new");
       return "read";
     });
     await expect(changing).rejects.toMatchObject({ fault: "auth-old-revision" });
@@ -202,14 +206,14 @@ describe("what is asked for", () => {
 describe("a login", () => {
   test("gives a simple token that is known from then on", async () => {
     const { token, header } = await loginAs("alice", "right");
-    expect(token).toBe(`prefix.${m.machine.consistentIndex}`);
+    expect(token).toBe(`prefix.${member.machine.consistentIndex}`);
     expect(header?.memberId).toBe(2n);
-    expect(await accessWith().caller(callWith({ token }))).toEqual(now("alice"));
+    expect(await accessWith().caller(callWith({ token }))).toEqual(currentCaller("alice"));
   });
 
   test("gives a signed token for the revision at which the password was right", async () => {
     const { token } = await loginAs("alice", "right", signer({ username: "", revision: 0 }));
-    expect(token).toBe(`signed alice ${m.machine.auth.revision}`);
+    expect(token).toBe(`signed alice ${member.machine.auth.revision}`);
   });
 
   test.each([
@@ -224,22 +228,22 @@ describe("a login", () => {
     await expect(loginAs("alice", "right", { kind: "none" })).rejects.toMatchObject({ fault: "auth-failed" });
     const verifyOnly = signer({ username: "", revision: 0 }, false);
     await expect(loginAs("alice", "right", verifyOnly)).rejects.toThrow("token signing attempted with verify-only key");
-    m.machine.auth.disable();
+    member.machine.auth.disable();
     await expect(loginAs("alice", "right")).rejects.toMatchObject({ fault: "auth-not-enabled" });
   });
 
   test("looks at the password again if users or roles change meanwhile, and gives up some time", async () => {
-    let looks = 0;
+    let checks = 0;
     const changeOnce = (): void => {
-      if (looks++ === 0) m.machine.auth.addRole("new");
+      if (checks++ === 0) member.machine.auth.addRole("new");
     };
     await loginAs("alice", "right", undefined, changeOnce);
-    expect(looks).toBe(2);
-    const changeAlways = (): void => m.machine.auth.addRole(`role ${String(looks++)}`);
+    expect(checks).toBe(2);
+    const changeAlways = (): void => member.machine.auth.addRole(`role ${String(checks++)}`);
     await expect(loginAs("alice", "right", undefined, changeAlways)).rejects.toMatchObject({
       fault: "auth-old-revision",
     });
-    expect(looks).toBe(12);
+    expect(checks).toBe(12);
   });
 
   test("brings no password into the log", async () => {

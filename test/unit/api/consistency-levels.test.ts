@@ -10,21 +10,21 @@ import { ManualClock } from "../../support/manual-clock.ts";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 /** Which gate a call came to first; there it ends. */
-class Stopped extends DomainError {
-  readonly gate: ConsistencyLevel;
+class StoppedAtLevel extends DomainError {
+  readonly level: ConsistencyLevel;
 
-  constructor(gate: ConsistencyLevel) {
+  constructor(level: ConsistencyLevel) {
     super("no-leader");
-    this.gate = gate;
+    this.level = level;
   }
 }
 
 /** Rejects whatever it is asked for. */
-const stopAt = (gate: ConsistencyLevel): object =>
-  new Proxy({}, { get: () => () => Promise.reject(new Stopped(gate)) });
+const stopAt = (level: ConsistencyLevel): object =>
+  new Proxy({}, { get: () => () => Promise.reject(new StoppedAtLevel(level)) });
 
 /** A member on which every gate is shut. */
-function shutNode(): Node {
+function rejectingNode(): Node {
   const { machine } = new TestMachine();
   return {
     machine,
@@ -37,8 +37,8 @@ function shutNode(): Node {
     raftStatus: { leader: 1n, term: 2, commitIndex: 3, appliedIndex: 3 },
     leadership: { leader: 1n },
     checkQuota: () => undefined,
-    linearizable: () => Promise.reject(new Stopped("linearizable")),
-    propose: () => Promise.reject(new Stopped("log")),
+    linearizable: () => Promise.reject(new StoppedAtLevel("linearizable")),
+    propose: () => Promise.reject(new StoppedAtLevel("log")),
     leases: stopAt("leader"),
     members: { list: () => machine.membership.members, ...memberChanges() },
     hash: () => Promise.resolve(1),
@@ -49,20 +49,20 @@ function shutNode(): Node {
   } as unknown as Node;
 }
 
-const refuseChange = (): Promise<never> => Promise.reject(new Stopped("log"));
+const rejectChange = (): Promise<never> => Promise.reject(new StoppedAtLevel("log"));
 
 function memberChanges(): Readonly<Record<string, () => Promise<never>>> {
   return {
-    add: refuseChange,
-    remove: refuseChange,
-    update: refuseChange,
-    promote: refuseChange,
-    replace: refuseChange,
+    add: rejectChange,
+    remove: rejectChange,
+    update: rejectChange,
+    promote: rejectChange,
+    replace: rejectChange,
   };
 }
 
 const methods = clientServices(
-  shutNode(),
+  rejectingNode(),
   { maxTxnOps: 128, watchFragmentBytes: 1, watchProgressIntervalMs: 1, stopsOnDefragment: false },
   { hasher: { hash: () => Promise.resolve("") } as never, tokens: { kind: "simple" }, trustsCertificates: false },
 );
@@ -84,13 +84,13 @@ const requests: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   "/etcdserverpb.Maintenance/Downgrade": { action: 2 },
 };
 
-async function gateOf(method: BoundMethod): Promise<ConsistencyLevel | undefined> {
+async function observedLevel(method: BoundMethod): Promise<ConsistencyLevel | undefined> {
   if (method.kind !== "unary") return undefined;
   try {
     await method.handle(create(method.input, requests[method.path] ?? {}), call);
     return "own-state";
   } catch (error) {
-    if (error instanceof Stopped) return error.gate;
+    if (error instanceof StoppedAtLevel) return error.level;
     throw error;
   }
 }
@@ -104,10 +104,10 @@ describe("the table of gates", () => {
   test.each(unary.map((method) => [method.path, method] as const))(
     "%s waits for what it says",
     async (path, method) => {
-      const gate = consistencyLevels[path as keyof typeof consistencyLevels];
+      const level = consistencyLevels[path as keyof typeof consistencyLevels];
       const request = create(method.input, requests[path] ?? {});
-      expect(await gateOf(method)).toBe(
-        typeof gate === "function" ? gate(request as never, DEFAULT_COMPATIBILITY) : gate,
+      expect(await observedLevel(method)).toBe(
+        typeof level === "function" ? level(request as never, DEFAULT_COMPATIBILITY) : level,
       );
     },
   );

@@ -8,16 +8,16 @@ import { ManualClock } from "../../support/manual-clock.ts";
 const ELECTION_MS = 1000;
 
 /** A stream whose client never says anything after its first request, and its handler's way through it. */
-function stream(handle: (call: StreamCall<unknown, unknown>) => Promise<void>) {
+function openStream(handle: (call: StreamCall<unknown, unknown>) => Promise<void>) {
   const clock = new ManualClock();
   const leadership = new Leadership();
   leadership.update(1n, false, clock.nowMs);
   const node = { clock, leadership, config: { tickMs: 100, electionTicks: 10 } } as unknown as LeaderSource;
   const [method] = requireLeader(node, [{ kind: "bidi_streaming", handle } as unknown as BoundMethod]);
-  const silence = new Promise<never>(() => undefined);
+  const neverSettles = new Promise<never>(() => undefined);
   async function* requests(): AsyncGenerator<unknown> {
     yield "first";
-    await silence;
+    await neverSettles;
   }
   const call = {
     isCancelled: false,
@@ -26,70 +26,70 @@ function stream(handle: (call: StreamCall<unknown, unknown>) => Promise<void>) {
     peerCommonName: () => undefined,
     onCancelled: () => undefined,
     send: () => true,
-    drained: () => silence,
+    drained: () => neverSettles,
   } as unknown as StreamCall<unknown, unknown>;
   if (method?.kind !== "bidi_streaming") throw new Error("a stream stays one");
-  const lose = (): void => leadership.update(0n, false, clock.nowMs);
-  return { clock, leadership, lose, ended: method.handle(call) };
+  const loseLeader = (): void => leadership.update(0n, false, clock.nowMs);
+  return { clock, leadership, loseLeader, ended: method.handle(call) };
 }
 
 test("a stream that asked for a leader ends three elections after it was lost, and its handler with it", async () => {
-  const seen: unknown[] = [];
+  const observed: unknown[] = [];
   let isCancelled = false;
-  const { clock, lose, ended } = stream(async (call) => {
+  const { clock, loseLeader, ended } = openStream(async (call) => {
     call.onCancelled(() => {
       isCancelled = true;
     });
-    for await (const request of call.requests) seen.push(request);
-    seen.push("end");
+    for await (const request of call.requests) observed.push(request);
+    observed.push("end");
     await call.drained();
-    seen.push(call.isCancelled, call.send("too late"));
+    observed.push(call.isCancelled, call.send("too late"));
   });
   let outcome: unknown = "runs";
   void ended.catch((error: unknown) => {
     outcome = error;
   });
-  await turns();
-  lose();
+  await flushEventLoop();
+  loseLeader();
   clock.advance(2 * ELECTION_MS);
-  await turns();
-  expect([outcome, isCancelled, seen]).toEqual(["runs", false, ["first"]]);
+  await flushEventLoop();
+  expect([outcome, isCancelled, observed]).toEqual(["runs", false, ["first"]]);
   clock.advance(2 * ELECTION_MS);
-  await turns();
+  await flushEventLoop();
   expect(outcome).toMatchObject({ fault: "no-leader" });
   expect(isCancelled).toBe(true);
-  expect(seen).toEqual(["first", "end", true, true]);
+  expect(observed).toEqual(["first", "end", true, true]);
 });
 
 test("a leader that comes back in time saves the stream", async () => {
-  const { clock, leadership, lose, ended } = stream(async (call) => {
+  const { clock, leadership, loseLeader, ended } = openStream(async (call) => {
     for await (const request of call.requests) void request;
   });
   let hasEnded = false;
   void ended.catch(() => {
     hasEnded = true;
   });
-  lose();
+  loseLeader();
   clock.advance(2 * ELECTION_MS);
   leadership.update(2n, false, clock.nowMs);
   clock.advance(10 * ELECTION_MS);
-  await turns();
+  await flushEventLoop();
   expect(hasEnded).toBe(false);
 });
 
 test("a stream that has ended looks for no leader any more", async () => {
   let isCancelled = false;
-  const { clock, lose, ended } = stream(async (call) => {
+  const { clock, loseLeader, ended } = openStream(async (call) => {
     call.onCancelled(() => {
       isCancelled = true;
     });
   });
   await ended;
-  lose();
+  loseLeader();
   clock.advance(10 * ELECTION_MS);
   expect(isCancelled).toBe(false);
 });
 
-async function turns(): Promise<void> {
-  for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+async function flushEventLoop(): Promise<void> {
+  for (let iteration = 0; iteration < 5; iteration++) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -9,24 +9,26 @@ import {
 
 const header = create(ResponseHeaderSchema, { clusterId: 5n, memberId: 2n ** 63n, revision: 300n, raftTerm: 2n });
 
-test.each([[[]], [[7n]], [[1n, -1n, 2n ** 62n, 300n]], [Array.from({ length: 12_000 }, (_, at) => BigInt(at + 1))]])(
-  "all leases go out as the generated codec writes them",
-  (ids) => {
-    const leases = ids.map((ID) => ({ ID }));
-    const expected = toBinary(LeaseLeasesResponseSchema, create(LeaseLeasesResponseSchema, { header, leases }));
-    const answer = new LeaseListWireResponse(header, ids);
-    expect(Buffer.from(answer.takeEncoded()).equals(expected)).toBe(true);
-    expect(answer.leases.map(({ ID }) => ID)).toEqual(ids);
-  },
-);
+test.each([
+  [[]],
+  [[7n]],
+  [[1n, -1n, 2n ** 62n, 300n]],
+  [Array.from({ length: 12_000 }, (_, index) => BigInt(index + 1))],
+])("all leases go out as the generated codec writes them", (ids) => {
+  const leases = ids.map((ID) => ({ ID }));
+  const expected = toBinary(LeaseLeasesResponseSchema, create(LeaseLeasesResponseSchema, { header, leases }));
+  const response = new LeaseListWireResponse(header, ids);
+  expect(Buffer.from(response.takeEncoded()).equals(expected)).toBe(true);
+  expect(response.leases.map(({ ID }) => ID)).toEqual(ids);
+});
 
 test.each([
   [[], 0n],
   [["a", "", "long".repeat(100)], -1n],
 ])("so does a lease with its keys", (names, TTL) => {
   const keys = names.map((name) => Buffer.from(name));
-  const numbers = { ID: 77n, TTL, grantedTTL: 60n };
-  const message = create(LeaseTimeToLiveResponseSchema, { header, ...numbers, keys });
+  const fields = { ID: 77n, TTL, grantedTTL: 60n };
+  const message = create(LeaseTimeToLiveResponseSchema, { header, ...fields, keys });
   const expected = toBinary(LeaseTimeToLiveResponseSchema, message);
-  expect(Buffer.from(new LeaseKeysWireResponse(header, numbers, keys).takeEncoded()).equals(expected)).toBe(true);
+  expect(Buffer.from(new LeaseKeysWireResponse(header, fields, keys).takeEncoded()).equals(expected)).toBe(true);
 });

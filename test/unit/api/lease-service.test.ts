@@ -26,6 +26,6 @@ test("who may not read a lease's keys before and after a large write may not in 
   const node = { machine, read: (work: Fetching<unknown>) => member.run(work, finish) } as unknown as Node;
   const access = { requireCaller: async () => ({ username: "alice", revision }) } as unknown as Access;
   const request = create(LeaseTimeToLiveRequestSchema, { ID: 7n, keys: true });
-  const answer = leaseService(node, access, () => 0n).leaseTimeToLive(request, {} as CallContext);
-  await expect(answer).rejects.toThrow("permission-denied");
+  const response = leaseService(node, access, () => 0n).leaseTimeToLive(request, {} as CallContext);
+  await expect(response).rejects.toThrow("permission-denied");
 });

@@ -11,53 +11,53 @@ import {
 } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, TestMachine, type RequestInit } from "../../support/test-machine.ts";
 
-let m: TestMachine;
+let member: TestMachine;
 
 type Command = Omit<RequestInit, "$typeName" | "$unknown" | "header">;
 
 /** alice may read and write `a…` (below `b`), only read `r`, and only write `w`; auth is on. */
 beforeEach(() => {
-  m = new TestMachine();
-  m.put("a1", "1", 0n);
-  m.apply({ leaseGrant: { ID: 1n, TTL: 60n } });
-  m.apply({ leaseGrant: { ID: 2n, TTL: 60n } });
-  m.put("a2", "2", 1n);
-  m.put("x", "3", 2n);
-  m.apply({ authUserAdd: { name: "root" } });
-  m.apply({ authUserGrantRole: { user: "root", role: "root" } });
-  m.apply({ authUserAdd: { name: "alice" } });
-  m.apply({ authRoleAdd: { name: "reader" } });
+  member = new TestMachine();
+  member.put("a1", "1", 0n);
+  member.apply({ leaseGrant: { ID: 1n, TTL: 60n } });
+  member.apply({ leaseGrant: { ID: 2n, TTL: 60n } });
+  member.put("a2", "2", 1n);
+  member.put("x", "3", 2n);
+  member.apply({ authUserAdd: { name: "root" } });
+  member.apply({ authUserGrantRole: { user: "root", role: "root" } });
+  member.apply({ authUserAdd: { name: "alice" } });
+  member.apply({ authRoleAdd: { name: "reader" } });
   const grant = (permType: Type, key: string, rangeEnd = ""): void => {
     const perm = { permType, key: bytes(key), rangeEnd: bytes(rangeEnd) };
-    expect(m.apply({ authRoleGrantPermission: { name: "reader", perm } }).fault).toBe(undefined);
+    expect(member.apply({ authRoleGrantPermission: { name: "reader", perm } }).fault).toBe(undefined);
   };
   grant(Type.READWRITE, "a", "b");
   grant(Type.READ, "r");
   grant(Type.WRITE, "w");
-  m.apply({ authUserGrantRole: { user: "alice", role: "reader" } });
-  expect(m.apply({ authEnable: {} })).toMatchObject({ fault: undefined, facts: [{ kind: "auth-enabled" }] });
+  member.apply({ authUserGrantRole: { user: "alice", role: "reader" } });
+  expect(member.apply({ authEnable: {} })).toMatchObject({ fault: undefined, facts: [{ kind: "auth-enabled" }] });
 });
 
 function asUser(username: string, request: Command): RequestInit {
-  const authRevision = username === "" ? 0n : BigInt(m.machine.auth.revision);
+  const authRevision = username === "" ? 0n : BigInt(member.machine.auth.revision);
   return { ...request, header: { ID: 1n, username, authRevision } };
 }
 
 function faultFor(username: string, request: Command): Fault | undefined {
-  return m.apply(asUser(username, request)).fault;
+  return member.apply(asUser(username, request)).fault;
 }
 
 function factsFor(request: Command) {
-  return m.apply(asUser("root", request)).facts;
+  return member.apply(asUser("root", request)).facts;
 }
 
 const key = (name: string, rangeEnd = "") => ({ key: bytes(name), rangeEnd: bytes(rangeEnd) });
-const putOp = (name: string, more: object = {}) => ({
-  request: { case: "requestPut" as const, value: { key: bytes(name), value: bytes("v"), ...more } },
+const putOp = (name: string, extra: object = {}) => ({
+  request: { case: "requestPut" as const, value: { key: bytes(name), value: bytes("v"), ...extra } },
 });
 const rangeOp = (name: string) => ({ request: { case: "requestRange" as const, value: key(name) } });
-const deleteOp = (name: string, more: object = {}) => ({
-  request: { case: "requestDeleteRange" as const, value: { ...key(name), ...more } },
+const deleteOp = (name: string, extra: object = {}) => ({
+  request: { case: "requestDeleteRange" as const, value: { ...key(name), ...extra } },
 });
 
 describe("keys", () => {
@@ -104,9 +104,9 @@ describe("keys", () => {
       "permission-denied",
     ],
   ])("%s", (_, request, fault) => {
-    const { currentRevision } = m.machine.mvcc;
+    const { currentRevision } = member.machine.mvcc;
     expect(faultFor("alice", request)).toBe(fault);
-    if (fault === "permission-denied") expect(m.machine.mvcc.currentRevision).toBe(currentRevision);
+    if (fault === "permission-denied") expect(member.machine.mvcc.currentRevision).toBe(currentRevision);
     if (fault === "permission-denied") expect(faultFor("root", request)).toBe(undefined);
   });
 
@@ -118,16 +118,16 @@ describe("keys", () => {
   });
 
   test("a request from before a change of users and roles is refused, whoever asks", () => {
-    const before = asUser("root", { put: { key: bytes("a1") } });
-    m.apply(asUser("root", { authRoleAdd: { name: "new" } }));
-    expect(m.apply(before).fault).toBe("auth-old-revision");
+    const staleRequest = asUser("root", { put: { key: bytes("a1") } });
+    member.apply(asUser("root", { authRoleAdd: { name: "new" } }));
+    expect(member.apply(staleRequest).fault).toBe("auth-old-revision");
   });
 
   test("what members do for themselves needs nobody", () => {
-    expect(m.apply({ leaseGrant: { ID: 5n, TTL: 60n } }).fault).toBe(undefined);
-    expect(m.apply({ compaction: { revision: 2n } }).fault).toBe(undefined);
-    expect(m.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } }).fault).toBe(undefined);
-    expect(m.apply({ clusterVersionSet: { ver: "3.6.0" } }).fault).toBe(undefined);
+    expect(member.apply({ leaseGrant: { ID: 5n, TTL: 60n } }).fault).toBe(undefined);
+    expect(member.apply({ compaction: { revision: 2n } }).fault).toBe(undefined);
+    expect(member.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } }).fault).toBe(undefined);
+    expect(member.apply({ clusterVersionSet: { ver: "3.6.0" } }).fault).toBe(undefined);
   });
 });
 
@@ -156,43 +156,49 @@ describe("users and roles", () => {
   });
 
   test("everybody sees themselves and their own roles", () => {
-    const own = m.answer(AuthUserGetResponseSchema, asUser("alice", { authUserGet: { name: "alice" } }));
+    const own = member.answer(AuthUserGetResponseSchema, asUser("alice", { authUserGet: { name: "alice" } }));
     expect(own.roles).toEqual(["reader"]);
-    const role = m.answer(AuthRoleGetResponseSchema, asUser("alice", { authRoleGet: { role: "reader" } }));
+    const role = member.answer(AuthRoleGetResponseSchema, asUser("alice", { authRoleGet: { role: "reader" } }));
     expect(role.perm.length).toBe(3);
-    m.apply(asUser("root", { authRoleAdd: { name: "other" } }));
+    member.apply(asUser("root", { authRoleAdd: { name: "other" } }));
     expect(faultFor("alice", { authRoleGet: { role: "other" } })).toBe("permission-denied");
   });
 
   test("root sees everything", () => {
-    expect(m.answer(AuthUserListResponseSchema, asUser("root", { authUserList: {} })).users).toEqual(["alice", "root"]);
-    expect(m.answer(AuthRoleListResponseSchema, asUser("root", { authRoleList: {} })).roles).toEqual(["reader"]);
-    const { enabled, authRevision, header } = m.answer(AuthStatusResponseSchema, asUser("root", { authStatus: {} }));
-    expect([enabled, Number(authRevision)]).toEqual([true, m.machine.auth.revision]);
-    expect(Number(header?.revision)).toBe(m.machine.mvcc.currentRevision);
+    expect(member.answer(AuthUserListResponseSchema, asUser("root", { authUserList: {} })).users).toEqual([
+      "alice",
+      "root",
+    ]);
+    expect(member.answer(AuthRoleListResponseSchema, asUser("root", { authRoleList: {} })).roles).toEqual(["reader"]);
+    const { enabled, authRevision, header } = member.answer(
+      AuthStatusResponseSchema,
+      asUser("root", { authStatus: {} }),
+    );
+    expect([enabled, Number(authRevision)]).toEqual([true, member.machine.auth.revision]);
+    expect(Number(header?.revision)).toBe(member.machine.mvcc.currentRevision);
   });
 });
 
 describe("logins", () => {
   test("the token is the prefix with the entry's index, and every member learns it", () => {
-    const { facts, response } = m.apply({ authenticate: { name: "alice", simpleToken: "abcdefghijklmnop" } });
-    const token = `abcdefghijklmnop.${m.machine.consistentIndex}`;
+    const { facts, response } = member.apply({ authenticate: { name: "alice", simpleToken: "abcdefghijklmnop" } });
+    const token = `abcdefghijklmnop.${member.machine.consistentIndex}`;
     expect(facts).toEqual([{ kind: "logged-in", username: "alice", token }]);
-    expect(m.resolve(response!)).toMatchObject({ token });
+    expect(member.resolve(response!)).toMatchObject({ token });
   });
 
   test("a signed token is made elsewhere: nothing is to be learned", () => {
     const request = { authenticate: { name: "alice" } };
-    expect(m.apply(request).facts).toEqual([]);
-    expect(m.answer(AuthenticateResponseSchema, request).token).toBe("");
+    expect(member.apply(request).facts).toEqual([]);
+    expect(member.answer(AuthenticateResponseSchema, request).token).toBe("");
   });
 
   test("nobody logs in who cannot", () => {
-    m.apply(asUser("root", { authUserAdd: { name: "certificate", options: { noPassword: true } } }));
-    expect(m.apply({ authenticate: { name: "certificate", simpleToken: "x" } }).fault).toBe("auth-failed");
-    expect(m.apply({ authenticate: { name: "x", simpleToken: "x" } }).fault).toBe("auth-failed");
-    m.apply(asUser("root", { authDisable: {} }));
-    expect(m.apply({ authenticate: { name: "alice", simpleToken: "x" } }).fault).toBe("auth-not-enabled");
+    member.apply(asUser("root", { authUserAdd: { name: "certificate", options: { noPassword: true } } }));
+    expect(member.apply({ authenticate: { name: "certificate", simpleToken: "x" } }).fault).toBe("auth-failed");
+    expect(member.apply({ authenticate: { name: "x", simpleToken: "x" } }).fault).toBe("auth-failed");
+    member.apply(asUser("root", { authDisable: {} }));
+    expect(member.apply({ authenticate: { name: "alice", simpleToken: "x" } }).fault).toBe("auth-not-enabled");
   });
 
   test("a new password and a deletion end what was logged in; switching auth off ends it for all", () => {
@@ -208,9 +214,12 @@ describe("logins", () => {
 });
 
 test("a restarted member knows users, roles and that auth is on", () => {
-  const next = m.restarted();
-  expect([next.machine.auth.isEnabled, next.machine.auth.revision]).toEqual([true, m.machine.auth.revision]);
-  expect(next.machine.auth.user("alice").roles).toEqual(["reader"]);
-  m = next;
+  const restarted = member.restarted();
+  expect([restarted.machine.auth.isEnabled, restarted.machine.auth.revision]).toEqual([
+    true,
+    member.machine.auth.revision,
+  ]);
+  expect(restarted.machine.auth.user("alice").roles).toEqual(["reader"]);
+  member = restarted;
   expect(faultFor("alice", { put: { key: bytes("r") } })).toBe("permission-denied");
 });

@@ -18,7 +18,7 @@ const put = fc.record({
   prevKv: fc.boolean(),
   ignoreLease: fc.boolean(),
 });
-const keep = fc.record({ key, ignoreValue: fc.constant(true), lease });
+const putIgnoringValue = fc.record({ key, ignoreValue: fc.constant(true), lease });
 const compare = fc.oneof(
   key.map((k) => ({ key: k, target: Target.VERSION, targetUnion: { case: "version" as const, value: 1n } })),
   fc.tuple(key, value).map(([k, v]) => ({
@@ -35,13 +35,13 @@ const compare = fc.oneof(
 );
 const op = fc.oneof(
   put.map((p) => ({ request: { case: "requestPut" as const, value: p } })),
-  keep.map((p) => ({ request: { case: "requestPut" as const, value: p } })),
+  putIgnoringValue.map((p) => ({ request: { case: "requestPut" as const, value: p } })),
   key.map((k) => ({ request: { case: "requestDeleteRange" as const, value: { key: k, rangeEnd: bytes("\0") } } })),
   key.map((k) => ({ request: { case: "requestRange" as const, value: { key: k } } })),
 );
 const request: fc.Arbitrary<RequestInit> = fc.oneof(
   { weight: 6, arbitrary: put.map((p) => ({ put: p })) },
-  { weight: 2, arbitrary: keep.map((p) => ({ put: p })) },
+  { weight: 2, arbitrary: putIgnoringValue.map((p) => ({ put: p })) },
   { weight: 2, arbitrary: fc.tuple(key, key).map(([k, end]) => ({ deleteRange: { key: k, rangeEnd: end } })) },
   {
     weight: 4,
@@ -64,12 +64,12 @@ const request: fc.Arbitrary<RequestInit> = fc.oneof(
 );
 
 /** What happens to one member between entries and is no business of the others. */
-const disturbance = fc.constantFrom("none", "none", "flush", "restart", "compact");
+const localEvent = fc.constantFrom("none", "none", "flush", "restart", "compact");
 
-function disturbed(machine: TestMachine, what: string): TestMachine {
-  if (what === "flush") machine.flush();
-  if (what === "compact") machine.finishCompactions();
-  return what === "restart" ? machine.restarted({ valueCacheBytes: 0 }) : machine;
+function applyLocalEvent(machine: TestMachine, event: string): TestMachine {
+  if (event === "flush") machine.flush();
+  if (event === "compact") machine.finishCompactions();
+  return event === "restart" ? machine.restarted({ valueCacheBytes: 0 }) : machine;
 }
 
 /** Sorted: a member that has restarted attached them in the order of its index. */
@@ -79,26 +79,27 @@ function attachedKeys({ machine }: TestMachine, id: bigint): readonly string[] {
 
 test("members that apply the same entries have the same state, whatever else happens to each of them", () => {
   fc.assert(
-    fc.property(fc.array(fc.tuple(request, disturbance, fc.boolean()), { maxLength: 50 }), (steps) => {
-      let one = new TestMachine();
-      let other = new TestMachine({ valueCacheBytes: 0 });
+    fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50 }), (steps) => {
+      let leader = new TestMachine();
+      let follower = new TestMachine({ valueCacheBytes: 0 });
       // Only one of them leads, so only one lets leases expire: that must not show.
-      one.machine.lessor.promote(0, 0);
-      for (const [init, what, isWaiting] of steps) {
-        const first = one.apply(init, isWaiting);
-        const second = other.apply(init, !isWaiting);
+      leader.machine.lessor.promote(0, 0);
+      for (const [init, event, isWaiting] of steps) {
+        const first = leader.apply(init, isWaiting);
+        const second = follower.apply(init, !isWaiting);
         expect([second.fault, second.revision, second.changes]).toEqual([first.fault, first.revision, first.changes]);
-        other = disturbed(other, what);
+        follower = applyLocalEvent(follower, event);
       }
-      one.finishCompactions();
-      other.finishCompactions();
-      expect(other.rows()).toEqual(one.rows());
-      expect(other.hashAll("everything")).toBe(one.hashAll("everything"));
-      const compacted = Math.max(0, one.machine.mvcc.compactRevision) + 1;
-      if (compacted <= one.machine.mvcc.currentRevision) expect(other.hashKv(compacted)).toEqual(one.hashKv(compacted));
-      for (const id of [1n, 2n]) expect(attachedKeys(other, id)).toEqual(attachedKeys(one, id));
-      one = one.restarted();
-      expect(one.hashKv()).toEqual(other.hashKv());
+      leader.finishCompactions();
+      follower.finishCompactions();
+      expect(follower.rows()).toEqual(leader.rows());
+      expect(follower.hashAll("everything")).toBe(leader.hashAll("everything"));
+      const compacted = Math.max(0, leader.machine.mvcc.compactRevision) + 1;
+      if (compacted <= leader.machine.mvcc.currentRevision)
+        expect(follower.hashKv(compacted)).toEqual(leader.hashKv(compacted));
+      for (const id of [1n, 2n]) expect(attachedKeys(follower, id)).toEqual(attachedKeys(leader, id));
+      leader = leader.restarted();
+      expect(leader.hashKv()).toEqual(follower.hashKv());
     }),
     { numRuns: 300 },
   );

@@ -12,13 +12,13 @@ import { MemoryStore } from "../../support/memory-store.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
 
-type Shape = (random: Random, n: number) => string;
+type KeyPattern = (random: Random, n: number) => string;
 
 function hex(random: Random, length: number): string {
   return Array.from({ length }, () => random.below(16).toString(16)).join("");
 }
 
-const SHAPES = {
+const KEY_PATTERNS = {
   "long random": (random) => `/jobs/${hex(random, 64)}`,
   "short random": (random) => hex(random, 8),
   ascending: (random, n) => `/log/${String(n).padStart(7, "0")}${hex(random, 20)}`,
@@ -26,7 +26,7 @@ const SHAPES = {
   "few and overwritten": (random) => `/nodes/${String(random.below(200))}`,
   "grouped under long prefixes": (random) => `/${String(random.below(40)).repeat(150)}/${hex(random, 4)}`,
   "prefixes of each other": (random) => "x".repeat(1 + random.below(400)),
-} satisfies Record<string, Shape>;
+} satisfies Record<string, KeyPattern>;
 
 function put({ machine }: TestMachine, keys: readonly string[], lease = 0n): void {
   const txn = machine.mvcc.beginWrite();
@@ -63,18 +63,18 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
     logger: silentLogger,
     minRecords: 200,
   });
-  const all: readonly Shape[] = Object.values(SHAPES);
-  const shapes = Array.from({ length: 1 + random.below(3) }, () => all[random.below(all.length)]!);
+  const allPatterns: readonly KeyPattern[] = Object.values(KEY_PATTERNS);
+  const patterns = Array.from({ length: 1 + random.below(3) }, () => allPatterns[random.below(allPatterns.length)]!);
   const keys: string[] = [];
   const anyKey = (): string => keys[random.below(keys.length)]!;
   member.apply({ leaseGrant: { ID: 1n, TTL: 60n } });
   for (let step = 0, steps = 3 + random.below(25); step < steps; step++) {
     const kind = step === 0 ? 0 : random.below(10);
     if (kind < 6) {
-      const shape = shapes[random.below(shapes.length)]!;
-      const fresh = Array.from({ length: 1 + random.below(200) }, (_, n) => shape(random, keys.length + n));
-      keys.push(...fresh);
-      put(member, fresh, kind === 1 ? 1n : 0n);
+      const pattern = patterns[random.below(patterns.length)]!;
+      const newKeys = Array.from({ length: 1 + random.below(200) }, (_, n) => pattern(random, keys.length + n));
+      keys.push(...newKeys);
+      put(member, newKeys, kind === 1 ? 1n : 0n);
     } else if (kind === 6) for (let left = random.below(100); left > 0; left--) member.delete(anyKey());
     else if (kind === 7) member.delete(anyKey(), anyKey());
     else if (kind === 8) put(member, Array.from({ length: random.below(200) }, anyKey));
@@ -88,7 +88,7 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
     }
     clock.advance(10_000);
     saver.onApplied();
-    for (let turns = 0; turns < 10; turns++) await new Promise(setImmediate);
+    for (let iteration = 0; iteration < 10; iteration++) await new Promise(setImmediate);
   }
   saver.stop();
   await flusher.stop();
@@ -116,7 +116,7 @@ test.each(["long random", "short random", "ascending"] as const)(
   "after a restart, further %s keys count as they would have without it, or for less",
   (name) => {
     const random = seededRandom(1);
-    const keys = Array.from({ length: 12_000 }, (_, n) => SHAPES[name](random, n));
+    const keys = Array.from({ length: 12_000 }, (_, n) => KEY_PATTERNS[name](random, n));
     const running = new TestMachine();
     put(running, keys.slice(0, 10_000));
     const restarted = running.restarted();

@@ -39,10 +39,10 @@ import type { RequestInit } from "../../support/test-machine.ts";
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 type CompareInit = MessageInitShape<typeof CompareSchema>;
 
-let m: TestMachine;
+let member: TestMachine;
 
 beforeEach(() => {
-  m = new TestMachine();
+  member = new TestMachine();
 });
 
 function putOp(key: string, value: string, extra: object = {}) {
@@ -64,15 +64,15 @@ function txnOp(value: Txn) {
 }
 
 function txn(init: Txn): TxnResponse {
-  return m.answer(TxnResponseSchema, { txn: init });
+  return member.answer(TxnResponseSchema, { txn: init });
 }
 
 function keys({ kvs }: RangeResponse): string[] {
   return kvs.map(({ key }) => text(key));
 }
 
-function all(extra: object = {}): RangeResponse {
-  return m.range({ key: bytes("\0"), rangeEnd: bytes("\0"), ...extra });
+function rangeAll(extra: object = {}): RangeResponse {
+  return member.range({ key: bytes("\0"), rangeEnd: bytes("\0"), ...extra });
 }
 
 describe("range", () => {
@@ -85,7 +85,7 @@ describe("range", () => {
       ["a", "1"],
       ["d", "5"],
     ] as const) {
-      m.put(key, value);
+      member.put(key, value);
     }
   });
 
@@ -116,74 +116,74 @@ describe("range", () => {
     ["created not before", { key: bytes("a"), rangeEnd: bytes("\0"), minCreateRevision: 4n }, ["c", "d"]],
     ["created not after", { key: bytes("a"), rangeEnd: bytes("\0"), maxCreateRevision: 3n }, ["a", "b"]],
   ])("reads %s", (_what, request, expected) => {
-    expect(keys(m.range(request))).toEqual(expected);
+    expect(keys(member.range(request))).toEqual(expected);
   });
 
   test("the count is of all keys in the range, before limit and filters", () => {
-    const cut = all({ limit: 2n });
-    expect([keys(cut), cut.more, cut.count]).toEqual([["a", "b"], true, 4n]);
-    const filtered = all({ minModRevision: 4n, limit: 2n });
+    const limited = rangeAll({ limit: 2n });
+    expect([keys(limited), limited.more, limited.count]).toEqual([["a", "b"], true, 4n]);
+    const filtered = rangeAll({ minModRevision: 4n, limit: 2n });
     expect([keys(filtered), filtered.more, filtered.count]).toEqual([["a", "c"], true, 4n]);
-    const exact = all({ limit: 4n });
+    const exact = rangeAll({ limit: 4n });
     expect([exact.more, exact.count]).toEqual([false, 4n]);
-    const counted = all({ countOnly: true, limit: 1n });
+    const counted = rangeAll({ countOnly: true, limit: 1n });
     expect([counted.kvs, counted.more, counted.count]).toEqual([[], false, 4n]);
-    expect(all({ limit: -1n }).kvs).toHaveLength(4);
+    expect(rangeAll({ limit: -1n }).kvs).toHaveLength(4);
   });
 
   test("keys only leaves everything but the value", () => {
-    const [kv] = m.range({ key: bytes("a"), keysOnly: true }).kvs;
+    const [kv] = member.range({ key: bytes("a"), keysOnly: true }).kvs;
     expect(kv).toMatchObject({ createRevision: 2n, modRevision: 5n, version: 2n });
     expect(text(kv?.value)).toBe("");
-    expect(text(m.range({ key: bytes("a") }).kvs[0]?.value)).toBe("1");
+    expect(text(member.range({ key: bytes("a") }).kvs[0]?.value)).toBe("1");
   });
 
   test("the header is at the current revision, also of a read in the past", () => {
-    expect(m.range({ key: bytes("a"), revision: 2n }).header?.revision).toBe(6n);
-    expect(() => m.range({ key: bytes("a"), revision: 7n })).toThrow("future-revision");
-    expect(keys(m.range({ key: bytes("a"), revision: -1n }))).toEqual(["a"]);
+    expect(member.range({ key: bytes("a"), revision: 2n }).header?.revision).toBe(6n);
+    expect(() => member.range({ key: bytes("a"), revision: 7n })).toThrow("future-revision");
+    expect(keys(member.range({ key: bytes("a"), revision: -1n }))).toEqual(["a"]);
   });
 
   test("a plan in slices gives the same as one at once, and sees nothing that is written meanwhile", () => {
-    for (let i = 0; i < 25_000; i++) m.put(`n/${String(i).padStart(6, "0")}`, "x");
+    for (let i = 0; i < 25_000; i++) member.put(`n/${String(i).padStart(6, "0")}`, "x");
     const request = create(RangeRequestSchema, { key: bytes("n/"), rangeEnd: bytes("n0") });
     let pauses = 0;
-    const response = m.run(readRange(m.machine.mvcc, m.machine.mvcc, request), () => {
+    const response = member.run(readRange(member.machine.mvcc, member.machine.mvcc, request), () => {
       pauses++;
-      m.put("n/00000x", "late");
-      m.delete("n/020000");
+      member.put("n/00000x", "late");
+      member.delete("n/020000");
     });
     expect([response.count, response.kvs.length]).toEqual([25_000n, 25_000]);
     expect(pauses).toBeGreaterThan(4);
   });
 
   test("a plan that a compaction overtakes fails", () => {
-    for (let i = 0; i < 11_000; i++) m.put(`n/${i}`, "x");
+    for (let i = 0; i < 11_000; i++) member.put(`n/${i}`, "x");
     const request = create(RangeRequestSchema, { key: bytes("\0"), rangeEnd: bytes("\0"), revision: 5n });
-    const plan = planRange(m.machine.mvcc, request);
+    const plan = planRange(member.machine.mvcc, request);
     plan.next();
-    m.compact(100);
+    member.compact(100);
     expect(() => plan.next()).toThrow("compacted");
   });
 });
 
 describe("put", () => {
   test("counts revision and version up, and creation stays", () => {
-    m.put("a", "1");
-    const { revision, changes } = m.put("a", "2");
+    member.put("a", "1");
+    const { revision, changes } = member.put("a", "2");
     expect(revision).toBe(3);
     expect(toWatchEvent(changes[0]!).kv).toMatchObject({ createRevision: 2n, modRevision: 3n, version: 2n });
-    m.delete("a");
-    m.put("a", "3");
-    expect(m.range({ key: bytes("a") }).kvs[0]).toMatchObject({ createRevision: 5n, version: 1n });
+    member.delete("a");
+    member.put("a", "3");
+    expect(member.range({ key: bytes("a") }).kvs[0]).toMatchObject({ createRevision: 5n, version: 1n });
   });
 
   test("answers with the revision it made and, if asked, the value it replaced", () => {
-    m.put("a", "1");
-    const response = m.answer(PutResponseSchema, { put: { key: bytes("a"), value: bytes("2"), prevKv: true } });
+    member.put("a", "1");
+    const response = member.answer(PutResponseSchema, { put: { key: bytes("a"), value: bytes("2"), prevKv: true } });
     expect(response.header?.revision).toBe(3n);
     expect(text(response.prevKv?.value)).toBe("1");
-    expect(m.answer(PutResponseSchema, { put: { key: bytes("b"), prevKv: true } }).prevKv).toBeUndefined();
+    expect(member.answer(PutResponseSchema, { put: { key: bytes("b"), prevKv: true } }).prevKv).toBeUndefined();
   });
 
   test.each<[string, object, string]>([
@@ -191,29 +191,29 @@ describe("put", () => {
     ["a value to keep where there is none", { ignoreValue: true }, "key-not-found"],
     ["a lease to keep where there is no key", { ignoreLease: true }, "key-not-found"],
   ])("is refused with %s and changes nothing", (_what, extra, fault) => {
-    const outcome = m.apply({ put: { key: bytes("a"), ...extra } });
+    const outcome = member.apply({ put: { key: bytes("a"), ...extra } });
     expect(outcome).toMatchObject({ fault, response: undefined, changes: [], revision: 1, index: 1 });
-    expect(m.machine.consistentIndex).toBe(1);
+    expect(member.machine.consistentIndex).toBe(1);
   });
 
   test("keeps value or lease if told so, also when memory does not hold the record any more", () => {
-    m = new TestMachine({ valueCacheBytes: 0 });
-    m.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
-    m.put("a", "kept", 7n);
-    m.flush();
-    m.apply({ put: { key: bytes("a"), ignoreValue: true } });
-    expect(m.range({ key: bytes("a") }).kvs[0]).toMatchObject({ value: bytes("kept"), lease: 0n, version: 2n });
-    m.put("a", "x", 7n);
-    m.apply({ put: { key: bytes("a"), value: bytes("new"), ignoreLease: true } });
-    expect(m.range({ key: bytes("a") }).kvs[0]).toMatchObject({ value: bytes("new"), lease: 7n });
+    member = new TestMachine({ valueCacheBytes: 0 });
+    member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
+    member.put("a", "kept", 7n);
+    member.flush();
+    member.apply({ put: { key: bytes("a"), ignoreValue: true } });
+    expect(member.range({ key: bytes("a") }).kvs[0]).toMatchObject({ value: bytes("kept"), lease: 0n, version: 2n });
+    member.put("a", "x", 7n);
+    member.apply({ put: { key: bytes("a"), value: bytes("new"), ignoreLease: true } });
+    expect(member.range({ key: bytes("a") }).kvs[0]).toMatchObject({ value: bytes("new"), lease: 7n });
   });
 });
 
 describe("delete", () => {
   test("deletes a range in one revision, in key order, and counts", () => {
-    for (const key of ["b", "a", "c"]) m.put(key, key);
-    const outcome = m.apply({ deleteRange: { key: bytes("a"), rangeEnd: bytes("c"), prevKv: true } });
-    const response = m.resolve(outcome.response!) as DeleteRangeResponse;
+    for (const key of ["b", "a", "c"]) member.put(key, key);
+    const outcome = member.apply({ deleteRange: { key: bytes("a"), rangeEnd: bytes("c"), prevKv: true } });
+    const response = member.resolve(outcome.response!) as DeleteRangeResponse;
     expect([response.deleted, response.header?.revision]).toEqual([2n, 5n]);
     expect(response.prevKvs.map(({ value }) => text(value))).toEqual(["a", "b"]);
     expect(outcome.changes.map(toWatchEvent).map(({ kv }) => [text(kv?.key), kv?.modRevision, kv?.version])).toEqual([
@@ -223,8 +223,10 @@ describe("delete", () => {
   });
 
   test("deleting nothing makes no revision", () => {
-    m.put("a", "1");
-    const response = m.answer(DeleteRangeResponseSchema, { deleteRange: { key: bytes("x"), rangeEnd: bytes("\0") } });
+    member.put("a", "1");
+    const response = member.answer(DeleteRangeResponseSchema, {
+      deleteRange: { key: bytes("x"), rangeEnd: bytes("\0") },
+    });
     expect([response.deleted, response.header?.revision]).toEqual([0n, 2n]);
   });
 });
@@ -232,10 +234,10 @@ describe("delete", () => {
 describe("compares", () => {
   const a = bytes("a");
   beforeEach(() => {
-    m.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
-    m.put("a", "old");
-    m.put("a", "val", 7n); // create 2, mod 3, version 2
-    m.put("b", "val"); // create 4
+    member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
+    member.put("a", "old");
+    member.put("a", "val", 7n); // create 2, mod 3, version 2
+    member.put("b", "val"); // create 4
   });
 
   test.each<[string, CompareInit, boolean]>([
@@ -276,8 +278,8 @@ describe("compares", () => {
     ],
   ])("by %s", (_what, compare, expected) => {
     expect(txn({ compare: [compare] }).succeeded).toBe(expected);
-    m.flush();
-    expect(m.restarted().answer(TxnResponseSchema, { txn: { compare: [compare] } }).succeeded).toBe(expected);
+    member.flush();
+    expect(member.restarted().answer(TxnResponseSchema, { txn: { compare: [compare] } }).succeeded).toBe(expected);
   });
 });
 
@@ -287,14 +289,14 @@ describe("txn", () => {
   });
 
   test("reads see the writes before them, sub-answers carry the revision, all changes share one", () => {
-    const outcome = m.apply({
+    const outcome = member.apply({
       txn: {
         success: [rangeOp("a"), putOp("a", "1"), rangeOp("a"), putOp("b", "2"), deleteOp("a"), rangeOp("a")],
       },
     });
-    const { header, responses } = m.resolve(outcome.response!) as TxnResponse;
+    const { header, responses } = member.resolve(outcome.response!) as TxnResponse;
     expect(header?.revision).toBe(2n);
-    const shown = responses.map(({ response }) =>
+    const summaries = responses.map(({ response }) =>
       response.case === "responseRange"
         ? [response.value.header?.revision, response.value.count]
         : [
@@ -303,11 +305,11 @@ describe("txn", () => {
               : 0n,
           ],
     );
-    expect(shown).toEqual([[1n, 0n], [2n], [2n, 1n], [2n], [2n], [2n, 0n]]);
+    expect(summaries).toEqual([[1n, 0n], [2n], [2n, 1n], [2n], [2n], [2n, 0n]]);
     expect(outcome.changes.map(toWatchEvent).map(({ kv }) => kv?.modRevision)).toEqual([2n, 2n, 2n]);
-    m.flush();
+    member.flush();
     expect(
-      m
+      member
         .rows()
         .filter(([key]) => key[0] === 0x15)
         .map(([key]) => [key[16 + 1], key.length]),
@@ -320,11 +322,11 @@ describe("txn", () => {
 
   test("puts and deletions of single keys say their revision and what they deleted, on the wire too", () => {
     const nested = txnOp({ success: [deleteOp("a"), deleteOp("a"), putOp("b", "2")] });
-    const outcome = m.apply({ txn: { success: [deleteOp("a"), putOp("a", "1"), nested, deleteOp("b")] } });
-    const answer = m.resolve(outcome.response!) as TxnWireResponse;
-    const told = ({ responses }: TxnResponse): unknown[] =>
+    const outcome = member.apply({ txn: { success: [deleteOp("a"), putOp("a", "1"), nested, deleteOp("b")] } });
+    const wireResponse = member.resolve(outcome.response!) as TxnWireResponse;
+    const summarize = ({ responses }: TxnResponse): unknown[] =>
       responses.map(({ response }) => {
-        if (response.case === "responseTxn") return told(response.value);
+        if (response.case === "responseTxn") return summarize(response.value);
         const deleted = response.case === "responseDeleteRange" ? response.value.deleted : undefined;
         return [response.value?.header?.revision, deleted];
       });
@@ -338,8 +340,8 @@ describe("txn", () => {
       ],
       [2n, 1n],
     ];
-    expect(told(answer)).toEqual(expected);
-    expect(told(fromBinary(TxnResponseSchema, answer.takeEncoded()))).toEqual(expected);
+    expect(summarize(wireResponse)).toEqual(expected);
+    expect(summarize(fromBinary(TxnResponseSchema, wireResponse.takeEncoded()))).toEqual(expected);
   });
 
   test("nested compares are judged before anything is written", () => {
@@ -349,7 +351,7 @@ describe("txn", () => {
       failure: [putOp("inner", "no")],
     });
     const { responses } = txn({ success: [putOp("a", "1"), inner, inner] });
-    expect(text(m.range({ key: bytes("inner") }).kvs[0]?.value)).toBe("no");
+    expect(text(member.range({ key: bytes("inner") }).kvs[0]?.value)).toBe("no");
     expect(responses[1]?.response).toMatchObject({
       case: "responseTxn",
       value: { succeeded: false, header: { revision: 0n } },
@@ -367,16 +369,16 @@ describe("txn", () => {
       "future-revision",
     ],
   ])("%s fails the whole", (_what, success, fault) => {
-    m.put("k", "1");
-    m.put("k", "2");
-    m.compact(3);
-    expect(m.apply({ txn: { success } as Txn })).toMatchObject({ fault, changes: [], revision: 3 });
-    expect(keys(all())).toEqual(["k"]);
+    member.put("k", "1");
+    member.put("k", "2");
+    member.compact(3);
+    expect(member.apply({ txn: { success } as Txn })).toMatchObject({ fault, changes: [], revision: 3 });
+    expect(keys(rangeAll())).toEqual(["k"]);
   });
 
   test("a key to keep must be there before the txn, not come with it", () => {
     const success = [putOp("a", "1"), putOp("a", "", { ignoreValue: true })];
-    expect(m.apply({ txn: { success } }).fault).toBe("key-not-found");
+    expect(member.apply({ txn: { success } }).fault).toBe("key-not-found");
   });
 
   test("an operation that is none has an empty answer", () => {
@@ -387,181 +389,189 @@ describe("txn", () => {
     const nested = { request: { case: "requestTxn" as const, value: { success: [rangeOp("a")] } } };
     const request: RequestInit = { txn: { success: [putOp("a", "1"), rangeOp("a"), nested] } };
     const other = new TestMachine();
-    m.apply(request, true);
+    member.apply(request, true);
     const { response } = other.apply(request, false);
     const { responses } = other.resolve(must(response)) as TxnResponse;
     expect(responses.map((part) => part.response.case)).toEqual(["responsePut", undefined, "responseTxn"]);
     const { value } = must(responses[2]).response;
     expect((value as TxnResponse).responses.map((part) => part.response.case)).toEqual([undefined]);
-    expect(other.hashAll("everything")).toBe(m.hashAll("everything"));
+    expect(other.hashAll("everything")).toBe(member.hashAll("everything"));
   });
 
   test("their revisions are checked there too, so that a txn fails on all members or on none", () => {
     const future = { request: { case: "requestRange" as const, value: { key: bytes("a"), revision: 99n } } };
     const request: RequestInit = { txn: { success: [putOp("a", "1"), future] } };
-    expect([m.apply(request, true).fault, m.apply(request, false).fault]).toEqual([
+    expect([member.apply(request, true).fault, member.apply(request, false).fault]).toEqual([
       "future-revision",
       "future-revision",
     ]);
   });
 
   test("a txn of ranges reads without the log", () => {
-    m.put("a", "1");
+    member.put("a", "1");
     const request = create(TxnRequestSchema, {
       compare: [{ key: bytes("a"), target: Target.VALUE, targetUnion: { case: "value", value: bytes("1") } }],
       success: [rangeOp("a"), rangeOp("b")],
     });
-    const response = m.run(m.machine.readTxn(request));
+    const response = member.run(member.machine.readTxn(request));
     expect([response.succeeded, response.header?.revision, response.responses.length]).toEqual([true, 2n, 2]);
   });
 
   test("ranges that bring the same again and again end the answer of their txn, not the member", () => {
-    m.put("large", "x".repeat(8 * 1024 * 1024));
+    member.put("large", "x".repeat(8 * 1024 * 1024));
     const success = Array.from({ length: 200 }, () => rangeOp("large"));
-    expect(() => m.run(m.machine.readTxn(create(TxnRequestSchema, { success })))).toThrow("response-too-large");
-    const { fault, response } = m.apply({ txn: { success: [...success, putOp("after", "1")] } }, true);
+    expect(() => member.run(member.machine.readTxn(create(TxnRequestSchema, { success })))).toThrow(
+      "response-too-large",
+    );
+    const { fault, response } = member.apply({ txn: { success: [...success, putOp("after", "1")] } }, true);
     expect(fault).toBeUndefined();
-    expect(() => m.resolve(must(response))).toThrow("response-too-large");
-    expect(m.range({ key: bytes("after") }).count).toBe(1n);
+    expect(() => member.resolve(must(response))).toThrow("response-too-large");
+    expect(member.range({ key: bytes("after") }).count).toBe(1n);
   });
 });
 
-const MANY = 3000;
+const KEY_COUNT = 3000;
 
-function nth(at: number): string {
-  return `n/${String(at).padStart(5, "0")}`;
+function nthKey(index: number): string {
+  return `n/${String(index).padStart(5, "0")}`;
 }
 
 function nextEntry(): { readonly index: number; readonly term: number } {
-  return { index: m.machine.consistentIndex + 1, term: m.term };
+  return { index: member.machine.consistentIndex + 1, term: member.term };
 }
 
-function decoded(init: RequestInit): InternalRaftRequest {
+function toRaftRequest(init: RequestInit): InternalRaftRequest {
   return create(InternalRaftRequestSchema, init);
 }
 
 describe("a large entry", () => {
   beforeEach(() => {
-    for (let at = 0; at < MANY; at++) m.put(nth(at), String(at));
+    for (let index = 0; index < KEY_COUNT; index++) member.put(nthKey(index), String(index));
   });
 
   test("is seen by nobody before it is whole: reads, rows, sizes and hashes stay as they were", () => {
     const before = {
-      revision: m.machine.mvcc.currentRevision,
-      hash: m.hashKv().hash,
-      size: m.machine.sizes.dbSizeInUse,
+      revision: member.machine.mvcc.currentRevision,
+      hash: member.hashKv().hash,
+      size: member.machine.sizes.dbSizeInUse,
     };
     let pauses = 0;
-    const applying = m.machine.apply(
+    const applying = member.machine.apply(
       nextEntry(),
-      decoded({ deleteRange: { key: bytes("n/"), rangeEnd: bytes("n0") } }),
+      toRaftRequest({ deleteRange: { key: bytes("n/"), rangeEnd: bytes("n0") } }),
       {
         nowMs: 0,
         isWaiting: true,
       },
     );
-    const outcome = m.run(applying, () => {
+    const outcome = member.run(applying, () => {
       pauses++;
-      const { mvcc, sizes, consistentIndex } = m.machine;
-      expect([mvcc.currentRevision, sizes.dbSizeInUse, consistentIndex]).toEqual([before.revision, before.size, MANY]);
-      expect(m.range({ key: bytes("n/"), rangeEnd: bytes("n0"), countOnly: true }).count).toBe(BigInt(MANY));
-      if (pauses % 3 === 0) expect(m.hashKv().hash).toBe(before.hash);
+      const { mvcc, sizes, consistentIndex } = member.machine;
+      expect([mvcc.currentRevision, sizes.dbSizeInUse, consistentIndex]).toEqual([
+        before.revision,
+        before.size,
+        KEY_COUNT,
+      ]);
+      expect(member.range({ key: bytes("n/"), rangeEnd: bytes("n0"), countOnly: true }).count).toBe(BigInt(KEY_COUNT));
+      if (pauses % 3 === 0) expect(member.hashKv().hash).toBe(before.hash);
     });
     expect(pauses).toBeGreaterThan(5);
-    expect(outcome.changes).toHaveLength(MANY);
-    expect(all({ countOnly: true }).count).toBe(0n);
-    expect(m.machine.consistentIndex).toBe(MANY + 1);
+    expect(outcome.changes).toHaveLength(KEY_COUNT);
+    expect(rangeAll({ countOnly: true }).count).toBe(0n);
+    expect(member.machine.consistentIndex).toBe(KEY_COUNT + 1);
   });
 
   test("fails as a whole: what cannot be read changes nothing", () => {
-    const before = m.hashAll("everything");
-    const request = decoded({ txn: { success: [deleteOp("n/", "n0"), putOp("x", "1")] } });
+    const before = member.hashAll("everything");
+    const request = toRaftRequest({ txn: { success: [deleteOp("n/", "n0"), putOp("x", "1")] } });
     const second = request.txn?.success[1];
     Object.defineProperty(must(second), "request", {
       get() {
         throw new Error("a planted fault");
       },
     });
-    expect(() => m.run(m.machine.apply(nextEntry(), request, { nowMs: 0, isWaiting: true }))).toThrow(EntryFailure);
-    expect(m.hashAll("everything")).toBe(before);
-    expect(all({ countOnly: true }).count).toBe(BigInt(MANY));
+    expect(() => member.run(member.machine.apply(nextEntry(), request, { nowMs: 0, isWaiting: true }))).toThrow(
+      EntryFailure,
+    );
+    expect(member.hashAll("everything")).toBe(before);
+    expect(rangeAll({ countOnly: true }).count).toBe(BigInt(KEY_COUNT));
   });
 
   test("compares as many values as there are, and stops at the first that does not hold", () => {
-    m.flush();
+    member.flush();
     const compare = { key: bytes("n/"), rangeEnd: bytes("n0"), target: Target.VALUE, result: Result.NOT_EQUAL };
-    const isNone = { ...compare, targetUnion: { case: "value" as const, value: bytes("none") } };
-    expect(txn({ compare: [isNone] }).succeeded).toBe(true);
-    const isOne = { ...compare, targetUnion: { case: "value" as const, value: bytes("7") } };
-    expect(txn({ success: [txnOp({ compare: [isOne], failure: [putOp("x", "1")] })] }).succeeded).toBe(true);
-    expect(keys(m.range({ key: bytes("x") }))).toEqual(["x"]);
+    const matchesNoValue = { ...compare, targetUnion: { case: "value" as const, value: bytes("none") } };
+    expect(txn({ compare: [matchesNoValue] }).succeeded).toBe(true);
+    const matchesOneValue = { ...compare, targetUnion: { case: "value" as const, value: bytes("7") } };
+    expect(txn({ success: [txnOp({ compare: [matchesOneValue], failure: [putOp("x", "1")] })] }).succeeded).toBe(true);
+    expect(keys(member.range({ key: bytes("x") }))).toEqual(["x"]);
   });
 
   test("a txn of ranges reads one revision, whatever is written while it pauses", () => {
     const range = rangeOp("n/", { rangeEnd: bytes("n0"), countOnly: true });
     const wide = rangeOp("n/", { rangeEnd: bytes("n0") });
     let pauses = 0;
-    const { responses } = m.run(
-      m.machine.readTxn(create(TxnRequestSchema, { success: [wide, range, wide, range] })),
+    const { responses } = member.run(
+      member.machine.readTxn(create(TxnRequestSchema, { success: [wide, range, wide, range] })),
       () => {
         pauses++;
-        m.delete(nth(pauses));
+        member.delete(nthKey(pauses));
       },
     );
     const counts = responses.map(({ response }) => response.case === "responseRange" && response.value.count);
-    expect(counts).toEqual([MANY, MANY, MANY, MANY].map(BigInt));
+    expect(counts).toEqual([KEY_COUNT, KEY_COUNT, KEY_COUNT, KEY_COUNT].map(BigInt));
     expect(pauses).toBeGreaterThan(3);
   });
 });
 
 describe("a transaction sees what it has done", () => {
   test("in ranges, also between keys that were there", () => {
-    for (const key of ["a", "c", "e"]) m.put(key, "1");
+    for (const key of ["a", "c", "e"]) member.put(key, "1");
     const range = rangeOp("a", { rangeEnd: bytes("z") });
     const success = [putOp("b", "2"), range, deleteOp("c", "d"), putOp("f", "2"), range, deleteOp("a"), range];
     const found = txn({ success }).responses.flatMap(({ response }) =>
       response.case === "responseRange" ? [keys(response.value).join("")] : [],
     );
     expect(found).toEqual(["abce", "abef", "bef"]);
-    expect(keys(all())).toEqual(["b", "e", "f"]);
+    expect(keys(rangeAll())).toEqual(["b", "e", "f"]);
   });
 
   test("a later nested txn may delete what an earlier one has put", () => {
-    m.put("a", "0");
+    member.put("a", "0");
     const nested = [txnOp({ success: [putOp("a", "1"), putOp("b", "1")] }), txnOp({ success: [deleteOp("a", "c")] })];
     const { responses } = txn({ success: nested });
     expect(responses[1]?.response).toMatchObject({
       value: { responses: [{ response: { value: { deleted: 2n } } }] },
     });
-    expect(keys(all())).toEqual([]);
-    expect(m.range({ key: bytes("a"), revision: 2n }).kvs).toHaveLength(1);
-    expect(m.restarted().hashKv().hash).toBe(m.hashKv().hash);
+    expect(keys(rangeAll())).toEqual([]);
+    expect(member.range({ key: bytes("a"), revision: 2n }).kvs).toHaveLength(1);
+    expect(member.restarted().hashKv().hash).toBe(member.hashKv().hash);
   });
 });
 
 describe("compaction", () => {
   beforeEach(() => {
-    for (const value of ["1", "2", "3"]) m.put("a", value);
-    m.put("b", "1");
-    m.delete("b"); // 6
+    for (const value of ["1", "2", "3"]) member.put("a", value);
+    member.put("b", "1");
+    member.delete("b"); // 6
   });
 
   test("reads below fail, reads at the revision work, tombstones at it stay on disk until the next", () => {
-    expect(m.compact(6)).toMatchObject({
+    expect(member.compact(6)).toMatchObject({
       fault: undefined,
       facts: [{ kind: "compaction-scheduled", revision: 6, previousRevision: -1, isPhysical: true }],
     });
-    expect(keys(all({ revision: 6n }))).toEqual(["a"]);
-    expect(() => all({ revision: 5n })).toThrow("compacted");
-    const mains = (): number[] =>
-      m
+    expect(keys(rangeAll({ revision: 6n }))).toEqual(["a"]);
+    expect(() => rangeAll({ revision: 5n })).toThrow("compacted");
+    const storedRevisions = (): number[] =>
+      member
         .rows()
         .filter(([key]) => key[0] === 0x15)
         .map(([key]) => key[8]!);
-    expect(mains()).toEqual([4, 6]);
-    m.put("c", "1");
-    m.compact(7);
-    expect(mains()).toEqual([4, 7]);
+    expect(storedRevisions()).toEqual([4, 6]);
+    member.put("c", "1");
+    member.compact(7);
+    expect(storedRevisions()).toEqual([4, 7]);
   });
 
   test.each([
@@ -570,19 +580,19 @@ describe("compaction", () => {
     [0, "compacted"],
     [7, "future-revision"],
   ])("to %i after 4 is refused as %s", (revision, fault) => {
-    m.compact(4);
-    expect(m.compact(revision)).toMatchObject({ fault, facts: [] });
+    member.compact(4);
+    expect(member.compact(revision)).toMatchObject({ fault, facts: [] });
   });
 
   test("an interrupted one is resumed after a restart", () => {
-    m.apply({ compaction: { revision: 6n } });
-    const again = m.restarted();
-    const { mvcc } = again.machine;
+    member.apply({ compaction: { revision: 6n } });
+    const restarted = member.restarted();
+    const { mvcc } = restarted.machine;
     expect(mvcc.compactionJobs).toEqual([{ revision: 6, previousRevision: -1, isResumed: true }]);
     expect([mvcc.compactRevision, mvcc.currentRevision]).toEqual([6, 6]);
-    again.finishCompactions();
-    expect(again.restarted().machine.mvcc.compactionJobs).toEqual([]);
-    expect(again.rows().filter(([key]) => key[0] === 0x15)).toHaveLength(2);
+    restarted.finishCompactions();
+    expect(restarted.restarted().machine.mvcc.compactionJobs).toEqual([]);
+    expect(restarted.rows().filter(([key]) => key[0] === 0x15)).toHaveLength(2);
   });
 
   test("a store whose rows are all gone has the revision of its last compaction", () => {
@@ -596,49 +606,52 @@ describe("compaction", () => {
   });
 
   test("the empty row that bumping revisions leaves behind is taken over", () => {
-    m.flush();
+    member.flush();
     const bumped = Buffer.from("1500000000000003e85f0000000000000000", "hex");
-    m.write([
+    member.write([
       { key: bumped, value: new Uint8Array() },
       { key: Buffer.concat([Buffer.of(0x19), Buffer.from("scheduledCompactRev")]), value: bumped.subarray(1) },
     ]);
-    const again = m.restarted();
-    again.finishCompactions();
-    expect(again.machine.mvcc.currentRevision).toBe(1000);
-    expect(keys(again.range({ key: bytes("\0"), rangeEnd: bytes("\0") }))).toEqual(["a"]);
-    expect(again.rows().filter(([key]) => key[0] === 0x15)).toHaveLength(2);
+    const restarted = member.restarted();
+    restarted.finishCompactions();
+    expect(restarted.machine.mvcc.currentRevision).toBe(1000);
+    expect(keys(restarted.range({ key: bytes("\0"), rangeEnd: bytes("\0") }))).toEqual(["a"]);
+    expect(restarted.rows().filter(([key]) => key[0] === 0x15)).toHaveLength(2);
   });
 });
 
 describe("leases", () => {
   test("a revoke deletes the keys in order in one revision, then the lease", () => {
-    expect(m.answer(LeaseGrantResponseSchema, { leaseGrant: { ID: 5n, TTL: 1n } })).toMatchObject({ ID: 5n, TTL: 2n });
-    for (const key of ["c", "a", "b"]) m.put(key, "x", 5n);
-    m.put("b", "y"); // detached
-    const { changes, revision, facts } = m.apply({ leaseRevoke: { ID: 5n } });
+    expect(member.answer(LeaseGrantResponseSchema, { leaseGrant: { ID: 5n, TTL: 1n } })).toMatchObject({
+      ID: 5n,
+      TTL: 2n,
+    });
+    for (const key of ["c", "a", "b"]) member.put(key, "x", 5n);
+    member.put("b", "y"); // detached
+    const { changes, revision, facts } = member.apply({ leaseRevoke: { ID: 5n } });
     expect([changes.map(({ name }) => name), revision]).toEqual([["a", "c"], 6]);
     expect(facts).toEqual([{ kind: "lease-revoked", id: 5n }]);
-    expect(m.apply({ leaseRevoke: { ID: 5n } })).toMatchObject({ fault: "lease-not-found", revision: 6 });
+    expect(member.apply({ leaseRevoke: { ID: 5n } })).toMatchObject({ fault: "lease-not-found", revision: 6 });
   });
 
   test("attachments survive a restart, deletes detach", () => {
-    m.apply({ leaseGrant: { ID: -5n, TTL: 100n } });
-    m.put("a", "x", -5n);
-    m.put("b", "x", -5n);
-    m.delete("a");
-    const again = m.restarted();
-    expect(runToCompletion(again.machine.lessor.keysOf(-5n)).map(text)).toEqual(["b"]);
-    expect(again.machine.lessor.lookup(-5n)?.ttlSeconds).toBe(100);
+    member.apply({ leaseGrant: { ID: -5n, TTL: 100n } });
+    member.put("a", "x", -5n);
+    member.put("b", "x", -5n);
+    member.delete("a");
+    const restarted = member.restarted();
+    expect(runToCompletion(restarted.machine.lessor.keysOf(-5n)).map(text)).toEqual(["b"]);
+    expect(restarted.machine.lessor.lookup(-5n)?.ttlSeconds).toBe(100);
   });
 
   test("checkpoints are noted", () => {
-    m.apply({ leaseGrant: { ID: 5n, TTL: 600n } });
-    m.apply({ leaseCheckpoint: { checkpoints: [{ ID: 5n, remainingTTL: 10n }] } });
-    expect(m.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(10);
+    member.apply({ leaseGrant: { ID: 5n, TTL: 600n } });
+    member.apply({ leaseCheckpoint: { checkpoints: [{ ID: 5n, remainingTTL: 10n }] } });
+    expect(member.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(10);
     // As etcd: those before one that is gone are noted.
-    const checkpoints = [5n, 6n, 5n].map((ID, at) => ({ ID, remainingTTL: BigInt(20 + at) }));
-    expect(m.apply({ leaseCheckpoint: { checkpoints } }).fault).toBe("lease-not-found");
-    expect(m.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(20);
+    const checkpoints = [5n, 6n, 5n].map((ID, index) => ({ ID, remainingTTL: BigInt(20 + index) }));
+    expect(member.apply({ leaseCheckpoint: { checkpoints } }).fault).toBe("lease-not-found");
+    expect(member.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(20);
   });
 });
 
@@ -646,16 +659,16 @@ describe("alarms and quota", () => {
   const nospace = { memberID: 1n, alarm: AlarmType.NOSPACE };
 
   test("an alarm is raised, listed, kept over a restart and cleared", () => {
-    const raised = m.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } });
+    const raised = member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } });
     expect(raised.facts).toMatchObject([{ kind: "alarm-raised", alarm: nospace }]);
-    expect(m.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } }).facts).toEqual([]);
-    m = m.restarted();
-    expect(m.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.GET } }).alarms).toMatchObject([nospace]);
-    const cleared = m.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
+    expect(member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } }).facts).toEqual([]);
+    member = member.restarted();
+    expect(member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.GET } }).alarms).toMatchObject([nospace]);
+    const cleared = member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
     expect(cleared.alarms).toMatchObject([nospace]);
-    const again = m.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
-    expect(again.alarms).toEqual([]);
-    expect(m.restarted().machine.alarms.list(AlarmType.NONE)).toEqual([]);
+    const clearedAgain = member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
+    expect(clearedAgain.alarms).toEqual([]);
+    expect(member.restarted().machine.alarms.list(AlarmType.NONE)).toEqual([]);
   });
 
   test.each<[string, RequestInit, string | undefined, string | undefined]>([
@@ -683,39 +696,39 @@ describe("alarms and quota", () => {
   });
 
   test("a small quota fills up as etcd's does, and compaction with defragmentation makes room again", () => {
-    m = new TestMachine({ quotaBytes: 53_248 });
-    expect(m.machine.sizes.dbSize).toBe(20_480);
-    expect(m.put("1st", "a".repeat(64)).fault).toBeUndefined();
+    member = new TestMachine({ quotaBytes: 53_248 });
+    expect(member.machine.sizes.dbSize).toBe(20_480);
+    expect(member.put("1st", "a".repeat(64)).fault).toBeUndefined();
     let puts = 0;
-    let outcome = m.put("2nd", "b".repeat(4096));
-    for (; outcome.fault === undefined; puts++) outcome = m.put("2nd", "b".repeat(4096));
+    let outcome = member.put("2nd", "b".repeat(4096));
+    for (; outcome.fault === undefined; puts++) outcome = member.put("2nd", "b".repeat(4096));
     expect(puts).toBeGreaterThan(2);
     expect(puts).toBeLessThan(10);
     expect(outcome).toMatchObject({ fault: "no-space", facts: [{ kind: "quota-exceeded" }] });
     // The write itself took effect: the others have it, too.
     expect(outcome.changes).toHaveLength(1);
-    m.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
-    expect(m.put("3rd", "c").fault).toBe("no-space");
-    const { dbSize } = m.machine.sizes;
-    m.compact(m.machine.mvcc.currentRevision);
-    expect(m.machine.sizes.dbSize).toBe(dbSize);
-    expect(m.machine.sizes.dbSizeInUse).toBeLessThan(dbSize);
-    expect(m.restarted().machine.sizes.dbSize).toBe(dbSize);
-    m.machine.defragment();
-    expect(m.machine.sizes.dbSize).toBe(m.machine.sizes.dbSizeInUse);
-    m.apply({ alarm: { action: AlarmAction.DEACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
-    expect(m.put("4th", "d".repeat(64)).fault).toBeUndefined();
-    expect(m.restarted().machine.sizes.dbSize).toBe(m.machine.sizes.dbSize);
+    member.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
+    expect(member.put("3rd", "c").fault).toBe("no-space");
+    const { dbSize } = member.machine.sizes;
+    member.compact(member.machine.mvcc.currentRevision);
+    expect(member.machine.sizes.dbSize).toBe(dbSize);
+    expect(member.machine.sizes.dbSizeInUse).toBeLessThan(dbSize);
+    expect(member.restarted().machine.sizes.dbSize).toBe(dbSize);
+    member.machine.defragment();
+    expect(member.machine.sizes.dbSize).toBe(member.machine.sizes.dbSizeInUse);
+    member.apply({ alarm: { action: AlarmAction.DEACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
+    expect(member.put("4th", "d".repeat(64)).fault).toBeUndefined();
+    expect(member.restarted().machine.sizes.dbSize).toBe(member.machine.sizes.dbSize);
   });
 
   test("a store that only grows is written nothing that sorts before its records", () => {
-    m.flush();
+    member.flush();
     for (const key of ["a", "b", "c"]) {
-      m.put(key, "v".repeat(10_000));
+      member.put(key, "v".repeat(10_000));
       const batch = runToCompletion(
-        m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined }),
+        member.machine.seal({ index: member.machine.consistentIndex, term: 2, confState: undefined }),
       );
-      m.machine.buffer.flushed();
+      member.machine.buffer.flushed();
       expect(batch.filter((row) => (row.key[0] ?? 0) < KEY_PREFIX)).toEqual([]);
     }
   });
@@ -724,15 +737,15 @@ describe("alarms and quota", () => {
     const step = fc.constantFrom("put", "put", "compact", "defragment", "flush", "restart");
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: "max" }), (steps) => {
-        m = new TestMachine();
+        member = new TestMachine();
         for (const kind of [...steps, "restart"]) {
-          const { dbSize } = m.machine.sizes;
-          if (kind === "put") m.put("a", "v".repeat(5000));
-          else if (kind === "compact") m.compact(m.machine.mvcc.currentRevision);
-          else if (kind === "defragment") m.machine.defragment();
-          else if (kind === "flush") m.flush();
-          else m = m.restarted();
-          if (kind === "restart") expect(m.machine.sizes.dbSize).toBe(dbSize);
+          const { dbSize } = member.machine.sizes;
+          if (kind === "put") member.put("a", "v".repeat(5000));
+          else if (kind === "compact") member.compact(member.machine.mvcc.currentRevision);
+          else if (kind === "defragment") member.machine.defragment();
+          else if (kind === "flush") member.flush();
+          else member = member.restarted();
+          if (kind === "restart") expect(member.machine.sizes.dbSize).toBe(dbSize);
         }
       }),
     );
@@ -741,56 +754,56 @@ describe("alarms and quota", () => {
 
 describe("entries", () => {
   test("an empty entry and one of no known kind only move the index", () => {
-    m.run(m.machine.apply({ index: 5, term: 3 }, undefined, { nowMs: 0, isWaiting: false }));
-    expect([m.machine.consistentIndex, m.machine.term]).toEqual([5, 3]);
-    expect(m.apply({ downgradeVersionTest: { ver: "3.5.0" } })).toMatchObject({
+    member.run(member.machine.apply({ index: 5, term: 3 }, undefined, { nowMs: 0, isWaiting: false }));
+    expect([member.machine.consistentIndex, member.machine.term]).toEqual([5, 3]);
+    expect(member.apply({ downgradeVersionTest: { ver: "3.5.0" } })).toMatchObject({
       fault: undefined,
       response: undefined,
     });
-    expect(m.machine.consistentIndex).toBe(6);
+    expect(member.machine.consistentIndex).toBe(6);
   });
 
   test("no entry is applied twice", () => {
-    m.put("a", "1");
-    const again = (): unknown =>
-      m.run(m.machine.apply({ index: 1, term: 2 }, undefined, { nowMs: 0, isWaiting: false }));
-    expect(again).toThrow("no entry is applied twice");
+    member.put("a", "1");
+    const applyAgain = (): unknown =>
+      member.run(member.machine.apply({ index: 1, term: 2 }, undefined, { nowMs: 0, isWaiting: false }));
+    expect(applyAgain).toThrow("no entry is applied twice");
   });
 
   test("membership facts come out, also from the forms of old logs", () => {
     const context = bytes('{"id":1,"peerURLs":["http://p:1"]}');
-    m.machine.applyConfChange({ index: 1, term: 1 }, { id: 0n, type: 0, nodeId: 1n, context });
+    member.machine.applyConfChange({ index: 1, term: 1 }, { id: 0n, type: 0, nodeId: 1n, context });
     const attributes = { memberID: 1n, memberAttributes: { name: "n1", clientUrls: ["http://c:1"] } };
-    expect(m.apply({ clusterMemberAttrSet: attributes }).facts).toMatchObject([
+    expect(member.apply({ clusterMemberAttrSet: attributes }).facts).toMatchObject([
       { kind: "member-attributes-changed", member: { name: "n1", clientUrls: ["http://c:1"] } },
     ]);
     const v2 = { Method: "PUT", Path: "/0/members/1/attributes", Val: '{"name":"old","clientURLs":["http://o"]}' };
-    expect(m.apply({ v2 }).facts).toMatchObject([{ member: { name: "old", clientUrls: ["http://o"] } }]);
-    expect(m.apply({ v2: { Method: "PUT", Path: "/0/version", Val: "3.5.0" } }).facts).toMatchObject([
+    expect(member.apply({ v2 }).facts).toMatchObject([{ member: { name: "old", clientUrls: ["http://o"] } }]);
+    expect(member.apply({ v2: { Method: "PUT", Path: "/0/version", Val: "3.5.0" } }).facts).toMatchObject([
       { kind: "cluster-version-changed", version: "3.5.0" },
     ]);
-    expect(m.apply({ downgradeInfoSet: { enabled: false, ver: "3.5.0" } }).facts).toEqual([
+    expect(member.apply({ downgradeInfoSet: { enabled: false, ver: "3.5.0" } }).facts).toEqual([
       { kind: "downgrade-changed", downgrade: { isEnabled: false, targetVersion: "" } },
     ]);
-    const restarted = m.restarted().machine;
-    expect(restarted.membership.members).toEqual(m.machine.membership.members);
+    const restarted = member.restarted().machine;
+    expect(restarted.membership.members).toEqual(member.machine.membership.members);
     expect([restarted.consistentIndex, restarted.term]).toEqual([5, 2]);
   });
 
   test("a change that is refused is told to raft with its node zeroed, and its index counts", () => {
     const change = { id: 7n, type: 1 as const, nodeId: 9n, context: undefined };
-    expect(m.machine.applyConfChange({ index: 4, term: 1 }, change)).toEqual({
+    expect(member.machine.applyConfChange({ index: 4, term: 1 }, change)).toEqual({
       index: 4,
       effective: { ...change, nodeId: 0n },
       fault: "member-not-found",
       facts: [],
     });
-    expect(m.machine.consistentIndex).toBe(4);
+    expect(member.machine.consistentIndex).toBe(4);
   });
 
   test("records in the store are the bytes of etcd's format", () => {
-    m.put("a", "1");
-    const [row] = m.rows().filter(([key]) => key[0] === 0x15);
+    member.put("a", "1");
+    const [row] = member.rows().filter(([key]) => key[0] === 0x15);
     expect(Buffer.from(row![1]).toString("hex")).toBe("0a01611002180220012a0131");
     expect(text(decodeRecord(row![1]).value)).toBe("1");
   });

@@ -46,13 +46,13 @@ function row(bucket: "auth" | "authRoles" | "authUsers", key: string): string | 
 
 function restarted(): AuthStore {
   flush();
-  const next = new AuthStore(new WriteBuffer());
+  const reloaded = new AuthStore(new WriteBuffer());
   for (const [storeKey, value] of rows) {
     const { bucket, key } = splitBucketKey(bytesOf(storeKey));
-    if (bucket === "auth" || bucket === "authRoles" || bucket === "authUsers") next.load(bucket, key, value);
+    if (bucket === "auth" || bucket === "authRoles" || bucket === "authUsers") reloaded.load(bucket, key, value);
   }
-  next.finishLoading();
-  return next;
+  reloaded.finishLoading();
+  return reloaded;
 }
 
 function addUser(name: string, hash = "hash", noPassword = false): void {
@@ -90,7 +90,7 @@ function faultOf(run: () => unknown): Fault | undefined {
 }
 
 const keys = (key: string, rangeEnd = "") => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
-const as = (username: string): Caller => ({ username, revision: store.revision });
+const callerFor = (username: string): Caller => ({ username, revision: store.revision });
 
 test("a store that never had auth is off and at revision 1, which is written", () => {
   expect([store.isEnabled, store.revision]).toEqual([false, 1]);
@@ -265,34 +265,32 @@ test("reading and writing are granted apart, over all roles of a user together, 
   grant("w", Type.WRITE, "b", "d");
   grant("w", Type.READWRITE, "c");
   const { rights } = store;
-  expect(faultOf(() => rights.checkRead(as("u"), keys("a", "c\0")))).toBe(undefined);
-  expect(faultOf(() => rights.checkRead(as("u"), keys("a", "d")))).toBe("permission-denied");
-  expect(faultOf(() => rights.checkWrite(as("u"), keys("b", "d")))).toBe(undefined);
-  expect(faultOf(() => rights.checkWrite(as("u"), keys("a")))).toBe("permission-denied");
+  expect(faultOf(() => rights.checkRead(callerFor("u"), keys("a", "c\0")))).toBe(undefined);
+  expect(faultOf(() => rights.checkRead(callerFor("u"), keys("a", "d")))).toBe("permission-denied");
+  expect(faultOf(() => rights.checkWrite(callerFor("u"), keys("b", "d")))).toBe(undefined);
+  expect(faultOf(() => rights.checkWrite(callerFor("u"), keys("a")))).toBe("permission-denied");
   revoke("r", "a", "c");
-  expect(faultOf(() => rights.checkRead(as("u"), keys("a")))).toBe("permission-denied");
+  expect(faultOf(() => rights.checkRead(callerFor("u"), keys("a")))).toBe("permission-denied");
   store.grantRole("u", "root");
-  expect(faultOf(() => rights.checkRead(as("u"), keys("\0", "\0")))).toBe(undefined);
+  expect(faultOf(() => rights.checkRead(callerFor("u"), keys("\0", "\0")))).toBe(undefined);
 });
 
 test("who has proven nothing, who is not there any more, and who proved it too long ago is refused, each in its way", () => {
   enableWithRoot();
-  const before = as("root");
+  const staleRoot = callerFor("root");
   addUser("u");
   const { rights } = store;
   expect(faultOf(() => rights.checkRead(ANONYMOUS_CALLER, keys("a")))).toBe("user-empty");
-  expect(faultOf(() => rights.checkRead(as("x"), keys("a")))).toBe("permission-denied");
-  expect(faultOf(() => rights.checkRead(before, keys("a")))).toBe("auth-old-revision");
+  expect(faultOf(() => rights.checkRead(callerFor("x"), keys("a")))).toBe("permission-denied");
+  expect(faultOf(() => rights.checkRead(staleRoot, keys("a")))).toBe("auth-old-revision");
   expect(faultOf(() => rights.checkAdmin(ANONYMOUS_CALLER))).toBe("user-empty");
-  expect(faultOf(() => rights.checkAdmin(as("x")))).toBe("user-not-found");
-  expect(faultOf(() => rights.checkAdmin(as("u")))).toBe("permission-denied");
+  expect(faultOf(() => rights.checkAdmin(callerFor("x")))).toBe("user-not-found");
+  expect(faultOf(() => rights.checkAdmin(callerFor("u")))).toBe("permission-denied");
   // etcd does not look at the revision here.
-  expect(faultOf(() => rights.checkAdmin(before))).toBe(undefined);
-  expect([rights.isAdmin(as("root")), rights.isAdmin(as("u")), rights.isAdmin(ANONYMOUS_CALLER)]).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  expect(faultOf(() => rights.checkAdmin(staleRoot))).toBe(undefined);
+  expect([rights.isAdmin(callerFor("root")), rights.isAdmin(callerFor("u")), rights.isAdmin(ANONYMOUS_CALLER)]).toEqual(
+    [true, false, false],
+  );
 });
 
 interface GoldenBucket {
@@ -303,18 +301,24 @@ test("etcd's rows are read, and written again byte for byte", () => {
   const golden = JSON.parse(text(goldenFile("snapshots/auth.json"))) as {
     readonly buckets: Readonly<Record<string, GoldenBucket>>;
   };
-  const own = new AuthStore(buffer);
+  const loaded = new AuthStore(buffer);
   for (const bucket of ["auth", "authRoles", "authUsers"] as const) {
     for (const { keyHex, valueHex } of golden.buckets[bucket]!.entries) {
-      own.load(bucket, Buffer.from(keyHex, "hex"), Buffer.from(valueHex, "hex"));
+      loaded.load(bucket, Buffer.from(keyHex, "hex"), Buffer.from(valueHex, "hex"));
     }
   }
-  own.finishLoading();
-  expect([own.isEnabled, own.userNames, own.roleNames]).toEqual([true, ["nopw", "root", "u1"], ["r1", "root"]]);
-  expect(faultOf(() => own.rights.checkRead({ username: "u1", revision: own.revision }, keys("foo")))).toBe(undefined);
-  store = own;
+  loaded.finishLoading();
+  expect([loaded.isEnabled, loaded.userNames, loaded.roleNames]).toEqual([
+    true,
+    ["nopw", "root", "u1"],
+    ["r1", "root"],
+  ]);
+  expect(faultOf(() => loaded.rights.checkRead({ username: "u1", revision: loaded.revision }, keys("foo")))).toBe(
+    undefined,
+  );
+  store = loaded;
   store.addRole("new");
-  for (const name of own.userNames) store.grantRole(name, "new");
+  for (const name of loaded.userNames) store.grantRole(name, "new");
   store.deleteRole("new");
   grant("r1", Type.READ, "new");
   revoke("r1", "new");
@@ -360,10 +364,12 @@ test("after a restart everything is as before, whatever was done", () => {
       store = new AuthStore(buffer);
       store.finishLoading();
       for (const run of steps) faultOf(run);
-      const next = restarted();
-      expect([next.isEnabled, next.revision]).toEqual([store.isEnabled, store.revision]);
-      expect(next.userNames.map((user) => next.user(user))).toEqual(store.userNames.map((user) => store.user(user)));
-      expect(next.roleNames.map((r) => next.permissionsOf(r))).toEqual(
+      const reloaded = restarted();
+      expect([reloaded.isEnabled, reloaded.revision]).toEqual([store.isEnabled, store.revision]);
+      expect(reloaded.userNames.map((user) => reloaded.user(user))).toEqual(
+        store.userNames.map((user) => store.user(user)),
+      );
+      expect(reloaded.roleNames.map((r) => reloaded.permissionsOf(r))).toEqual(
         store.roleNames.map((r) => store.permissionsOf(r)),
       );
       if (store.isEnabled) expect(store.user("root").roles).toContain("root");

@@ -63,27 +63,28 @@ function allKeys(): readonly string[] {
   return all;
 }
 
-interface Named {
+interface StringRange {
   readonly key: string;
   readonly end: string;
 }
 
-function holds({ key, end }: Named, name: string): boolean {
+function contains({ key, end }: StringRange, name: string): boolean {
   if (end === "") return name === key;
   return name >= key && (end === "\0" || name < end);
 }
 
 test("a request is covered exactly if each of its keys is granted by some permission", () => {
   const key = fc.string({ unit: fc.constantFrom(...LETTERS), minLength: 1, maxLength: 2 });
-  const named = fc.record({ key, end: fc.oneof(key, fc.constantFrom("", "\0")) });
+  const range = fc.record({ key, end: fc.oneof(key, fc.constantFrom("", "\0")) });
   const universe = allKeys();
   fc.assert(
-    fc.property(fc.array(named, { maxLength: 6 }), named, (granted, asked) => {
+    fc.property(fc.array(range, { maxLength: 6 }), range, (granted, requested) => {
       const ranges = new PermissionRanges(granted.map(({ key: from, end }) => keys(from, end)));
-      const isGranted = (name: string): boolean => granted.some((permission) => holds(permission, name));
+      const isGranted = (name: string): boolean => granted.some((permission) => contains(permission, name));
       const expected =
-        isGranted(asked.key) && universe.filter((name) => holds(asked, name)).every((name) => isGranted(name));
-      expect(ranges.covers(keys(asked.key, asked.end))).toBe(expected);
+        isGranted(requested.key) &&
+        universe.filter((name) => contains(requested, name)).every((name) => isGranted(name));
+      expect(ranges.covers(keys(requested.key, requested.end))).toBe(expected);
     }),
     { numRuns: 2000 },
   );

@@ -45,8 +45,8 @@ test("of too many tokens the one that was unused for longest ends", () => {
 });
 
 test("a token is sixteen letters and the index of its log entry", () => {
-  let drawn = 0;
-  const prefix = tokenPrefix((bound) => drawn++ % bound);
+  let randomCalls = 0;
+  const prefix = tokenPrefix((bound) => randomCalls++ % bound);
   expect(simpleToken(prefix, 12)).toBe("abcdefghijklmnop.12");
   expect(tokenPrefix((bound) => bound - 1)).toBe("Z".repeat(16));
 });

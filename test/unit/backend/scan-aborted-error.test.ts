@@ -4,12 +4,12 @@ import { retryAbortedScan, MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../
 test.each([
   [MAX_SCAN_ATTEMPTS - 1, "ends well"],
   [MAX_SCAN_ATTEMPTS, "is given up"],
-])("a read that is cut %i times %s", async (cuts) => {
+])("a read that is cut %i times %s", async (aborts) => {
   let reads = 0;
   const read = (): Promise<number> =>
-    ++reads <= cuts ? Promise.reject(new ScanAbortedError()) : Promise.resolve(reads);
+    ++reads <= aborts ? Promise.reject(new ScanAbortedError()) : Promise.resolve(reads);
   const outcome = await retryAbortedScan(read).catch((error: unknown) => error);
-  if (cuts < MAX_SCAN_ATTEMPTS) expect(outcome).toBe(MAX_SCAN_ATTEMPTS);
+  if (aborts < MAX_SCAN_ATTEMPTS) expect(outcome).toBe(MAX_SCAN_ATTEMPTS);
   else expect(outcome).toBeInstanceOf(ScanAbortedError);
   expect(reads).toBe(MAX_SCAN_ATTEMPTS);
 });

@@ -105,17 +105,17 @@ test.each([
 ])(
   "behind %d records, %d that were gathered elsewhere make the same batch as one by one, with pauses",
   (before, count) => {
-    const [single, gathered, rows] = [new WriteBuffer(), new WriteBuffer(), new RevisionRows()];
-    for (const buffer of [single, gathered]) for (let sub = 0; sub < before; sub++) putRevision(buffer, 2, sub);
+    const [single, bulk, rows] = [new WriteBuffer(), new WriteBuffer(), new RevisionRows()];
+    for (const buffer of [single, bulk]) for (let sub = 0; sub < before; sub++) putRevision(buffer, 2, sub);
     for (let sub = 0; sub < count; sub++) {
       putRevision(single, 3, sub);
       rows.append({ main: 3, sub, isTombstone: false }, text(`3/${sub}`));
     }
-    gathered.putRevisions(rows);
-    expect([gathered.bytes, gathered.getRevision(3, 2)]).toEqual([single.bytes, text("3/2")]);
-    const sealing = gathered.seal(POSITION);
+    bulk.putRevisions(rows);
+    expect([bulk.bytes, bulk.getRevision(3, 2)]).toEqual([single.bytes, text("3/2")]);
+    const sealing = bulk.seal(POSITION);
     expect(sealing.next().done).toBe(false);
-    putRevision(gathered, 4);
+    putRevision(bulk, 4);
     expect(runToCompletion(sealing)).toEqual(runToCompletion(single.seal(POSITION)));
   },
 );

@@ -2,11 +2,11 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareBytes, concatBytes, equalBytes, isZero } from "../../../server/base/bytes.ts";
 
-const few = fc.uint8Array({ maxLength: 4, max: 3 });
+const shortBytes = fc.uint8Array({ maxLength: 4, max: 3 });
 
 test("the order of byte strings is that of Buffer.compare", () => {
   fc.assert(
-    fc.property(few, few, (a, b) => {
+    fc.property(shortBytes, shortBytes, (a, b) => {
       expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b));
       expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
     }),
@@ -15,7 +15,7 @@ test("the order of byte strings is that of Buffer.compare", () => {
 
 test("joined parts are all the parts in order", () => {
   fc.assert(
-    fc.property(fc.array(few), (parts) => {
+    fc.property(fc.array(shortBytes), (parts) => {
       expect(concatBytes(parts)).toEqual(new Uint8Array(Buffer.concat(parts)));
     }),
   );

@@ -9,8 +9,8 @@ test.each([
   ["123456789", 0xe3069283],
   ["key", 0x40a4756d],
   ["\0".repeat(32), 0x8a9136aa],
-])("the checksum of %j is the published one", (input, wanted) => {
-  expect(crc32c(text(input))).toBe(wanted);
+])("the checksum of %j is the published one", (input, expected) => {
+  expect(crc32c(text(input))).toBe(expected);
 });
 
 test("any cut of the input into parts gives the same checksum as the bitwise definition", () => {

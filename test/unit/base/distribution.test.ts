@@ -3,11 +3,11 @@ import { Distribution, doublingBounds } from "../../../server/base/distribution.
 
 describe("a distribution", () => {
   test("counts a value in its bucket and in all above, bounds included", () => {
-    const seen = new Distribution([1, 2, 4]);
-    for (const value of [0.5, 1, 1.5, 4, 4.5]) seen.observe(value);
-    expect(seen.cumulative).toEqual([2, 3, 4]);
-    expect(seen.count).toBe(5);
-    expect(seen.sum).toBe(11.5);
+    const distribution = new Distribution([1, 2, 4]);
+    for (const value of [0.5, 1, 1.5, 4, 4.5]) distribution.observe(value);
+    expect(distribution.cumulative).toEqual([2, 3, 4]);
+    expect(distribution.count).toBe(5);
+    expect(distribution.sum).toBe(11.5);
   });
 
   test("of nothing is zero", () => {

@@ -2,15 +2,15 @@ import { expect, test } from "vitest";
 import { Fifo } from "../../../server/base/fifo.ts";
 
 test("what came first leaves first, also after others have left or were taken out", () => {
-  const queue = new Fifo<{ readonly at: number }>();
+  const queue = new Fifo<{ readonly index: number }>();
   expect(queue.take()).toBeUndefined();
-  for (let at = 0; at < 5000; at++) queue.push({ at });
-  for (let at = 0; at < 3000; at++) expect(queue.take()?.at).toBe(at);
-  queue.push({ at: 5000 });
-  queue.retain(({ at }) => at % 1000 === 0);
+  for (let index = 0; index < 5000; index++) queue.push({ index });
+  for (let index = 0; index < 3000; index++) expect(queue.take()?.index).toBe(index);
+  queue.push({ index: 5000 });
+  queue.retain(({ index }) => index % 1000 === 0);
   expect(queue.length).toBe(3);
-  expect(queue.peek()?.at).toBe(3000);
-  expect([queue.take(), queue.take(), queue.take(), queue.take()].map((item) => item?.at)).toEqual([
+  expect(queue.peek()?.index).toBe(3000);
+  expect([queue.take(), queue.take(), queue.take(), queue.take()].map((item) => item?.index)).toEqual([
     3000,
     4000,
     5000,

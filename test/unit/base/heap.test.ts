@@ -7,9 +7,9 @@ test("a heap gives back what was put into it in order", () => {
     fc.property(fc.array(fc.integer()), (pushed) => {
       const heap = new Heap<number>((a, b) => a < b);
       for (const item of pushed) heap.push(item);
-      const taken: number[] = [];
-      for (let item = heap.pop(); item !== undefined; item = heap.pop()) taken.push(item);
-      expect(taken).toEqual(pushed.toSorted((a, b) => a - b));
+      const popped: number[] = [];
+      for (let item = heap.pop(); item !== undefined; item = heap.pop()) popped.push(item);
+      expect(popped).toEqual(pushed.toSorted((a, b) => a - b));
     }),
   );
 });

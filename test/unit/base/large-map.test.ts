@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { LargeMap } from "../../../server/base/large-map.ts";
 
 const LONG = "a".repeat(16_384);
-const KEYS = Array.from({ length: 40 }, (_, at) => (at % 4 === 0 ? LONG : "") + String(at));
+const KEYS = Array.from({ length: 40 }, (_, index) => (index % 4 === 0 ? LONG : "") + String(index));
 
 function sorted(entries: Iterable<readonly [string, number]>) {
   return [...entries].toSorted(([, a], [, b]) => a - b);
@@ -14,11 +14,11 @@ test("a map in parts holds what a plain one holds", () => {
   assert(
     property(array(step, { maxLength: 200, size: "max" }), (steps) => {
       const [large, plain] = [new LargeMap<number>(4), new Map<string, number>()];
-      for (const [at, [kind, key]] of steps.entries()) {
+      for (const [index, [kind, key]] of steps.entries()) {
         if (kind === "delete") expect(large.delete(key)).toBe(plain.delete(key));
         else {
-          large.set(key, at);
-          plain.set(key, at);
+          large.set(key, index);
+          plain.set(key, index);
         }
         expect(large.size).toBe(plain.size);
       }

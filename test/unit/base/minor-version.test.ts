@@ -14,10 +14,10 @@ test.each([
   ["3.4.0", "3.6.0", 'version "3.5.0" is not supported'],
   ["4.5.0", "4.6.0", 'version "4.6.0" is not supported'],
   ["3.6.0", "4.0.0", "changing major storage version is not supported"],
-])("a store of %s that is to be %s: %s", (from, to, refusal) => {
+])("a store of %s that is to be %s: %s", (from, to, expectedError) => {
   expect(
     validateMigrationPlan(must(parseStoredVersion(from)), must(parseStoredVersion(to)), { major: 3, minor: 6 }),
-  ).toBe(refusal);
+  ).toBe(expectedError);
 });
 
 test("a store says its version since 3.6", () => {

@@ -16,18 +16,18 @@ test("sorts as toSorted does, equal items in their order", () => {
 test("pauses at least once for every ten thousand comparisons", () => {
   const items = Array.from({ length: 100_000 }, (_, n) => (n * 7919) % 100_003);
   let comparisons = 0;
-  let longest = 0;
+  let maxComparisons = 0;
   const slices = sortInSlices(items, (a, b) => {
     comparisons++;
     return a - b;
   });
   for (let step = slices.next(); step.done !== true; step = slices.next()) {
-    longest = Math.max(longest, comparisons);
+    maxComparisons = Math.max(maxComparisons, comparisons);
     comparisons = 0;
   }
-  expect(longest).toBeGreaterThan(0);
+  expect(maxComparisons).toBeGreaterThan(0);
   // A run of 2048 takes about 2048 · 11 comparisons.
-  expect(longest).toBeLessThan(30_000);
+  expect(maxComparisons).toBeLessThan(30_000);
 });
 
 function byRank(a: { readonly rank: number }, b: { readonly rank: number }): number {

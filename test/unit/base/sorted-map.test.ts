@@ -28,10 +28,10 @@ test("a sorted map behaves as a plain map whose entries are sorted", () => {
       (steps, from, to, limit) => {
         const map = new SortedMap<number>();
         const model = new Map<string, number>();
-        for (const [at, [kind, name]] of steps.entries()) {
+        for (const [index, [kind, name]] of steps.entries()) {
           if (kind === "set") {
-            map.set(name, at);
-            model.set(name, at);
+            map.set(name, index);
+            model.set(name, index);
           } else expect(map.delete(name)).toBe(model.delete(name));
         }
         expect(map.size).toBe(model.size);
@@ -61,7 +61,7 @@ test("a map that is filled in order and emptied in order works again afterwards"
 test("a visitor that returns false stops the scan after its key", () => {
   const map = new SortedMap<number>();
   for (const name of ["a", "b", "c"]) map.set(name, 0);
-  const seen: string[] = [];
-  const next = map.scan("", undefined, Infinity, (name) => seen.push(name) < 2);
-  expect([seen, next]).toEqual([["a", "b"], "c"]);
+  const visited: string[] = [];
+  const next = map.scan("", undefined, Infinity, (name) => visited.push(name) < 2);
+  expect([visited, next]).toEqual([["a", "b"], "c"]);
 });

@@ -23,9 +23,9 @@ const AXIS: Axis = {
     }),
 };
 
-async function resultsOf(label: "etcd" | "Kvorum"): Promise<Results> {
-  using quiet = new DisposableStack();
-  for (const method of ["log", "error"] as const) quiet.use(vi.spyOn(console, method).mockReturnValue());
+async function runTestAxis(label: "etcd" | "Kvorum"): Promise<Results> {
+  using consoleSpies = new DisposableStack();
+  for (const method of ["log", "error"] as const) consoleSpies.use(vi.spyOn(console, method).mockReturnValue());
   const results: Results = {
     axis: AXIS.name,
     setup: {},
@@ -43,18 +43,18 @@ async function resultsOf(label: "etcd" | "Kvorum"): Promise<Results> {
 }
 
 test("after a failure etcd continues with a fresh store, and the report explains each gap", async () => {
-  const report = markdown(AXIS, await resultsOf("etcd"));
+  const report = markdown(AXIS, await runTestAxis("etcd"));
   expect(report).toContain("| fill: added | etcd | 10 | 5 |  | 40 |  |");
   expect(report).toContain("etcd at 30 keys: fill, etcd failed: timed out");
   expect(report).toContain("etcd at 50 keys: not run, because it needs about");
 });
 
 test("after a failure Kvorum stops, and keeps its earlier results", async () => {
-  expect(markdown(AXIS, await resultsOf("Kvorum"))).toContain("| fill: added | Kvorum | 10 | 5 |  |  |  |");
+  expect(markdown(AXIS, await runTestAxis("Kvorum"))).toContain("| fill: added | Kvorum | 10 | 5 |  |  |  |");
 });
 
 test("a curve with gaps can be drawn", async () => {
-  const svg = chart(AXIS, await resultsOf("etcd"));
+  const svg = chart(AXIS, await runTestAxis("etcd"));
   expect(svg).toContain("fill: added");
   expect(svg).not.toContain("NaN");
 });

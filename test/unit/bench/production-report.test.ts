@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { STEPS } from "../../bench/production/steps.ts";
 import { summarizeFigure, type Sample } from "../../bench/production/summary.ts";
 import { resultTable } from "../../bench/production/table.ts";
-import { targetOf } from "../../bench/production/targets.ts";
+import { findTarget } from "../../bench/production/targets.ts";
 
 const SMALL = { keys: 100_000, valueBytes: 1024, seconds: 6 };
 const GET = "random get, 100 clients";
@@ -42,6 +42,6 @@ test.each([
   [1_000_000, 10_240, [1, 1, 1, 1, 1]],
   [2000, 1024, []],
 ])("the steps have their targets for %i keys of %i bytes", (keys, valueBytes, expected) => {
-  const ratios = STEPS.flatMap(({ name }) => targetOf(name, "warmPerSecond", { keys, valueBytes })?.ratio ?? []);
+  const ratios = STEPS.flatMap(({ name }) => findTarget(name, "warmPerSecond", { keys, valueBytes })?.ratio ?? []);
   expect(ratios).toEqual(expected);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { memberConfig, podPeerUrl, type PodSettings } from "../../../server/cli/member-flags.ts";
 
-const PLACE: PodSettings = {
+const POD_SETTINGS: PodSettings = {
   clusterUid: "uid",
   podName: "x-0",
   peerHostSuffix: "x-peers.ns.svc",
@@ -14,36 +14,36 @@ const PLACE: PodSettings = {
   tlsFolder: "/tls",
 };
 
-const texts = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map(({ text }) => text);
+const urlStrings = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map(({ text }) => text);
 
 describe("a member's configuration", () => {
   test("follows from its pod", () => {
-    const { config } = memberConfig(PLACE, []);
+    const { config } = memberConfig(POD_SETTINGS, []);
     expect(config.name).toBe("x-0");
     expect(config.dataDir).toBe("/var/lib/kvorum");
     expect(config.initialClusterToken).toBe("uid");
-    expect(texts(config.initialAdvertisePeerUrls)).toEqual(["http://x-0.x-peers.ns.svc:2380"]);
-    expect(texts(config.advertiseClientUrls)).toEqual(["http://x-0.x-peers.ns.svc:2379"]);
-    expect(texts(config.listenPeerUrls)).toEqual(["http://0.0.0.0:2380"]);
-    expect(texts(config.listenClientUrls)).toEqual(["http://0.0.0.0:2379"]);
-    expect(texts(config.listenMetricsUrls)).toEqual(["http://0.0.0.0:2381"]);
-    expect(podPeerUrl(PLACE)).toBe("http://x-0.x-peers.ns.svc:2380");
+    expect(urlStrings(config.initialAdvertisePeerUrls)).toEqual(["http://x-0.x-peers.ns.svc:2380"]);
+    expect(urlStrings(config.advertiseClientUrls)).toEqual(["http://x-0.x-peers.ns.svc:2379"]);
+    expect(urlStrings(config.listenPeerUrls)).toEqual(["http://0.0.0.0:2380"]);
+    expect(urlStrings(config.listenClientUrls)).toEqual(["http://0.0.0.0:2379"]);
+    expect(urlStrings(config.listenMetricsUrls)).toEqual(["http://0.0.0.0:2381"]);
+    expect(podPeerUrl(POD_SETTINGS)).toBe("http://x-0.x-peers.ns.svc:2380");
   });
 
   test("takes clients and peers with TLS beside others, or only them", () => {
     const files = { certFile: "/tls/tls.crt", keyFile: "/tls/tls.key", trustedCaFile: "/tls/ca.crt" };
-    const optional = memberConfig({ ...PLACE, tls: "optional" }, []).config;
-    expect(texts(optional.listenClientUrls)).toEqual(["http://0.0.0.0:2379", "https://0.0.0.0:2379"]);
-    expect(texts(optional.advertiseClientUrls)).toEqual(["http://x-0.x-peers.ns.svc:2379"]);
-    expect(texts(optional.listenPeerUrls)).toEqual(["http://0.0.0.0:2380", "https://0.0.0.0:2380"]);
+    const optional = memberConfig({ ...POD_SETTINGS, tls: "optional" }, []).config;
+    expect(urlStrings(optional.listenClientUrls)).toEqual(["http://0.0.0.0:2379", "https://0.0.0.0:2379"]);
+    expect(urlStrings(optional.advertiseClientUrls)).toEqual(["http://x-0.x-peers.ns.svc:2379"]);
+    expect(urlStrings(optional.listenPeerUrls)).toEqual(["http://0.0.0.0:2380", "https://0.0.0.0:2380"]);
     for (const port of [optional.clientTls, optional.peerTls]) {
       expect(port).toMatchObject({ ...files, clientCertAuth: true });
     }
-    const required = memberConfig({ ...PLACE, tls: "required" }, []).config;
-    expect(texts(required.listenClientUrls)).toEqual(["https://0.0.0.0:2379"]);
-    expect(texts(required.advertiseClientUrls)).toEqual(["https://x-0.x-peers.ns.svc:2379"]);
-    expect(texts(required.listenMetricsUrls)).toEqual(["http://0.0.0.0:2381"]);
-    expect(texts(required.listenPeerUrls)).toEqual(["https://0.0.0.0:2380"]);
+    const required = memberConfig({ ...POD_SETTINGS, tls: "required" }, []).config;
+    expect(urlStrings(required.listenClientUrls)).toEqual(["https://0.0.0.0:2379"]);
+    expect(urlStrings(required.advertiseClientUrls)).toEqual(["https://x-0.x-peers.ns.svc:2379"]);
+    expect(urlStrings(required.listenMetricsUrls)).toEqual(["http://0.0.0.0:2381"]);
+    expect(urlStrings(required.listenPeerUrls)).toEqual(["https://0.0.0.0:2380"]);
     expect(required.peerTls.checksCallerAddress).toBe(false);
     for (const port of [required.clientTls, required.peerTls]) {
       expect(port).toMatchObject({ ...files, clientCertAuth: true });
@@ -51,25 +51,28 @@ describe("a member's configuration", () => {
   });
 
   test("listens on IPv6 addresses and on other ports", () => {
-    const { config } = memberConfig({ ...PLACE, listenHost: "::", clientPort: 1, peerPort: 2, metricsPort: 0 }, []);
-    expect(texts(config.listenPeerUrls)).toEqual(["http://[::]:2"]);
-    expect(texts(config.advertiseClientUrls)).toEqual(["http://x-0.x-peers.ns.svc:1"]);
+    const { config } = memberConfig(
+      { ...POD_SETTINGS, listenHost: "::", clientPort: 1, peerPort: 2, metricsPort: 0 },
+      [],
+    );
+    expect(urlStrings(config.listenPeerUrls)).toEqual(["http://[::]:2"]);
+    expect(urlStrings(config.advertiseClientUrls)).toEqual(["http://x-0.x-peers.ns.svc:1"]);
     expect(config.listenMetricsUrls).toEqual([]);
   });
 
   test("listens everywhere if it is not told where", () => {
-    const { config } = memberConfig({ ...PLACE, listenHost: undefined }, []);
-    expect(["http://[::]:2380", "http://0.0.0.0:2380"]).toContain(texts(config.listenPeerUrls)[0]);
+    const { config } = memberConfig({ ...POD_SETTINGS, listenHost: undefined }, []);
+    expect(["http://[::]:2380", "http://0.0.0.0:2380"]).toContain(urlStrings(config.listenPeerUrls)[0]);
   });
 
   test("takes the user's flags, and warns as etcd does", () => {
-    const { config, warnings } = memberConfig(PLACE, ["--quota-backend-bytes=123", "--max-wals", "7"]);
+    const { config, warnings } = memberConfig(POD_SETTINGS, ["--quota-backend-bytes=123", "--max-wals", "7"]);
     expect(config.quotaBackendBytes).toBe(123);
     expect(warnings.some(({ message }) => message.includes("max-wals"))).toBe(true);
   });
 
   test("accepts the ignored thread settings from extraArgs, with one warning each", () => {
-    const { warnings } = memberConfig(PLACE, ["--connection-threads=2", "--feature-gates=ConsensusThread=true"]);
+    const { warnings } = memberConfig(POD_SETTINGS, ["--connection-threads=2", "--feature-gates=ConsensusThread=true"]);
     expect(warnings.map(({ message }) => message)).toEqual([
       "--connection-threads is accepted and has no effect",
       "feature gate ConsensusThread is accepted and has no effect",
@@ -78,7 +81,7 @@ describe("a member's configuration", () => {
 
   test("is not read from the environment", () => {
     process.env["ETCD_QUOTA_BACKEND_BYTES"] = "5";
-    expect(memberConfig(PLACE, []).config.quotaBackendBytes).toBe(0);
+    expect(memberConfig(POD_SETTINGS, []).config.quotaBackendBytes).toBe(0);
     delete process.env["ETCD_QUOTA_BACKEND_BYTES"];
   });
 
@@ -100,7 +103,7 @@ describe("a member's configuration", () => {
     ["force-new-cluster", "true"],
     ["version", "true"],
   ])("does not let the user set --%s", (name, value) => {
-    expect(() => memberConfig(PLACE, [`--${name}=${value}`])).toThrow(
+    expect(() => memberConfig(POD_SETTINGS, [`--${name}=${value}`])).toThrow(
       `--${name} cannot be set on a member that the operator manages`,
     );
   });
@@ -111,7 +114,7 @@ describe("a member's configuration", () => {
     ["settings that cannot be", ["--heartbeat-interval=1000"], "should be at least as 5 times"],
     ["a word", ["serve"], `"serve" is not a valid flag`],
     ["--help", ["--help"], "etcd --help"],
-  ])("refuses %s", (_what, flags, sentence) => {
-    expect(() => memberConfig(PLACE, flags)).toThrow(sentence);
+  ])("refuses %s", (_label, flags, expectedMessage) => {
+    expect(() => memberConfig(POD_SETTINGS, flags)).toThrow(expectedMessage);
   });
 });

@@ -8,7 +8,7 @@ import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { ManualTiming, settled } from "../../support/manual-timing.ts";
 import { ScriptedStream } from "../../support/scripted-stream.ts";
 
-const AWAY = new RpcError(Code.UNAVAILABLE, "away");
+const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "away");
 
 test("pauses double up to the limit, and begin anew after a success", () => {
   const backoff = new Backoff(50, 300);
@@ -18,17 +18,17 @@ test("pauses double up to the limit, and begin anew after a success", () => {
 });
 
 /** A client whose leases are numbered, and what became of them. */
-function leasing() {
+function setUp() {
   const timing = new ManualTiming();
   const log: string[] = [];
-  const lateGrants: Error[] = [];
-  let granted = 0n;
+  const grantErrors: Error[] = [];
+  let lastLeaseId = 0n;
   const client = {
     lease: {
       leaseGrant: async () => {
-        const late = lateGrants.shift();
-        if (late !== undefined) throw late;
-        return create(LeaseGrantResponseSchema, { ID: ++granted, TTL: 9n });
+        const grantError = grantErrors.shift();
+        if (grantError !== undefined) throw grantError;
+        return create(LeaseGrantResponseSchema, { ID: ++lastLeaseId, TTL: 9n });
       },
       leaseRevoke: async ({ ID = 0n }: { ID?: bigint | string | number }) => {
         log.push(`revoke ${String(ID)}`);
@@ -40,20 +40,20 @@ function leasing() {
   };
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
-  const wait = (call: (leaseId: bigint, options: CallOptions) => Promise<string>) =>
+  const acquire = (call: (leaseId: bigint, options: CallOptions) => Promise<string>) =>
     acquireWithLease(client, { ttlSeconds: 9, signal: controller.signal }, call, timing);
-  return { timing, log, lateGrants, controller, wait };
+  return { timing, log, grantErrors, controller, acquire };
 }
 
 test("when the connection breaks while it waits, it asks again with another lease, and gives the old one back", async () => {
-  const { timing, log, wait } = leasing();
-  const turn = wait(async (leaseId, { timeoutMs }) => {
+  const { timing, log, acquire } = setUp();
+  const acquiring = acquire(async (leaseId, { timeoutMs }) => {
     log.push(`ask with ${String(leaseId)} for ${String(timeoutMs)}`);
-    if (leaseId < 3n) throw AWAY;
+    if (leaseId < 3n) throw UNAVAILABLE;
     return "mine";
   });
   await timing.advance(1000);
-  const { lease, response } = await turn;
+  const { lease, response } = await acquiring;
   expect(response).toBe("mine");
   expect(log).toEqual([
     "ask with 1 for Infinity",
@@ -67,49 +67,49 @@ test("when the connection breaks while it waits, it asks again with another leas
 });
 
 test("a grant that is never answered is asked for again", async () => {
-  const { timing, log, wait, lateGrants } = leasing();
-  lateGrants.push(new RpcError(Code.DEADLINE_EXCEEDED, "Deadline exceeded"));
-  const turn = wait(async () => "mine");
+  const { timing, log, acquire, grantErrors } = setUp();
+  grantErrors.push(new RpcError(Code.DEADLINE_EXCEEDED, "Deadline exceeded"));
+  const acquiring = acquire(async () => "mine");
   await timing.advance(1000);
-  expect((await turn).response).toBe("mine");
+  expect((await acquiring).response).toBe("mine");
   expect(log).toEqual([]);
-  (await turn).lease.stop();
+  (await acquiring).lease.stop();
 });
 
 test("a refusal ends it, and nothing is left behind", async () => {
-  const { log, wait } = leasing();
+  const { log, acquire } = setUp();
   const denied = new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");
-  await expect(wait(() => Promise.reject(denied))).rejects.toBe(denied);
+  await expect(acquire(() => Promise.reject(denied))).rejects.toBe(denied);
   expect(log).toEqual(["revoke 1"]);
 });
 
 test("the signal ends the call that waits, with its reason, and gives the lease back", async () => {
-  const { log, wait, controller } = leasing();
-  const turn = wait(
+  const { log, acquire, controller } = setUp();
+  const acquiring = acquire(
     (_leaseId, { signal }) =>
       new Promise((_resolve, reject) => {
         signal?.addEventListener("abort", () => reject(new RpcError(Code.CANCELED, "canceled")));
       }),
   );
-  const ended = expect(turn).rejects.toThrow("enough");
+  const rejected = expect(acquiring).rejects.toThrow("enough");
   await settled();
   controller.abort(new Error("enough"));
-  await ended;
+  await rejected;
   expect(log).toEqual(["revoke 1"]);
 });
 
 test("a lease that ends while it waits is replaced", async () => {
-  const { timing, wait } = leasing();
-  const asked: bigint[] = [];
-  const turn = wait((leaseId, { signal }) => {
-    asked.push(leaseId);
+  const { timing, acquire } = setUp();
+  const leaseIds: bigint[] = [];
+  const acquiring = acquire((leaseId, { signal }) => {
+    leaseIds.push(leaseId);
     if (leaseId === 2n) return Promise.resolve("mine");
     return new Promise((_resolve, reject) => {
       signal?.addEventListener("abort", () => reject(new RpcError(Code.CANCELED, "canceled")));
     });
   });
   await timing.advance(10_000);
-  expect((await turn).response).toBe("mine");
-  expect(asked).toEqual([1n, 2n]);
-  (await turn).lease.stop();
+  expect((await acquiring).response).toBe("mine");
+  expect(leaseIds).toEqual([1n, 2n]);
+  (await acquiring).lease.stop();
 });

@@ -7,10 +7,10 @@ import { KV, ResponseOpSchema, TxnResponseSchema } from "../../../server/proto/g
 const LEVELS = 128;
 
 test("the answer to a txn within txns is read as deep as servers let them be", () => {
-  let answer = create(TxnResponseSchema, { succeeded: true });
+  let response = create(TxnResponseSchema, { succeeded: true });
   for (let level = 0; level < LEVELS; level++) {
-    const inner = create(ResponseOpSchema, { response: { case: "responseTxn", value: answer } });
-    answer = create(TxnResponseSchema, { succeeded: true, responses: [inner] });
+    const inner = create(ResponseOpSchema, { response: { case: "responseTxn", value: response } });
+    response = create(TxnResponseSchema, { succeeded: true, responses: [inner] });
   }
-  expect(methodCodec(KV.method.txn).decode(Buffer.from(toBinary(TxnResponseSchema, answer)))).toEqual(answer);
+  expect(methodCodec(KV.method.txn).decode(Buffer.from(toBinary(TxnResponseSchema, response)))).toEqual(response);
 });

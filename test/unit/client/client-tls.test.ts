@@ -2,7 +2,7 @@ import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { fakeEtcd } from "../../support/fake-etcd.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -10,22 +10,22 @@ const range = { kv: { range: () => ({ count: 1n }) } };
 
 test("files are read again: a new authority is trusted without another client", async () => {
   const folder = tempFolder();
-  const old = await TestAuthority.make(folder, "old");
-  const renewed = await TestAuthority.make(folder, "renewed");
-  const { certFile, keyFile } = await renewed.issue("server", ["127.0.0.1"]);
+  const oldCA = await TestCA.make(folder, "old");
+  const newCA = await TestCA.make(folder, "renewed");
+  const { certFile, keyFile } = await newCA.issue("server", ["127.0.0.1"]);
   const member = await fakeEtcd(range, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
   const caFile = join(folder, "trusted.pem");
-  copyFileSync(old.caFile, caFile);
+  copyFileSync(oldCA.caFile, caFile);
   const client = new Client({ endpoints: [`https://${member.endpoint}`], tls: { caFile, refreshMs: 20 } });
   onTestFinished(() => client.close());
   await expect(client.kv.range({}, { timeoutMs: 300 })).rejects.toThrow();
-  copyFileSync(renewed.caFile, caFile);
-  const answer = () =>
+  copyFileSync(newCA.caFile, caFile);
+  const tryRange = () =>
     client.kv.range({}, { timeoutMs: 2000 }).then(
       ({ count }) => count,
       () => undefined,
     );
-  await expect.poll(answer).toBe(1n);
+  await expect.poll(tryRange).toBe(1n);
 });
 
 test("a certificate without its key is refused at once", () => {

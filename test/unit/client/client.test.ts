@@ -4,14 +4,14 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { pause } from "../../../server/timers/pause.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { fakeEtcd } from "../../support/fake-etcd.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { timeLimit } from "../../support/time-limit.ts";
 
 vi.mock("../../../server/timers/pause.ts", { spy: true });
 
-function clientOf(...options: ConstructorParameters<typeof Client>): Client {
+function createClient(...options: ConstructorParameters<typeof Client>): Client {
   const client = new Client(...options);
   onTestFinished(() => client.close());
   return client;
@@ -39,7 +39,7 @@ async function refusingEndpoint(): Promise<string> {
 const LONG_MS = 30_000;
 
 const range = { kv: { range: () => ({ count: 1n }) } };
-const refuse = (): never => {
+const rejectAsLearner = (): never => {
   throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
 };
 const unavailable = (): never => {
@@ -49,9 +49,9 @@ const unavailable = (): never => {
 test.each([
   ["refuses connections", refusingEndpoint],
   ["takes connections and says nothing", silentEndpoint],
-])("a read goes on at the next endpoint when the first %s", async (_what, endpointOf) => {
+])("a read goes on at the next endpoint when the first %s", async (_what, createEndpoint) => {
   const good = await fakeEtcd(range);
-  const client = clientOf({ endpoints: [await endpointOf(), good.endpoint] });
+  const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
   expect((await client.kv.range({}, { timeoutMs: LONG_MS })).count).toBe(1n);
   expect(good.calls).toEqual(["Range"]);
 });
@@ -59,9 +59,9 @@ test.each([
 test.each([
   ["refuses connections", refusingEndpoint],
   ["takes connections and says nothing", silentEndpoint],
-])("a change goes on at the next endpoint when the first %s, for it was never sent", async (_what, endpointOf) => {
+])("a change goes on at the next endpoint when the first %s, for it was never sent", async (_what, createEndpoint) => {
   const good = await fakeEtcd({ kv: { put: () => ({}) } });
-  const client = clientOf({ endpoints: [await endpointOf(), good.endpoint] });
+  const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
   await client.kv.put({}, { timeoutMs: LONG_MS });
   expect(good.calls).toEqual(["Put"]);
 });
@@ -69,32 +69,32 @@ test.each([
 test("a read goes on at the next endpoint when the first member cannot answer", async () => {
   const bad = await fakeEtcd({ kv: { range: unavailable } });
   const good = await fakeEtcd(range);
-  await clientOf({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
+  await createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
   expect([bad.calls, good.calls]).toEqual([["Range"], ["Range"]]);
 });
 
 test("a read goes on at the next endpoint when the first member takes the call and never answers", async () => {
   const bad = await fakeEtcd({ kv: { range: () => new Promise(() => {}) } });
   const good = await fakeEtcd(range);
-  await clientOf({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({}, { timeoutMs: 6000 });
+  await createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({}, { timeoutMs: 6000 });
   expect([bad.calls, good.calls]).toEqual([["Range"], ["Range"]]);
 });
 
 test("a change that was sent is never sent again, for it may have happened", async () => {
   const bad = await fakeEtcd({ kv: { put: unavailable } });
   const good = await fakeEtcd({ kv: { put: () => ({}) } });
-  const put = clientOf({ endpoints: [bad.endpoint, good.endpoint] }).kv.put({});
+  const put = createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.put({});
   await expect(put).rejects.toMatchObject({ code: Code.UNAVAILABLE, message: "etcdserver: request timed out" });
   expect([bad.calls, good.calls]).toEqual([["Put"], []]);
 });
 
 test("what a learner refuses is asked of each other member once", async () => {
-  const learners = [await fakeEtcd({ kv: { put: refuse } }), await fakeEtcd({ kv: { put: refuse } })];
+  const learners = [await fakeEtcd({ kv: { put: rejectAsLearner } }), await fakeEtcd({ kv: { put: rejectAsLearner } })];
   const voter = await fakeEtcd({ kv: { put: () => ({}) } });
   const endpoints = learners.map(({ endpoint }) => endpoint);
-  await clientOf({ endpoints: [...endpoints, voter.endpoint] }).kv.put({});
+  await createClient({ endpoints: [...endpoints, voter.endpoint] }).kv.put({});
   expect(voter.calls).toEqual(["Put"]);
-  await expect(clientOf({ endpoints }).kv.put({})).rejects.toThrow("rpc not supported for learner");
+  await expect(createClient({ endpoints }).kv.put({})).rejects.toThrow("rpc not supported for learner");
   expect(learners.map(({ calls }) => calls.length)).toEqual([2, 2]);
 });
 
@@ -107,25 +107,25 @@ test("a refusal is the answer: no other member is asked", async () => {
     },
   });
   const good = await fakeEtcd(range);
-  const answer = clientOf({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
-  await expect(answer).rejects.toMatchObject({ code: Code.OUT_OF_RANGE });
+  const response = createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
+  await expect(response).rejects.toMatchObject({ code: Code.OUT_OF_RANGE });
   expect(good.calls).toEqual([]);
 });
 
 test("the endpoint that answered is kept", async () => {
   const good = await fakeEtcd(range);
   const other = await fakeEtcd(range);
-  const client = clientOf({ endpoints: [await refusingEndpoint(), good.endpoint, other.endpoint] });
+  const client = createClient({ endpoints: [await refusingEndpoint(), good.endpoint, other.endpoint] });
   for (let call = 0; call < 3; call++) await client.kv.range({});
   expect([good.calls.length, other.calls.length]).toEqual([3, 0]);
 });
 
 test("when nobody answers, the call ends at its deadline and says so", async () => {
-  const client = clientOf({ endpoints: [await refusingEndpoint(), await refusingEndpoint()] });
+  const client = createClient({ endpoints: [await refusingEndpoint(), await refusingEndpoint()] });
   vi.mocked(pause).mockClear();
   const startMs = performance.now();
-  const answer = client.kv.range({}, { timeoutMs: 400 });
-  await expect(answer).rejects.toMatchObject({ code: Code.UNAVAILABLE });
+  const response = client.kv.range({}, { timeoutMs: 400 });
+  await expect(response).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   // Without a deadline of its own it would have ended after five seconds.
   expect(performance.now() - startMs).toBeLessThan(timeLimit(4500));
   // A slow machine only leaves less time for pauses, so this bound holds everywhere.
@@ -134,7 +134,7 @@ test("when nobody answers, the call ends at its deadline and says so", async () 
 });
 
 test("so it does when a pause between two attempts ends late, after the deadline", async () => {
-  const client = clientOf({ endpoints: [await refusingEndpoint()] });
+  const client = createClient({ endpoints: [await refusingEndpoint()] });
   onTestFinished(() => void vi.useRealTimers());
   vi.mocked(pause).mockImplementationOnce(() => {
     vi.setSystemTime(Date.now() + 61_000);
@@ -154,17 +154,17 @@ test("a stream that a member ends for want of a leader leaves it; one that the c
     kv: range.kv,
   });
   const second = await fakeEtcd(range);
-  const client = clientOf({ endpoints: [first.endpoint, second.endpoint] });
+  const client = createClient({ endpoints: [first.endpoint, second.endpoint] });
   for await (const { blob } of client.maintenance.snapshot({})) {
     expect(blob.length).toBe(10);
     break;
   }
   await client.kv.range({});
   expect([first.calls.length, second.calls.length]).toEqual([2, 0]);
-  const all = async (): Promise<void> => {
+  const readAll = async (): Promise<void> => {
     for await (const { blob } of client.maintenance.snapshot({})) expect(blob.length).toBe(10);
   };
-  await expect(all()).rejects.toMatchObject({ code: Code.UNAVAILABLE });
+  await expect(readAll()).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   await client.kv.range({});
   expect(second.calls).toEqual(["Range"]);
 });
@@ -195,22 +195,22 @@ const tlsCases: readonly TlsCase[] = [
 ];
 
 test.each(tlsCases)("TLS to $what: connected $isGood", async ({ hosts, host, serverName, isGood }) => {
-  const authority = await TestAuthority.make(tempFolder(), "test");
-  const { certFile, keyFile } = await authority.issue("server", hosts, "member");
+  const ca = await TestCA.make(tempFolder(), "test");
+  const { certFile, keyFile } = await ca.issue("server", hosts, "member");
   const member = await fakeEtcd(range, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
-  const client = clientOf({
+  const client = createClient({
     endpoints: [`https://${member.endpoint.replace("127.0.0.1", host)}`],
-    tls: { ca: readFileSync(authority.caFile), ...(serverName !== undefined && { serverName }) },
+    tls: { ca: readFileSync(ca.caFile), ...(serverName !== undefined && { serverName }) },
   });
   if (isGood) {
     expect((await client.kv.range({}, { timeoutMs: LONG_MS })).count).toBe(1n);
     return;
   }
   // A stream is tried once; a call again and again until its deadline, which may come while it connects.
-  const tried = async (): Promise<void> => {
+  const readSnapshot = async (): Promise<void> => {
     for await (const _ of client.maintenance.snapshot({}));
   };
-  await expect(tried()).rejects.toThrow(/does not match certificate.s altnames/);
+  await expect(readSnapshot()).rejects.toThrow(/does not match certificate.s altnames/);
 });
 
 test("a client without endpoints is refused", () => {

@@ -14,17 +14,17 @@ import { ScriptedStream } from "../../support/scripted-stream.ts";
 type Stream = ScriptedStream<MessageInitShape<typeof LeaseKeepAliveRequestSchema>, LeaseKeepAliveResponse>;
 
 /** A lease of nine seconds that is kept alive, with the streams that were opened for it. */
-async function kept() {
+async function grantKeptLease() {
   const timing = new ManualTiming();
   const streams: Stream[] = [];
   const calls: string[] = [];
-  let revokeFails: Error | undefined;
+  let revokeError: Error | undefined;
   const client = {
     lease: {
       leaseGrant: async () => create(LeaseGrantResponseSchema, { ID: 5n, TTL: 9n }),
       leaseRevoke: async () => {
         calls.push("revoke");
-        if (revokeFails !== undefined) throw revokeFails;
+        if (revokeError !== undefined) throw revokeError;
       },
       leaseKeepAlive: () => {
         const stream: Stream = new ScriptedStream();
@@ -40,20 +40,20 @@ async function kept() {
   const lease = await KeptLease.grant(client, { ttlSeconds: 9 }, timing);
   onTestFinished(() => lease.stop());
   const failRevoke = (error: Error): void => {
-    revokeFails = error;
+    revokeError = error;
   };
   return { timing, streams, calls, lease, failRevoke };
 }
 
-function alive(ttl: number): LeaseKeepAliveResponse {
+function keepAliveResponse(ttl: number): LeaseKeepAliveResponse {
   return create(LeaseKeepAliveResponseSchema, { ID: 5n, TTL: BigInt(ttl) });
 }
 
 test("it is kept alive three times in its time to live", async () => {
-  const { timing, streams, lease } = await kept();
-  for (let third = 0; third < 10; third++) {
+  const { timing, streams, lease } = await grantKeptLease();
+  for (let renewal = 0; renewal < 10; renewal++) {
     await timing.advance(3000);
-    streams[0]?.answer(alive(9));
+    streams[0]?.answer(keepAliveResponse(9));
     await settled();
   }
   expect(lease.lost.aborted).toBe(false);
@@ -62,18 +62,18 @@ test("it is kept alive three times in its time to live", async () => {
 });
 
 test("a broken connection is replaced and the lease lives on", async () => {
-  const { timing, streams, lease } = await kept();
+  const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.finish(new RpcError(Code.UNAVAILABLE, "away"));
   await timing.advance(100);
   expect(streams).toHaveLength(2);
-  streams[1]?.answer(alive(9));
+  streams[1]?.answer(keepAliveResponse(9));
   await timing.advance(7000);
   expect(lease.lost.aborted).toBe(false);
 });
 
 test("a member that does not answer is left for the next one", async () => {
-  const { timing, streams, calls } = await kept();
+  const { timing, streams, calls } = await grantKeptLease();
   await timing.advance(3000);
   expect(streams).toHaveLength(1);
   await timing.advance(3100);
@@ -83,9 +83,9 @@ test("a member that does not answer is left for the next one", async () => {
 });
 
 test("it is lost when no answer has come for as long as it lives after the last question that was answered", async () => {
-  const { timing, streams, lease } = await kept();
+  const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
-  streams[0]?.answer(alive(9));
+  streams[0]?.answer(keepAliveResponse(9));
   await settled();
   await timing.advance(8900);
   expect(lease.lost.aborted).toBe(false);
@@ -95,15 +95,15 @@ test("it is lost when no answer has come for as long as it lives after the last 
 });
 
 test("it is lost at once when the server says that it has ended", async () => {
-  const { timing, streams, lease } = await kept();
+  const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
-  streams[0]?.answer(alive(0));
+  streams[0]?.answer(keepAliveResponse(0));
   await settled();
   expect(String(lease.lost.reason)).toContain("expired or was revoked");
 });
 
 test("it is lost when the server refuses to keep it alive", async () => {
-  const { timing, streams, lease } = await kept();
+  const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.finish(new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied"));
   await settled();
@@ -111,20 +111,20 @@ test("it is lost when the server refuses to keep it alive", async () => {
 });
 
 test("revoking ends it; that it had ended before is no failure, anything else is", async () => {
-  const { lease, calls, failRevoke } = await kept();
+  const { lease, calls, failRevoke } = await grantKeptLease();
   failRevoke(new RpcError(Code.NOT_FOUND, "etcdserver: requested lease not found"));
   await lease.revoke();
   expect(calls).toEqual(["revoke"]);
   expect(lease.lost.aborted).toBe(true);
-  const other = await kept();
+  const other = await grantKeptLease();
   other.failRevoke(new RpcError(Code.UNAVAILABLE, "away"));
   await expect(other.lease.revoke()).rejects.toThrow("away");
 });
 
 test("stopped, it asks no more", async () => {
-  const { timing, streams, lease } = await kept();
+  const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
-  streams[0]?.answer(alive(9));
+  streams[0]?.answer(keepAliveResponse(9));
   lease.stop();
   await timing.advance(60_000);
   expect(streams[0]?.sent).toHaveLength(1);

@@ -5,7 +5,7 @@ import { KeySpace } from "../../../server/client/key-space.ts";
 import type { RangeRequest, TxnRequest } from "../../../server/proto/gen/rpc_pb.js";
 import { fakeEtcd } from "../../support/fake-etcd.ts";
 
-async function spaceOver(methods: Parameters<typeof fakeEtcd>[0], prefix = "app/"): Promise<KeySpace> {
+async function createKeySpace(methods: Parameters<typeof fakeEtcd>[0], prefix = "app/"): Promise<KeySpace> {
   const { endpoint } = await fakeEtcd(methods);
   const client = new Client({ endpoints: [endpoint] });
   onTestFinished(() => client.close());
@@ -16,11 +16,11 @@ const bytes = (text: string) => Buffer.from(text);
 const text = (value: Uint8Array) => Buffer.from(value).toString();
 
 test("names go in and come out without the prefix", async () => {
-  const asked: RangeRequest[] = [];
-  const keys = await spaceOver({
+  const requests: RangeRequest[] = [];
+  const keys = await createKeySpace({
     kv: {
       range: (request) => {
-        asked.push(request);
+        requests.push(request);
         return {
           header: { revision: 9n },
           kvs: [{ key: bytes("app/users/ann"), value: bytes('{"age":41}'), version: 3n, modRevision: 8n }],
@@ -30,7 +30,7 @@ test("names go in and come out without the prefix", async () => {
     },
   });
   const { entries, revision, hasMore } = await keys.under("users/").list("a", { limit: 1 });
-  expect(asked.map(({ key, rangeEnd, limit }) => [text(key), text(rangeEnd), limit])).toEqual([
+  expect(requests.map(({ key, rangeEnd, limit }) => [text(key), text(rangeEnd), limit])).toEqual([
     ["app/users/a", "app/users/b", 1n],
   ]);
   expect([revision, hasMore]).toEqual([9, true]);
@@ -39,25 +39,25 @@ test("names go in and come out without the prefix", async () => {
 });
 
 test("without a prefix the space is all keys", async () => {
-  const asked: RangeRequest[] = [];
-  const answer = (request: RangeRequest) => {
-    asked.push(request);
+  const requests: RangeRequest[] = [];
+  const handleRange = (request: RangeRequest) => {
+    requests.push(request);
     return {};
   };
-  const keys = await spaceOver({ kv: { range: answer } }, "");
+  const keys = await createKeySpace({ kv: { range: handleRange } }, "");
   await keys.list();
-  expect(asked.map(({ key, rangeEnd }) => [text(key), text(rangeEnd)])).toEqual([["\0", "\0"]]);
+  expect(requests.map(({ key, rangeEnd }) => [text(key), text(rangeEnd)])).toEqual([["\0", "\0"]]);
 });
 
 test("a transaction's conditions and operations are those of the space", async () => {
-  const asked: TxnRequest[] = [];
-  const keys = await spaceOver({
+  const requests: TxnRequest[] = [];
+  const keys = await createKeySpace({
     kv: {
       txn: (request) => {
-        asked.push(request);
+        requests.push(request);
         const found = { case: "responseRange" as const, value: { kvs: [{ key: bytes("app/b"), value: bytes("2") }] } };
-        const nothing = { case: "responseRange" as const, value: { kvs: [] } };
-        return { succeeded: true, header: { revision: 5n }, responses: [{ response: found }, { response: nothing }] };
+        const notFound = { case: "responseRange" as const, value: { kvs: [] } };
+        return { succeeded: true, header: { revision: 5n }, responses: [{ response: found }, { response: notFound }] };
       },
     },
   });
@@ -72,17 +72,20 @@ test("a transaction's conditions and operations are those of the space", async (
   });
   expect([result.succeeded, result.revision]).toEqual([true, 5]);
   expect(result.found.map((entry) => entry?.key)).toEqual(["b", undefined]);
-  const [request] = asked;
+  const [request] = requests;
   expect(request?.compare.map(({ key, targetUnion }) => [text(key), targetUnion.case])).toEqual([
     ["app/a", "createRevision"],
     ["app/b", "value"],
     ["app/c", "modRevision"],
   ]);
-  expect(request?.failure.map(({ request: each }) => each.case)).toEqual(["requestDeleteRange", "requestDeleteRange"]);
+  expect(request?.failure.map(({ request: operation }) => operation.case)).toEqual([
+    "requestDeleteRange",
+    "requestDeleteRange",
+  ]);
 });
 
 test("a read at a revision that was compacted away ends with a CompactedError", async () => {
-  const keys = await spaceOver({
+  const keys = await createKeySpace({
     kv: {
       range: () => {
         throw new RpcError(Code.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted");
@@ -95,7 +98,7 @@ test("a read at a revision that was compacted away ends with a CompactedError", 
 });
 
 test("a future revision is the server's refusal", async () => {
-  const keys = await spaceOver({
+  const keys = await createKeySpace({
     kv: {
       range: () => {
         throw new RpcError(Code.OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision");

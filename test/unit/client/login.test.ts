@@ -3,35 +3,38 @@ import { Login } from "../../../server/client/login.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 
 const EXPIRED = new RpcError(Code.UNAUTHENTICATED, "etcdserver: invalid auth token");
-const OLD = new RpcError(Code.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
+const OLD_AUTH_REVISION = new RpcError(Code.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
 
-function counted() {
+function countingLogin() {
   let logins = 0;
   return { login: new Login(async () => `token ${String(++logins)}`), logins: () => logins };
 }
 
 test("calls that begin together share one login, and later ones use its token", async () => {
-  const { login, logins } = counted();
-  const seen = await Promise.all([1, 2, 3].map(() => login.call(async (metadata) => metadata["token"])));
-  expect(seen).toEqual(["token 1", "token 1", "token 1"]);
+  const { login, logins } = countingLogin();
+  const tokens = await Promise.all([1, 2, 3].map(() => login.call(async (metadata) => metadata["token"])));
+  expect(tokens).toEqual(["token 1", "token 1", "token 1"]);
   expect(await login.call(async (metadata) => metadata["token"])).toBe("token 1");
   expect(logins()).toBe(1);
   expect(login.metadata).toEqual({ token: "token 1" });
 });
 
-test.each([EXPIRED, OLD])("a call whose token is refused (%s) is made once more with a new one", async (refusal) => {
-  const { login } = counted();
-  const seen: string[] = [];
-  const answer = await login.call(async ({ token = "" }) => {
-    seen.push(token);
-    if (token === "token 1") throw refusal;
-    return "done";
-  });
-  expect([answer, seen]).toEqual(["done", ["token 1", "token 2"]]);
-});
+test.each([EXPIRED, OLD_AUTH_REVISION])(
+  "a call whose token is refused (%s) is made once more with a new one",
+  async (error) => {
+    const { login } = countingLogin();
+    const tokens: string[] = [];
+    const result = await login.call(async ({ token = "" }) => {
+      tokens.push(token);
+      if (token === "token 1") throw error;
+      return "done";
+    });
+    expect([result, tokens]).toEqual(["done", ["token 1", "token 2"]]);
+  },
+);
 
 test("calls that are refused together log in once", async () => {
-  const { login, logins } = counted();
+  const { login, logins } = countingLogin();
   const call = () =>
     login.call(async ({ token = "" }) => {
       await Promise.resolve();
@@ -43,7 +46,7 @@ test("calls that are refused together log in once", async () => {
 });
 
 test("a second refusal, and every other failure, is the caller's", async () => {
-  const { login } = counted();
+  const { login } = countingLogin();
   await expect(login.call(() => Promise.reject(EXPIRED))).rejects.toBe(EXPIRED);
   const denied = new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");
   await expect(login.call(() => Promise.reject(denied))).rejects.toBe(denied);
@@ -63,21 +66,21 @@ test("without a user there is no token, and a refusal is an answer", async () =>
   const login = new Login(undefined);
   expect(await login.call(async (metadata) => metadata)).toEqual({});
   let calls = 0;
-  const refused = login.call(() => {
+  const rejected = login.call(() => {
     calls++;
     return Promise.reject(EXPIRED);
   });
-  await expect(refused).rejects.toBe(EXPIRED);
+  await expect(rejected).rejects.toBe(EXPIRED);
   expect(calls).toBe(1);
 });
 
 test("who is known by a certificate asks once more when users have changed meanwhile", async () => {
   let calls = 0;
-  const answer = new Login(undefined).call(async () => {
-    if (++calls === 1) throw OLD;
+  const result = new Login(undefined).call(async () => {
+    if (++calls === 1) throw OLD_AUTH_REVISION;
     return "done";
   });
-  expect(await answer).toBe("done");
+  expect(await result).toBe("done");
 });
 
 test("a user's calls go on when authentication is switched off, and when it is switched on again", async () => {
@@ -87,10 +90,10 @@ test("a user's calls go on when authentication is switched off, and when it is s
     throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
   });
   expect(await login.call(async (metadata) => metadata)).toEqual({});
-  const answer = login.call(async ({ token }) => {
+  const result = login.call(async ({ token }) => {
     isEnabled = true;
     if (token === undefined) throw new RpcError(Code.INVALID_ARGUMENT, "etcdserver: user name is empty");
     return token;
   });
-  expect(await answer).toBe("token");
+  expect(await result).toBe("token");
 });

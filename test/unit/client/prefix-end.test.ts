@@ -18,8 +18,8 @@ test("a key lies in the range exactly if it begins with the prefix", () => {
   fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {
       const end = prefixEnd(prefix);
-      const isToTheEnd = end.length === 1 && end[0] === 0;
-      const isInside = Buffer.compare(key, prefix) >= 0 && (isToTheEnd || Buffer.compare(key, end) < 0);
+      const isUnbounded = end.length === 1 && end[0] === 0;
+      const isInside = Buffer.compare(key, prefix) >= 0 && (isUnbounded || Buffer.compare(key, end) < 0);
       expect(isInside).toBe(Buffer.from(key.subarray(0, prefix.length)).equals(Buffer.from(prefix)));
     }),
   );

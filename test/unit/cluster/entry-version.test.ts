@@ -26,8 +26,8 @@ test.each([
   ["a request of 3.6", entry({ downgradeVersionTest: { ver: "3.6.0" } }), { major: 3, minor: 6 }],
   ["a request of 3.6 that says less", entry({ downgradeVersionTest: { ver: "3.5.0" } }), { major: 3, minor: 6 }],
   ["a request that says more", entry({ downgradeVersionTest: { ver: "3.7.0" } }), { major: 3, minor: 7 }],
-])("%s needs %o", (_, one, version) => {
-  expect(versionNeeded(one)).toEqual(version);
+])("%s needs %o", (_, logEntry, version) => {
+  expect(versionNeeded(logEntry)).toEqual(version);
 });
 
 test("the newest of all counts", () => {

@@ -161,8 +161,12 @@ describe("joint changes", () => {
     expect(ids()).toEqual([1n, 2n, 3n, 4n]);
     expect(membership.member(3n)?.isLeaving).toBe(true);
     expect(membership.isRemoved(3n)).toBe(false);
-    const left = membership.apply(v2([]));
-    expect(left).toMatchObject({ effective: v2([]), fault: undefined, facts: [{ kind: "member-removed", id: 3n }] });
+    const leaveResult = membership.apply(v2([]));
+    expect(leaveResult).toMatchObject({
+      effective: v2([]),
+      fault: undefined,
+      facts: [{ kind: "member-removed", id: 3n }],
+    });
     expect(ids()).toEqual([1n, 2n, 4n]);
     expect(membership.isRemoved(3n)).toBe(true);
     expect(membership.apply(v2([])).facts).toEqual([]);
@@ -204,14 +208,17 @@ describe("what is stored", () => {
     membership.apply(v1(RemoveNode, 2n));
     membership.setClusterVersion("3.6.0");
     membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
-    const again = new Membership(new WriteBuffer(), 1);
+    const reloaded = new Membership(new WriteBuffer(), 1);
     for (const { key, value } of runToCompletion(buffer.seal({ index: 1, term: 1, confState: undefined }))) {
       const bucket = ({ 0x14: "cluster", 0x17: "members", 0x18: "members_removed" } as const)[key[0]!];
-      if (bucket && value) again.load(bucket, key.subarray(1), value);
+      if (bucket && value) reloaded.load(bucket, key.subarray(1), value);
     }
-    expect(again.members).toEqual(membership.members);
-    expect(again.removedIds).toEqual([2n]);
-    expect([again.clusterVersion, again.downgrade]).toEqual(["3.6.0", { isEnabled: true, targetVersion: "3.5.0" }]);
+    expect(reloaded.members).toEqual(membership.members);
+    expect(reloaded.removedIds).toEqual([2n]);
+    expect([reloaded.clusterVersion, reloaded.downgrade]).toEqual([
+      "3.6.0",
+      { isEnabled: true, targetVersion: "3.5.0" },
+    ]);
   });
 
   test("has etcd's form", () => {
@@ -229,8 +236,8 @@ describe("what is stored", () => {
   });
 });
 
-function removal(id: bigint, among: readonly bigint[]): ConfChangeV2 {
-  return v2([{ type: RemoveNode, nodeId: id }], `{"changeId":5,"among":[${among.join(",")}]}`);
+function removal(id: bigint, voters: readonly bigint[]): ConfChangeV2 {
+  return v2([{ type: RemoveNode, nodeId: id }], `{"changeId":5,"among":[${voters.join(",")}]}`);
 }
 
 describe("changes that are judged by who votes", () => {

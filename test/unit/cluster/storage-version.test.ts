@@ -11,7 +11,7 @@ function storeWith(row: string | undefined, term = 2) {
   return { version, written: () => buffer.get("meta", META.storageVersion) };
 }
 
-const nothing = (): undefined => undefined;
+const noLogVersion = (): undefined => undefined;
 
 describe("the version of a store", () => {
   test.each([
@@ -30,24 +30,32 @@ describe("the version of a store", () => {
 
   test("is refused if it is of a later release", () => {
     expect(storeWith("3.7.0").version.refusal).toBe('version "3.7.0" is not supported');
-    expect([storeWith("3.6.0"), storeWith(undefined), storeWith(undefined, 0)].map((it) => it.version.refusal)).toEqual(
-      [undefined, undefined, undefined],
-    );
+    expect(
+      [storeWith("3.6.0"), storeWith(undefined), storeWith(undefined, 0)].map((store) => store.version.refusal),
+    ).toEqual([undefined, undefined, undefined]);
   });
 });
 
 describe("the cluster's version", () => {
   test("brings back the row that etcdutl migrate took", () => {
     const { version, written } = storeWith(undefined);
-    expect(version.updateToClusterVersion("3.6.0", nothing)).toEqual({ kind: "updated", from: "3.5.0", to: "3.6.0" });
+    expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({
+      kind: "updated",
+      from: "3.5.0",
+      to: "3.6.0",
+    });
     expect([version.row, version.detected]).toEqual(["3.6.0", "3.6.0"]);
     expect(written()).toEqual(new TextEncoder().encode("3.6.0"));
-    expect(version.updateToClusterVersion("3.6.0", nothing)).toEqual({ kind: "same" });
+    expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({ kind: "same" });
   });
 
   test("takes the row away when the cluster goes back to 3.5", () => {
     const { version, written } = storeWith("3.6.0");
-    expect(version.updateToClusterVersion("3.5.0", nothing)).toEqual({ kind: "updated", from: "3.6.0", to: "3.5.0" });
+    expect(version.updateToClusterVersion("3.5.0", noLogVersion)).toEqual({
+      kind: "updated",
+      from: "3.6.0",
+      to: "3.5.0",
+    });
     expect([version.row, version.detected, written()]).toEqual([undefined, "3.5.0", "deleted"]);
   });
 
@@ -91,7 +99,7 @@ describe("the cluster's version", () => {
     ],
   ])("leaves the row alone %s", (_, row, term, clusterVersion, expected) => {
     const { version, written } = storeWith(row, term);
-    expect(version.updateToClusterVersion(clusterVersion, nothing)).toEqual(expected);
+    expect(version.updateToClusterVersion(clusterVersion, noLogVersion)).toEqual(expected);
     expect([version.row, written()]).toEqual([row, undefined]);
   });
 });

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { refused, run, warningsOf } from "./load.ts";
+import { loadRefusal, loadValid, loadWarnings } from "./load.ts";
 
-const texts = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map((url) => url.text);
+const urlStrings = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map((url) => url.text);
 
 describe("a configuration", () => {
   test("without flags is etcd's defaults", () => {
-    expect(run("")).toMatchObject({
+    expect(loadValid("")).toMatchObject({
       name: "default",
       dataDir: "default.etcd",
       walDir: undefined,
@@ -38,7 +38,7 @@ describe("a configuration", () => {
   });
 
   test("is frozen", () => {
-    const config = run("");
+    const config = loadValid("");
     for (const part of [
       config,
       config.clientTls,
@@ -51,7 +51,7 @@ describe("a configuration", () => {
   });
 
   test("starts with what kubeadm passes to a member", () => {
-    const config = run(
+    const config = loadValid(
       "--name=node1 --data-dir=/var/lib/etcd --advertise-client-urls=https://10.0.0.1:2379 " +
         "--listen-client-urls=https://127.0.0.1:2379,https://10.0.0.1:2379 --listen-peer-urls=https://10.0.0.1:2380 " +
         "--initial-advertise-peer-urls=https://10.0.0.1:2380 --initial-cluster=node1=https://10.0.0.1:2380 " +
@@ -70,7 +70,7 @@ describe("a configuration", () => {
   });
 
   test("starts with what kube-apiserver's tests pass to a member", () => {
-    const config = run(
+    const config = loadValid(
       "--data-dir /d --listen-client-urls unix:///tmp/x/etcd.sock --advertise-client-urls http://127.0.0.111:0 " +
         "--listen-peer-urls http://127.0.0.1:0 -log-level warn --quota-backend-bytes 8589934592",
     );
@@ -82,21 +82,21 @@ describe("a configuration", () => {
 
   test("keeps URLs sorted, each once", () => {
     const line = "--listen-peer-urls=http://[::1]:2,http://127.0.0.1:1,http://[::1]:2";
-    expect(run(line).listenPeerUrls).toMatchObject([
+    expect(loadValid(line).listenPeerUrls).toMatchObject([
       { host: "127.0.0.1", port: 1 },
       { host: "::1", port: 2 },
     ]);
   });
 
   test("names the cluster after its only member where just the name is given", () => {
-    expect(run("--name a").initialCluster).toMatchObject([
+    expect(loadValid("--name a").initialCluster).toMatchObject([
       { name: "a", peerUrls: [{ text: "http://localhost:2380" }] },
     ]);
   });
 
   test("reads an initial cluster whose members have several URLs", () => {
-    const { initialCluster } = run("--name n --initial-cluster n=http://b:1,m=http://c:1,n=http://a:1");
-    expect(initialCluster.map(({ name, peerUrls }) => [name, texts(peerUrls)])).toEqual([
+    const { initialCluster } = loadValid("--name n --initial-cluster n=http://b:1,m=http://c:1,n=http://a:1");
+    expect(initialCluster.map(({ name, peerUrls }) => [name, urlStrings(peerUrls)])).toEqual([
       ["n", ["http://a:1", "http://b:1"]],
       ["m", ["http://c:1"]],
     ]);
@@ -104,10 +104,10 @@ describe("a configuration", () => {
 
   test("advertises the machine's address where it listens on all and advertises none", () => {
     const line = "--name a --listen-peer-urls http://0.0.0.0:7380";
-    const config = run(line, { defaultHost: "10.0.0.9" });
-    expect(texts(config.initialAdvertisePeerUrls)).toEqual(["http://10.0.0.9:7380"]);
+    const config = loadValid(line, { defaultHost: "10.0.0.9" });
+    expect(urlStrings(config.initialAdvertisePeerUrls)).toEqual(["http://10.0.0.9:7380"]);
     expect(config.initialCluster).toMatchObject([{ name: "a", peerUrls: [{ text: "http://10.0.0.9:7380" }] }]);
-    expect(texts(run(line).initialAdvertisePeerUrls)).toEqual(["http://localhost:2380"]);
+    expect(urlStrings(loadValid(line).initialAdvertisePeerUrls)).toEqual(["http://localhost:2380"]);
   });
 
   test.each([
@@ -117,7 +117,7 @@ describe("a configuration", () => {
     ["--auto-compaction-mode=revision --auto-compaction-retention=500", { mode: "revision", retentionRevisions: 500 }],
     ["--auto-compaction-mode=revision", { mode: "off" }],
   ])("reads %s", (line, autoCompaction) => {
-    expect(run(line).autoCompaction).toEqual(autoCompaction);
+    expect(loadValid(line).autoCompaction).toEqual(autoCompaction);
   });
 
   test.each([
@@ -177,7 +177,7 @@ describe("a configuration", () => {
     ],
     ["--discovery-fallback proxy", `v2 proxy is deprecated, and --discovery-fallback can't be configured as "proxy"`],
   ])("is refused with exit code 1: %s", (line, message) => {
-    expect(refused(line)).toEqual({ exitCode: 1, message });
+    expect(loadRefusal(line)).toEqual({ exitCode: 1, message });
   });
 
   test.each([
@@ -191,11 +191,11 @@ describe("a configuration", () => {
     ["--v2-deprecation write-only", "--v2-deprecation is deprecated and scheduled for removal in v3.8."],
     ["--enable-pprof", "--enable-pprof is accepted and has no effect"],
   ])("warns of %s", (line, message) => {
-    expect(warningsOf(line)).toEqual(expect.arrayContaining([expect.stringContaining(message)]));
+    expect(loadWarnings(line)).toEqual(expect.arrayContaining([expect.stringContaining(message)]));
   });
 
   test("does not warn of a setting that is as sound as it is common", () => {
-    expect(warningsOf("--name a --data-dir d --max-wals 5 --enable-grpc-gateway=false")).toEqual([]);
+    expect(loadWarnings("--name a --data-dir d --max-wals 5 --enable-grpc-gateway=false")).toEqual([]);
   });
 });
 
@@ -205,14 +205,14 @@ describe.each([
 ])("the ignored thread setting --%s=%s", (name, on, off, subject) => {
   const variable = `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
   const warningsBySource = (value: string) => [
-    warningsOf(`--name a --data-dir d --${name}=${value}`),
-    warningsOf("--name a --data-dir d", { env: { [variable]: value } }),
-    warningsOf("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\n${name}: ${value}\n` } }),
+    loadWarnings(`--name a --data-dir d --${name}=${value}`),
+    loadWarnings("--name a --data-dir d", { env: { [variable]: value } }),
+    loadWarnings("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\n${name}: ${value}\n` } }),
   ];
 
   test("logs one warning when a flag, the environment or a file switches it on", () => {
-    const one = [expect.stringContaining(`${subject} is accepted and has no effect`)];
-    expect(warningsBySource(on)).toEqual([one, one, one]);
+    const oneWarning = [expect.stringContaining(`${subject} is accepted and has no effect`)];
+    expect(warningsBySource(on)).toEqual([oneWarning, oneWarning, oneWarning]);
   });
 
   test("logs nothing when it is switched off", () => {
@@ -222,8 +222,8 @@ describe.each([
 
 describe("an old name", () => {
   test("sets what replaced it, with a warning", () => {
-    expect(run("--experimental-watch-progress-notify-interval 5s").watchProgressNotifyIntervalMs).toBe(5000);
-    expect(warningsOf("--name a --data-dir d --experimental-snapshot-catchup-entries 9")).toEqual([
+    expect(loadValid("--experimental-watch-progress-notify-interval 5s").watchProgressNotifyIntervalMs).toBe(5000);
+    expect(loadWarnings("--name a --data-dir d --experimental-snapshot-catchup-entries 9")).toEqual([
       "--experimental-snapshot-catchup-entries is deprecated in v3.6 and will be decommissioned in v3.7. " +
         "Use '--snapshot-catchup-entries' instead.",
     ]);
@@ -231,7 +231,7 @@ describe("an old name", () => {
 
   test("opens a gate", () => {
     const line = "--experimental-initial-corrupt-check=true --feature-gates=CompactHashCheck=true";
-    expect(run(line).featureGates).toMatchObject({ InitialCorruptCheck: true, CompactHashCheck: true });
+    expect(loadValid(line).featureGates).toMatchObject({ InitialCorruptCheck: true, CompactHashCheck: true });
   });
 
   test.each([
@@ -248,19 +248,23 @@ describe("an old name", () => {
       "cannot specify both flags: --experimental-initial-corrupt-check=true and --feature-gates=InitialCorruptCheck=false at the same time, please just use --feature-gates=InitialCorruptCheck=false",
     ],
   ])("may not stand beside its present name: %s", (line, message) => {
-    expect(refused(line)).toEqual({ exitCode: 1, message });
+    expect(loadRefusal(line)).toEqual({ exitCode: 1, message });
   });
 });
 
 test("what is for emergencies and tuning at the start is off until it is asked for", () => {
   const line =
     "--force-new-cluster --unsafe-no-fsync --experimental-bootstrap-defrag-threshold-megabytes=3 --socket-reuse-port";
-  const { forceNewCluster, unsafeNoFsync, bootstrapDefragThresholdMegabytes, listenPeerUrls } = run(line);
+  const { forceNewCluster, unsafeNoFsync, bootstrapDefragThresholdMegabytes, listenPeerUrls } = loadValid(line);
   expect([forceNewCluster, unsafeNoFsync, bootstrapDefragThresholdMegabytes]).toEqual([true, true, 3]);
   expect(listenPeerUrls).toMatchObject([{ host: "localhost", reusePort: true }]);
-  const { listenPeerUrls: plain, ...off } = run("");
-  expect(off).toMatchObject({ forceNewCluster: false, unsafeNoFsync: false, bootstrapDefragThresholdMegabytes: 0 });
-  expect(plain[0]).not.toHaveProperty("reusePort");
+  const { listenPeerUrls: defaultPeerUrls, ...defaults } = loadValid("");
+  expect(defaults).toMatchObject({
+    forceNewCluster: false,
+    unsafeNoFsync: false,
+    bootstrapDefragThresholdMegabytes: 0,
+  });
+  expect(defaultPeerUrls[0]).not.toHaveProperty("reusePort");
 });
 
 describe("TLS", () => {
@@ -275,11 +279,11 @@ describe("TLS", () => {
       minVersion: "TLSv1.2",
       maxVersion: "TLSv1.2",
     };
-    expect(run(line)).toMatchObject({
+    expect(loadValid(line)).toMatchObject({
       clientTls: { ...shared, crlFile: "c", allowedHostnames: ["a", "b"], checksCallerAddress: false },
       peerTls: { ...shared, crlFile: "p", allowedCommonNames: ["n"], checksCallerAddress: true },
     });
-    expect(run("--experimental-peer-skip-client-san-verification").peerTls.checksCallerAddress).toBe(false);
+    expect(loadValid("--experimental-peer-skip-client-san-verification").peerTls.checksCallerAddress).toBe(false);
   });
 
   test.each([
@@ -297,6 +301,6 @@ describe("TLS", () => {
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a" "b"], hostnames=["c"])',
     ],
   ])("refuses %s in etcd's words", (line, message) => {
-    expect(refused(line)).toEqual({ exitCode: 1, message });
+    expect(loadRefusal(line)).toEqual({ exitCode: 1, message });
   });
 });

@@ -3,14 +3,14 @@ import type { LoadedConfig } from "../../../server/config/load-config.ts";
 import type { Config } from "../../../server/config/config.ts";
 import type { ConfigRefusal } from "../../../server/config/refusal.ts";
 
-interface Surroundings {
+interface LoadOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly files?: Readonly<Record<string, string>>;
   readonly defaultHost?: string;
 }
 
 /** Loads a configuration from a command line written as one would type it. */
-export function load(line: string, { env = {}, files = {}, defaultHost }: Surroundings = {}): LoadedConfig {
+export function load(line: string, { env = {}, files = {}, defaultHost }: LoadOptions = {}): LoadedConfig {
   const readFile = (path: string): string => {
     const text = files[path];
     if (text === undefined) throw new Error(`ENOENT: no such file or directory, open '${path}'`);
@@ -22,22 +22,22 @@ export function load(line: string, { env = {}, files = {}, defaultHost }: Surrou
 }
 
 /** The configuration of a start that is not refused. */
-export function run(line: string, surroundings: Surroundings = {}): Config {
-  const loaded = load(line, surroundings);
+export function loadValid(line: string, options: LoadOptions = {}): Config {
+  const loaded = load(line, options);
   if (loaded.kind !== "run") throw new Error(`no start: ${JSON.stringify(loaded)}`);
   return loaded.config;
 }
 
 /** The messages of the warnings of a start that is not refused. */
-export function warningsOf(line: string, surroundings: Surroundings = {}): readonly string[] {
-  const loaded = load(line, surroundings);
+export function loadWarnings(line: string, options: LoadOptions = {}): readonly string[] {
+  const loaded = load(line, options);
   if (loaded.kind !== "run") throw new Error(`no start: ${JSON.stringify(loaded)}`);
   return loaded.warnings.map((warning) => [warning.message, ...Object.values(warning.fields)].join(" | "));
 }
 
 /** The refusal of a start. */
-export function refused(line: string, surroundings: Surroundings = {}): Pick<ConfigRefusal, "exitCode" | "message"> {
-  const loaded = load(line, surroundings);
+export function loadRefusal(line: string, options: LoadOptions = {}): Pick<ConfigRefusal, "exitCode" | "message"> {
+  const loaded = load(line, options);
   if (loaded.kind !== "refused") throw new Error(`not refused: ${loaded.kind}`);
   return { exitCode: loaded.exitCode, message: loaded.message };
 }

@@ -5,7 +5,7 @@ import { MessageType } from "../../../server/proto/raft-message.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 const ELECTION_TICKS = 10;
-const CALLERS_TICKS = 12;
+const PEER_DIAL_WINDOW_TICKS = 12;
 
 /** Ticks after member 1 has started again, until it leads. */
 function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
@@ -37,7 +37,7 @@ test("one of several voters waits for its random time alone, and a learner never
 function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, allMetAtTick = 1 } = {}) {
   const node = group.restart(id);
   const start = { selfId: id, peers: [], isFresh: false, log: group.storages.get(id)!.initialState() };
-  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: CALLERS_TICKS, preVote };
+  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote };
   const guard = { hasAllLogEnds: false };
   const election = new FirstElection(start, node, timing, guard);
   election.advance();
@@ -54,31 +54,31 @@ function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, a
   throw new Error("nobody leads");
 }
 
-function ledByFirst(preVote = true): RawNodeGroup {
+function groupLedByMember1(preVote = true): RawNodeGroup {
   const group = new RawNodeGroup({ voters: [1n, 2n, 3n] }, { preVote });
   group.elect(1n);
   return group;
 }
 
 test("a leader that is back at once is elected at its first tick", () => {
-  expect(leaderAfterRestart(ledByFirst(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
+  expect(leaderAfterRestart(groupLedByMember1(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
 });
 
 test("it waits for every voter, since one may know that it runs on an older copy", () => {
-  expect(leaderAfterRestart(ledByFirst(), 1n, { allMetAtTick: 5 })).toEqual({ leader: 1n, term: 3, ticks: 5 });
+  expect(leaderAfterRestart(groupLedByMember1(), 1n, { allMetAtTick: 5 })).toEqual({ leader: 1n, term: 3, ticks: 5 });
 });
 
 test("for a voter that stays away it waits as long as calls take, and then stands as any other", () => {
-  const group = ledByFirst();
+  const group = groupLedByMember1();
   group.cutOff.add(3n);
   group.isDropped = ({ from, type }) => from === 2n && type === MessageType.PreVote;
   const { leader, ticks } = leaderAfterRestart(group, 1n, { allMetAtTick: Infinity });
   expect(leader).toBe(1n);
-  expect(ticks).toBeGreaterThan(CALLERS_TICKS);
+  expect(ticks).toBeGreaterThan(PEER_DIAL_WINDOW_TICKS);
 });
 
 test("if it had sent more than it had written, the others elect one of them within the timeout", () => {
-  const group = ledByFirst();
+  const group = groupLedByMember1();
   const storage = group.storages.get(1n)!;
   const leader = group.node(1n);
   leader.propose([bytes("sent, not written")]);
@@ -90,18 +90,18 @@ test("if it had sent more than it had written, the others elect one of them with
 });
 
 test.each([true, false])("a leader that has been replaced disturbs nobody (pre-vote: %s)", (preVote) => {
-  const group = ledByFirst(preVote);
+  const group = groupLedByMember1(preVote);
   group.cutOff.add(1n);
   group.node(3n).forgetLeader();
   group.elect(2n);
   group.cutOff.clear();
-  const asked = group.sent.length;
+  const sentBeforeRestart = group.sent.length;
   expect(leaderAfterRestart(group, 1n, { preVote })).toEqual({ leader: 2n, term: 3, ticks: 1 });
-  expect(group.sent.slice(asked).some(({ type }) => type === MessageType.Vote)).toBe(false);
+  expect(group.sent.slice(sentBeforeRestart).some(({ type }) => type === MessageType.Vote)).toBe(false);
 });
 
 test("a follower that asks for votes ends nobody's loyalty", () => {
-  const group = ledByFirst();
+  const group = groupLedByMember1();
   group.elect(2n);
   expect(group.node(3n).basicStatus()).toMatchObject({ leader: 1n, term: 2 });
 });
@@ -114,7 +114,7 @@ test.each([
   const voters = [1n, 2n, 3n];
   const group = new RawNodeGroup({ voters });
   const start = { selfId, peers: voters.map((id) => ({ id })), isFresh, log: { hardState: { term: 1, vote: 0n } } };
-  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: CALLERS_TICKS, preVote: true };
+  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote: true };
   new FirstElection(start, group.node(selfId), timing, { hasAllLogEnds: true }).onPeerConnected();
   group.settle();
   expect(group.node(3n).basicStatus().leader).toBe(leader);

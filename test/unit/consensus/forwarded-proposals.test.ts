@@ -11,95 +11,95 @@ function proposal(text: string): Message {
 
 function setUp() {
   const clock = new ManualClock();
-  const world = { canPropose: true, isDropping: false, mayBeReplaced: false, term: 3 as number | undefined };
-  const taken: string[] = [];
+  const state = { canPropose: true, isDropping: false, mayBeReplaced: false, term: 3 as number | undefined };
+  const accepted: string[] = [];
   const proposals = new ForwardedProposals({
     clock,
-    canPropose: () => world.canPropose,
+    canPropose: () => state.canPropose,
     step: ({ entries }) => {
-      if (world.isDropping) return "dropped";
-      taken.push(Buffer.from(entries[0]?.data ?? []).toString());
+      if (state.isDropping) return "dropped";
+      accepted.push(Buffer.from(entries[0]?.data ?? []).toString());
       return "accepted";
     },
-    leaderTerm: () => world.term,
-    mayBeReplaced: () => world.mayBeReplaced,
+    leaderTerm: () => state.term,
+    mayBeReplaced: () => state.mayBeReplaced,
     maxWaitMs: 1000,
   });
-  return { clock, world, taken, proposals };
+  return { clock, state, accepted, proposals };
 }
 
 test("raft has a proposal at once if it takes it", () => {
-  const { proposals, taken } = setUp();
+  const { proposals, accepted } = setUp();
   proposals.submit(proposal("a"));
-  expect(taken).toEqual(["a"]);
+  expect(accepted).toEqual(["a"]);
 });
 
 test.each(["canPropose", "isDropping"] as const)("what cannot be proposed waits until it can: %s", (reason) => {
-  const { proposals, taken, world, clock } = setUp();
-  world[reason] = !world[reason];
+  const { proposals, accepted, state, clock } = setUp();
+  state[reason] = !state[reason];
   for (const text of ["a", "b"]) proposals.submit(proposal(text));
   clock.advance(990);
-  expect(taken).toEqual([]);
-  world[reason] = !world[reason];
+  expect(accepted).toEqual([]);
+  state[reason] = !state[reason];
   clock.advance(10);
-  expect(taken).toEqual([]);
+  expect(accepted).toEqual([]);
   for (const text of ["c", "d"]) proposals.submit(proposal(text));
-  expect(taken).toEqual(["c", "d"]);
+  expect(accepted).toEqual(["c", "d"]);
 });
 
 test("what waited is proposed once, in its order", () => {
-  const { proposals, taken, world, clock } = setUp();
-  world.isDropping = true;
+  const { proposals, accepted, state, clock } = setUp();
+  state.isDropping = true;
   for (const text of ["a", "b"]) proposals.submit(proposal(text));
   clock.advance(50);
-  world.isDropping = false;
+  state.isDropping = false;
   clock.advance(10);
   clock.advance(2000);
-  expect(taken).toEqual(["a", "b"]);
+  expect(accepted).toEqual(["a", "b"]);
 });
 
 test("what waited while this member stood still goes to no new leader", () => {
-  const { proposals, taken, world, clock } = setUp();
-  world.canPropose = false;
+  const { proposals, accepted, state, clock } = setUp();
+  state.canPropose = false;
   proposals.submit(proposal("a"));
-  world.mayBeReplaced = true;
+  state.mayBeReplaced = true;
   clock.advance(10);
-  world.mayBeReplaced = false;
-  world.canPropose = true;
+  state.mayBeReplaced = false;
+  state.canPropose = true;
   clock.advance(10);
-  expect(taken).toEqual([]);
+  expect(accepted).toEqual([]);
 });
 
 describe("what came while a leader stood still", () => {
   test("is proposed when the cluster has confirmed that it still leads", () => {
-    const { proposals, taken, world, clock } = setUp();
-    world.canPropose = false;
+    const { proposals, accepted, state, clock } = setUp();
+    state.canPropose = false;
     proposals.submitAfterPause(proposal("a"));
     clock.advance(10);
-    world.canPropose = true;
+    state.canPropose = true;
     clock.advance(10);
-    expect(taken).toEqual(["a"]);
+    expect(accepted).toEqual(["a"]);
   });
 
   test.each([undefined, 4])("goes to no other leader: it leads in term %s now", (term) => {
-    const { proposals, taken, world, clock } = setUp();
+    const { proposals, accepted, state, clock } = setUp();
     proposals.submitAfterPause(proposal("a"));
-    world.term = term;
+    state.term = term;
     clock.advance(10);
-    world.term = 3;
+    state.term = 3;
     clock.advance(10);
-    expect(taken).toEqual([]);
+    expect(accepted).toEqual([]);
   });
 
   test("is taken back by a follower that hangs up, and by no other", () => {
-    const { proposals, taken, clock } = setUp();
+    const { proposals, accepted, clock } = setUp();
     proposals.submitAfterPause(proposal("a"));
     proposals.onPeerDisconnected(3n);
     clock.advance(10);
-    expect(taken).toEqual(["a"]);
+    expect(accepted).toEqual(["a"]);
     proposals.submitAfterPause(proposal("b"));
     proposals.onPeerDisconnected(2n);
     clock.advance(10);
-    expect(taken).toEqual(["a"]);
+    expect(accepted).toEqual(["a"]);
   });
 });

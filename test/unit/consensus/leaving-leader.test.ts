@@ -11,7 +11,7 @@ import { entryOfConfChange } from "../../../server/raft/conf-change.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 /** As the server has its raft: a leader that is removed steps down. */
-function group(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }): RawNodeGroup {
+function createGroup(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }): RawNodeGroup {
   const members = new RawNodeGroup(confState, { stepDownOnRemoval: true });
   const leaving = new Map([...members.nodes].map(([id, node]) => [id, new LeavingLeader(node)]));
   members.beforeApplied = (id) => leaving.get(id)?.transferIfLeaving();
@@ -25,7 +25,7 @@ function leaderOf(members: RawNodeGroup, id: NodeId): NodeId {
 
 describe("a leader that its joint configuration leaves out", () => {
   test("hands over to one that stays, who then leaves the joint configuration", () => {
-    const members = group({ voters: [1n, 2n, 3n] });
+    const members = createGroup({ voters: [1n, 2n, 3n] });
     const leader = members.elect(1n);
     leader.proposeConfChange({
       transition: ConfChangeTransition.JointImplicit,
@@ -41,14 +41,14 @@ describe("a leader that its joint configuration leaves out", () => {
   });
 
   test("hands over also if it was elected after the joint configuration was entered", () => {
-    const members = group({ voters: [2n, 3n], votersOutgoing: [1n, 2n, 3n], autoLeave: true });
+    const members = createGroup({ voters: [2n, 3n], votersOutgoing: [1n, 2n, 3n], autoLeave: true });
     members.elect(1n);
     expect(leaderOf(members, 3n)).toBe(2n);
     expect(members.node(3n).status().configuration.outgoing.size).toBe(0);
   });
 
   test("leaves it all the same if whoever it hands over to is silent", () => {
-    const members = group({ voters: [2n, 3n, 4n], votersOutgoing: [1n, 2n, 3n], autoLeave: true });
+    const members = createGroup({ voters: [2n, 3n, 4n], votersOutgoing: [1n, 2n, 3n], autoLeave: true });
     const { beforeApplied } = members;
     members.beforeApplied = (id) => {
       beforeApplied(id);
@@ -71,7 +71,7 @@ function removal(nodeId: NodeId): readonly Entry[] {
 
 describe("a leader that is asked for a change that leaves it out", () => {
   test("hands over to whoever is furthest along before it is proposed", () => {
-    const members = group({ voters: [1n, 2n, 3n] });
+    const members = createGroup({ voters: [1n, 2n, 3n] });
     const leader = members.elect(1n);
     members.cutOff.add(2n);
     leader.propose([bytes("a")]);
@@ -86,7 +86,7 @@ describe("a leader that is asked for a change that leaves it out", () => {
   });
 
   test("takes it all the same if nobody takes over", () => {
-    const members = group({ voters: [1n, 2n, 3n] });
+    const members = createGroup({ voters: [1n, 2n, 3n] });
     const leaving = new LeavingLeader(members.elect(1n));
     members.cutOff.add(2n).add(3n);
     expect(leaving.transferBeforeRemoval(removal(1n))).toBe(true);
@@ -100,19 +100,19 @@ describe("a leader that is asked for a change that leaves it out", () => {
     ["there is nobody else", [1n], removal(1n)],
     ["it is no such change", [1n, 2n, 3n], []],
   ])("does nothing of the kind when %s", (_, voters, entries) => {
-    const members = group({ voters });
+    const members = createGroup({ voters });
     expect(new LeavingLeader(members.elect(1n)).transferBeforeRemoval(entries)).toBe(false);
   });
 });
 
 test("a leader resigns in favour of a voter that it hears, and not if there is none", () => {
-  const members = group({ voters: [1n, 2n, 3n] });
+  const members = createGroup({ voters: [1n, 2n, 3n] });
   const leaving = new LeavingLeader(members.elect(1n));
   expect(leaving.resign()).toBe(true);
   expect(leaving.resign()).toBe(false);
   members.settle();
   expect(leaderOf(members, 3n)).not.toBe(1n);
   expect(leaving.resign()).toBe(false);
-  const alone = group({ voters: [1n] });
+  const alone = createGroup({ voters: [1n] });
   expect(new LeavingLeader(alone.elect(1n)).resign()).toBe(false);
 });

@@ -1,4 +1,4 @@
-import { setImmediate as settled } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import { LogBacklog } from "../../../server/consensus/log-backlog.ts";
 import { LogCompactor } from "../../../server/consensus/log-compactor.ts";
@@ -20,16 +20,16 @@ function entry(index: number): Entry {
 async function sendingLeader(catchUpBytes = 0) {
   const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
   await disk.makeFolder("/snap");
-  const given: { match: number | undefined; hasRoom: boolean } = { match: 0, hasRoom: true };
+  const state: { match: number | undefined; hasFreeSpace: boolean } = { match: 0, hasFreeSpace: true };
   const shared = { log, clock, logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() } };
   const backlog = new LogBacklog({
     ...shared,
     disk,
     folder: "/snap",
-    hasFreeSpace: async () => given.hasRoom,
+    hasFreeSpace: async () => state.hasFreeSpace,
     onLoaded: vi.fn(),
   });
-  const retention = new LogRetention({ ...shared, backlog, matchIndex: () => given.match });
+  const retention = new LogRetention({ ...shared, backlog, matchIndex: () => state.match });
   const wal = { append: async () => {}, releaseBelow: async () => {} };
   const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes });
   const writeTen = (): Promise<void> => {
@@ -39,7 +39,7 @@ async function sendingLeader(catchUpBytes = 0) {
   const filesAfter = async (ms: number): Promise<readonly string[]> => {
     clock.advance(ms);
     retention.tick();
-    await settled();
+    await nextIteration();
     return disk.list("/snap");
   };
   await writeTen();
@@ -49,7 +49,7 @@ async function sendingLeader(catchUpBytes = 0) {
   return {
     ...shared,
     disk,
-    given,
+    state,
     backlog,
     transfer,
     writeTen,
@@ -64,9 +64,9 @@ test("entries that are written during a transfer leave memory, and Raft can stil
   expect(storage.entries(11, 31, 0)).toEqual([]);
   for (let index = 11; index <= 30; index++) {
     storage.entries(index, 31, 0);
-    await settled();
+    await nextIteration();
     const { term } = entry(index);
-    expect(storage.entries(index, 31, 0)?.map((each) => [each.index, each.term, each.data?.at(-1)])).toEqual([
+    expect(storage.entries(index, 31, 0)?.map((stored) => [stored.index, stored.term, stored.data?.at(-1)])).toEqual([
       [index, term, index],
     ]);
     expect(storage.term(index)).toBe(term);
@@ -74,31 +74,31 @@ test("entries that are written during a transfer leave memory, and Raft can stil
 });
 
 test("the backlog stays however long the follower loads, and shrinks as it catches up", async () => {
-  const { given, transfer, filesAfter } = await sendingLeader();
+  const { state, transfer, filesAfter } = await sendingLeader();
   expect(await filesAfter(HOUR_MS)).toHaveLength(2);
   transfer.isSending = false;
   expect(await filesAfter(HOUR_MS)).toHaveLength(2);
-  given.match = 25;
+  state.match = 25;
   expect(await filesAfter(0)).toHaveLength(1);
-  given.match = 30;
+  state.match = 30;
   expect(await filesAfter(0)).toEqual([]);
 });
 
 test("the backlog is deleted 30 seconds after the follower is lost", async () => {
-  const { given, transfer, filesAfter } = await sendingLeader();
+  const { state, transfer, filesAfter } = await sendingLeader();
   transfer.isSending = false;
-  given.match = undefined;
+  state.match = undefined;
   expect(await filesAfter(29_999)).toHaveLength(2);
   expect(await filesAfter(1)).toEqual([]);
 });
 
 test.each(["the disk is almost full", "it outgrows the snapshot"])("the backlog is dropped if %s", async (cause) => {
-  const { given, backlog, transfer, storage, logger, writeTen, filesAfter } = await sendingLeader();
+  const { state, backlog, transfer, storage, logger, writeTen, filesAfter } = await sendingLeader();
   transfer.sizeBytes = 10e9;
   const bytes = vi.spyOn(backlog, "bytes", "get").mockReturnValue(9e9);
   await writeTen();
   expect(storage.firstIndex()).toBe(11);
-  if (cause === "the disk is almost full") given.hasRoom = false;
+  if (cause === "the disk is almost full") state.hasFreeSpace = false;
   else bytes.mockReturnValue(10e9);
   await writeTen();
   expect([storage.firstIndex(), await filesAfter(0)]).toEqual([51, []]);
@@ -110,7 +110,7 @@ test("corrupt entries in the backlog count as compacted", async () => {
   const [name = ""] = await filesAfter(0);
   await (await disk.open(`/snap/${name}`, "existing")).write([Uint8Array.of(0)], 1000);
   storage.entries(11, 31, 0);
-  await settled();
+  await nextIteration();
   expect(storage.entries(11, 31, 0)).toBeUndefined();
 });
 
@@ -123,12 +123,12 @@ test("a snapshot from a newer leader hides the backlog", async () => {
 test.each([
   ["move to the disk once it has room", true, 11],
   ["are dropped at the memory bound", false, 51],
-])("entries that a full disk leaves in memory %s", async (_, hasRoom, first) => {
-  const { given, log, storage, writeTen } = await sendingLeader(1_000_000);
-  given.hasRoom = false;
+])("entries that a full disk leaves in memory %s", async (_, hasFreeSpace, first) => {
+  const { state, log, storage, writeTen } = await sendingLeader(1_000_000);
+  state.hasFreeSpace = false;
   await writeTen();
   expect([log.firstIndex(), storage.firstIndex()]).toEqual([31, 11]);
-  given.hasRoom = hasRoom;
+  state.hasFreeSpace = hasFreeSpace;
   await writeTen();
   expect([log.firstIndex(), storage.firstIndex()]).toEqual([51, first]);
 });

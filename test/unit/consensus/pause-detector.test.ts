@@ -7,24 +7,24 @@ const settle = (): Promise<unknown> => new Promise(setImmediate);
 
 describe("a member that may have missed something", () => {
   let clock: ManualClock;
-  let answers: PromiseWithResolvers<void>[];
-  let happened: string[];
+  let confirmations: PromiseWithResolvers<void>[];
+  let events: string[];
   let pauseDetector: PauseDetector;
 
   beforeEach(() => {
     clock = new ManualClock();
-    answers = [];
-    happened = [];
+    confirmations = [];
+    events = [];
     pauseDetector = new PauseDetector({
       clock,
       tickMs: TICK_MS,
       confirmLeader: () => {
-        const answer = Promise.withResolvers<void>();
-        answers.push(answer);
-        return answer.promise;
+        const confirmation = Promise.withResolvers<void>();
+        confirmations.push(confirmation);
+        return confirmation.promise;
       },
-      onPause: (stoodMs) => happened.push(`stood ${String(stoodMs)}`),
-      onCurrent: (sinceMs) => happened.push(`current since ${String(clock.nowMs - sinceMs)}`),
+      onPause: (pausedMs) => events.push(`stood ${String(pausedMs)}`),
+      onCurrent: (sinceMs) => events.push(`current since ${String(clock.nowMs - sinceMs)}`),
     });
     clock.every(TICK_MS, () => pauseDetector.check());
   });
@@ -32,21 +32,21 @@ describe("a member that may have missed something", () => {
   test("is current as long as its ticks come", () => {
     clock.advance(10_000);
     expect(pauseDetector.isCurrent).toBe(true);
-    expect(answers).toEqual([]);
+    expect(confirmations).toEqual([]);
   });
 
   test("is not after a standstill, whoever asks first, until the cluster has been heard", async () => {
     clock.nowMs += 4000;
     expect(pauseDetector.isCurrent).toBe(false);
     expect(pauseDetector.pauseMs).toBe(4000);
-    expect(happened).toEqual(["stood 4000"]);
+    expect(events).toEqual(["stood 4000"]);
     clock.advance(TICK_MS);
     expect(pauseDetector.isCurrent).toBe(false);
-    answers[0]?.resolve();
+    confirmations[0]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(true);
     expect(pauseDetector.pauseMs).toBe(0);
-    expect(happened).toEqual(["stood 4000", "current since 4100"]);
+    expect(events).toEqual(["stood 4000", "current since 4100"]);
   });
 
   test("notices that the machine was suspended, and its monotonic clock with it", () => {
@@ -55,24 +55,24 @@ describe("a member that may have missed something", () => {
     clock.suspendedMs = () => 60_000;
     expect(pauseDetector.isCurrent).toBe(false);
     expect(pauseDetector.pauseMs).toBe(60_000);
-    expect(happened).toEqual(["stood 0"]);
+    expect(events).toEqual(["stood 0"]);
   });
 
   test.each([60_000, -60_000])("takes a calendar that is set by %d ms for no standstill", (stepMs) => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + stepMs;
     expect(pauseDetector.isCurrent).toBe(true);
-    expect(answers).toEqual([]);
+    expect(confirmations).toEqual([]);
   });
 
   test("asks again when nobody answers", async () => {
     clock.nowMs += 4000;
     pauseDetector.check();
-    answers[0]?.reject(new Error("no leader"));
+    confirmations[0]?.reject(new Error("no leader"));
     await settle();
     clock.advance(TICK_MS);
     await settle();
-    expect(answers).toHaveLength(2);
+    expect(confirmations).toHaveLength(2);
     expect(pauseDetector.isCurrent).toBe(false);
   });
 
@@ -81,10 +81,10 @@ describe("a member that may have missed something", () => {
     pauseDetector.check();
     clock.nowMs += 2000;
     pauseDetector.check();
-    answers[0]?.resolve();
+    confirmations[0]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(false);
-    answers[1]?.resolve();
+    confirmations[1]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(true);
   });
@@ -92,7 +92,7 @@ describe("a member that may have missed something", () => {
   test("is not current in a new office either", async () => {
     pauseDetector.requireConfirmation();
     expect([pauseDetector.isCurrent, pauseDetector.pauseMs]).toEqual([false, 0]);
-    answers[0]?.resolve();
+    confirmations[0]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(true);
   });

@@ -44,7 +44,7 @@ function settle(): Promise<void> {
 }
 
 /** A clock whose turns of the event loop end when the test says so. */
-class TurnClock extends ManualClock {
+class IterationClock extends ManualClock {
   #next: (() => void)[] = [];
 
   override nextIteration(run: () => void): void {
@@ -55,46 +55,36 @@ class TurnClock extends ManualClock {
     return this.#next.length;
   }
 
-  endTurn(): void {
+  endIteration(): void {
     for (const run of this.#next.splice(0)) run();
   }
 }
 
 describe("the ready loop", () => {
-  let clock: TurnClock;
+  let clock: IterationClock;
   let readies: Ready[];
   let stepped: Message[];
   let proposed: (readonly Uint8Array[])[];
   let sent: Message[][];
   let writes: { readonly append: WalAppend; readonly done: PromiseWithResolvers<void> }[];
   let batches: ApplyBatch[];
-  let happened: string[];
+  let events: string[];
   let failures: unknown[];
   let queue: Uint8Array[];
   let leader: bigint;
   let isDropping: boolean;
-  let isFlowing: boolean;
+  let canSend: boolean;
   let isCurrent: boolean;
   let installing: PromiseWithResolvers<void>;
   let log: MemoryStorage;
   let loop: ReadyLoop;
 
   beforeEach(() => {
-    clock = new TurnClock();
-    [readies, stepped, proposed, sent, writes, batches, happened, failures, queue] = [
-      [],
-      [],
-      [],
-      [],
-      [],
-      [],
-      [],
-      [],
-      [],
-    ];
+    clock = new IterationClock();
+    [readies, stepped, proposed, sent, writes, batches, events, failures, queue] = [[], [], [], [], [], [], [], [], []];
     leader = SELF;
     isDropping = false;
-    isFlowing = true;
+    canSend = true;
     isCurrent = true;
     installing = Promise.withResolvers();
     log = new MemoryStorage();
@@ -113,15 +103,15 @@ describe("the ready loop", () => {
         },
       } as unknown as RawNode,
       wal: {
-        append: (wish: WalAppend) => {
+        append: (walAppend: WalAppend) => {
           const done = Promise.withResolvers<void>();
-          writes.push({ append: wish, done });
+          writes.push({ append: walAppend, done });
           return done.promise;
         },
       } as unknown as Wal,
       network: {
         send: (messages: readonly Message[]) => sent.push([...messages]),
-        canSendNow: () => isFlowing,
+        canSendNow: () => canSend,
       } as unknown as Network,
       client: {
         proposals: {
@@ -137,24 +127,24 @@ describe("the ready loop", () => {
         },
         onCommitted: (batch) => void batches.push(batch),
         installSnapshot: ({ metadata }) => {
-          happened.push(`install ${String(metadata.index)}`);
+          events.push(`install ${String(metadata.index)}`);
           return installing.promise;
         },
       },
       onApplied: () => undefined,
-      onReadState: (_, index) => happened.push(`read at ${String(index)}`),
+      onReadState: (_, index) => events.push(`read at ${String(index)}`),
       isCurrent: () => isCurrent,
-      onSoftState: (id, isLeader) => happened.push(`leader ${String(id)} ${String(isLeader)}`),
-      onSendSnapshot: ({ to }) => happened.push(`snapshot to ${String(to)}`),
+      onSoftState: (id, isLeader) => events.push(`leader ${String(id)} ${String(isLeader)}`),
+      onSendSnapshot: ({ to }) => events.push(`snapshot to ${String(to)}`),
       onFailure: (error) => failures.push(error),
     });
   });
 
   /** Raft wishes this, and the turn ends. */
-  function turn(...wishes: Partial<Ready>[]): void {
-    readies.push(...wishes.map((wish) => ({ ...NO_READY, ...wish })));
+  function runIteration(...outputs: Partial<Ready>[]): void {
+    readies.push(...outputs.map((output) => ({ ...NO_READY, ...output })));
     loop.schedule();
-    clock.endTurn();
+    clock.endIteration();
   }
 
   test("looks at raft once, at the end of the turn, however often it is asked to", () => {
@@ -163,7 +153,7 @@ describe("the ready loop", () => {
     loop.schedule();
     expect(clock.scheduled).toBe(1);
     expect(proposed).toEqual([]);
-    clock.endTurn();
+    clock.endIteration();
     expect(proposed).toEqual([[Uint8Array.of(1), Uint8Array.of(2)]]);
   });
 
@@ -180,60 +170,62 @@ describe("the ready loop", () => {
   test("keeps proposals while there is no leader, and those that raft did not take", () => {
     queue.push(Uint8Array.of(1));
     leader = 0n;
-    turn();
+    runIteration();
     expect(proposed).toEqual([]);
     leader = SELF;
     isDropping = true;
-    turn();
+    runIteration();
     expect([proposed.length, queue.length]).toEqual([1, 1]);
   });
 
   test("keeps proposals while the way to the leader is blocked, and offers them again by itself", () => {
     queue.push(Uint8Array.of(1));
     leader = OTHER;
-    isFlowing = false;
-    turn();
+    canSend = false;
+    runIteration();
     expect(proposed).toEqual([]);
-    isFlowing = true;
+    canSend = true;
     clock.advance(10);
-    clock.endTurn();
+    clock.endIteration();
     expect(proposed).toEqual([[Uint8Array.of(1)]]);
   });
 
   test("sends to others at once, and answers that promise a write only after it", async () => {
-    const promise = message({ type: MessageType.AppResp, index: 5 });
-    const own = message({ type: MessageType.StorageAppendResp, to: SELF });
+    const acknowledgment = message({ type: MessageType.AppResp, index: 5 });
+    const localResponse = message({ type: MessageType.StorageAppendResp, to: SELF });
     const heartbeat = message({ term: 1 });
-    turn({ messages: [append({ entries: [entry(1)], term: 1, responses: [promise, own] }), heartbeat] });
+    runIteration({
+      messages: [append({ entries: [entry(1)], term: 1, responses: [acknowledgment, localResponse] }), heartbeat],
+    });
     expect(sent).toEqual([[heartbeat]]);
     expect(writes[0]?.append).toMatchObject({ sync: true, hardState: { term: 1, vote: 0n, commit: 0 } });
     expect(log.lastIndex()).toBe(0);
     writes[0]?.done.resolve();
     await settle();
-    expect(stepped).toEqual([own]);
+    expect(stepped).toEqual([localResponse]);
     expect(log.lastIndex()).toBe(1);
     // What raft learned may make it wish more.
     expect(clock.scheduled).toBe(1);
-    clock.endTurn();
-    expect(sent).toEqual([[heartbeat], [promise]]);
+    clock.endIteration();
+    expect(sent).toEqual([[heartbeat], [acknowledgment]]);
   });
 
   /** Whether an acknowledgement leaves once a write is done. */
-  async function acknowledged(fields: Partial<Message>, response: Partial<Message>): Promise<boolean> {
+  async function sendsAcknowledgment(fields: Partial<Message>, response: Partial<Message>): Promise<boolean> {
     const responses = [message({ type: MessageType.AppResp, term: 1, index: 3, ...response })];
-    turn({ messages: [append({ ...fields, responses })] });
+    runIteration({ messages: [append({ ...fields, responses })] });
     writes.at(-1)?.done.resolve();
     await settle();
-    clock.endTurn();
+    clock.endIteration();
     return sent.splice(0).length > 0;
   }
 
   test("an acknowledgement is not repeated for a commit alone, but when the leader asks again", async () => {
-    expect(await acknowledged({ entries: [1, 2, 3].map(entry), term: 1 }, {})).toBe(true);
-    expect(await acknowledged({ term: 1, commit: 1 }, {})).toBe(false);
-    expect(await acknowledged({}, {})).toBe(true);
-    expect(await acknowledged({ term: 2, commit: 2 }, { term: 2 })).toBe(true);
-    expect(await acknowledged({ term: 2, commit: 3 }, { term: 2, reject: true })).toBe(true);
+    expect(await sendsAcknowledgment({ entries: [1, 2, 3].map(entry), term: 1 }, {})).toBe(true);
+    expect(await sendsAcknowledgment({ term: 1, commit: 1 }, {})).toBe(false);
+    expect(await sendsAcknowledgment({}, {})).toBe(true);
+    expect(await sendsAcknowledgment({ term: 2, commit: 2 }, { term: 2 })).toBe(true);
+    expect(await sendsAcknowledgment({ term: 2, commit: 3 }, { term: 2, reject: true })).toBe(true);
   });
 
   test.each<[string, Partial<Message>, boolean]>([
@@ -242,67 +234,67 @@ describe("the ready loop", () => {
     ["a term", { term: 1 }, true],
     ["a commit index alone", { commit: 3 }, false],
   ])("%s: synced or not, as promises depend on it", (_, fields, sync) => {
-    turn({ messages: [append(fields)] });
+    runIteration({ messages: [append(fields)] });
     expect(writes.map((write) => write.append.sync)).toEqual([sync]);
   });
 
   test("a hard state that was written is not synced again", async () => {
-    turn({ messages: [append({ term: 1, vote: OTHER })] });
+    runIteration({ messages: [append({ term: 1, vote: OTHER })] });
     writes[0]?.done.resolve();
     await settle();
-    turn({ messages: [append({ term: 1, vote: OTHER, commit: 2 })] });
+    runIteration({ messages: [append({ term: 1, vote: OTHER, commit: 2 })] });
     expect(writes[1]?.append.sync).toBe(false);
   });
 
   test("a commit index waits a little for the next entries, unless it may commit a change of members", () => {
-    turn({ messages: [append({ entries: [entry(1), { ...entry(2), type: 1 }, entry(3)], term: 1 })] });
-    turn({ messages: [1, 2, 3].map((commit) => append({ term: 1, commit })) });
+    runIteration({ messages: [append({ entries: [entry(1), { ...entry(2), type: 1 }, entry(3)], term: 1 })] });
+    runIteration({ messages: [1, 2, 3].map((commit) => append({ term: 1, commit })) });
     expect(writes.map((write) => write.append.isDeferred)).toEqual([false, false, false, true]);
     clock.advance(10);
     expect(writes[4]?.append).toEqual({ entries: [], sync: false });
   });
 
   test("hands over the next write while the first is under way", () => {
-    turn({ messages: [append({ entries: [entry(1)] })] });
-    turn({ messages: [append({ entries: [entry(2)] })] });
+    runIteration({ messages: [append({ entries: [entry(1)] })] });
+    runIteration({ messages: [append({ entries: [entry(2)] })] });
     expect(writes).toHaveLength(2);
   });
 
   test("applies committed entries without waiting for the log, and answers when they are applied", () => {
-    const own = message({ type: MessageType.StorageApplyResp, to: SELF });
+    const localResponse = message({ type: MessageType.StorageApplyResp, to: SELF });
     const apply = message({
       type: MessageType.StorageApply,
       to: LOCAL_APPLY_TARGET,
       entries: [entry(1)],
-      responses: [own],
+      responses: [localResponse],
     });
-    turn({ messages: [append({ entries: [entry(2)] }), apply] });
+    runIteration({ messages: [append({ entries: [entry(2)] }), apply] });
     expect(batches.map(({ entries }) => entries)).toEqual([[entry(1)]]);
     expect(stepped).toEqual([]);
     batches[0]?.done();
-    expect(stepped).toEqual([own]);
+    expect(stepped).toEqual([localResponse]);
   });
 
   test("tells of a new leader, of reads that may go on, and of a follower that needs the database", () => {
-    turn({
+    runIteration({
       softState: { leader: OTHER, role: "follower" },
       readStates: [{ context: new Uint8Array(8), index: 9 }],
       messages: [message({ type: MessageType.Snap })],
     });
-    expect(happened).toEqual(["leader 2 false", "read at 9", "snapshot to 2"]);
+    expect(events).toEqual(["leader 2 false", "read at 9", "snapshot to 2"]);
     expect(sent).toEqual([]);
   });
 
   test("installs a snapshot after the writes before it and before the writes after it", async () => {
     const snapshot = { data: undefined, metadata: { index: 10, term: 1, confState } };
-    turn({ messages: [append({ entries: [entry(1)] })] });
-    turn({ messages: [append({ snapshot, term: 1 })] });
-    turn({ messages: [append({ entries: [entry(11)] })] });
+    runIteration({ messages: [append({ entries: [entry(1)] })] });
+    runIteration({ messages: [append({ snapshot, term: 1 })] });
+    runIteration({ messages: [append({ entries: [entry(11)] })] });
     await settle();
-    expect(happened).toEqual([]);
+    expect(events).toEqual([]);
     writes[0]?.done.resolve();
     await settle();
-    expect(happened).toEqual(["install 10"]);
+    expect(events).toEqual(["install 10"]);
     expect(writes).toHaveLength(1);
     installing.resolve();
     await settle();
@@ -316,44 +308,50 @@ describe("the ready loop", () => {
   });
 
   test("an append that has waited for a snapshot comes into the log before a later one that shares its sync", async () => {
-    turn({ messages: [append({ snapshot: { data: undefined, metadata: { index: 10, term: 1, confState } } })] });
-    turn({ messages: [append({ entries: [entry(11)] })] });
+    runIteration({
+      messages: [append({ snapshot: { data: undefined, metadata: { index: 10, term: 1, confState } } })],
+    });
+    runIteration({ messages: [append({ entries: [entry(11)] })] });
     installing.resolve();
     await settle();
     writes[0]?.done.resolve();
     await settle();
-    turn({ messages: [append({ entries: [entry(12)] })] });
+    runIteration({ messages: [append({ entries: [entry(12)] })] });
     for (const { done } of writes.slice(1)) done.resolve();
     await settle();
     expect([log.firstIndex(), log.lastIndex()]).toEqual([11, 12]);
   });
 
   test("a disk that fails ends the member: what depended on the write is never said", async () => {
-    const full = new DiskError("write", "/data/member/wal/0.wal", Object.assign(new Error("full"), { code: "ENOSPC" }));
-    turn({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
-    writes[0]?.done.reject(full);
+    const diskFullError = new DiskError(
+      "write",
+      "/data/member/wal/0.wal",
+      Object.assign(new Error("full"), { code: "ENOSPC" }),
+    );
+    runIteration({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
+    writes[0]?.done.reject(diskFullError);
     await settle();
-    clock.endTurn();
-    expect(failures).toEqual([full]);
+    clock.endIteration();
+    expect(failures).toEqual([diskFullError]);
     expect(sent).toEqual([]);
     expect(log.lastIndex()).toBe(0);
   });
 
   test("a bug in raft ends the member", () => {
-    turn({ messages: [append({ entries: [entry(1)] })] });
-    turn();
+    runIteration({ messages: [append({ entries: [entry(1)] })] });
+    runIteration();
     readies.push({
       ...NO_READY,
       get messages(): Message[] {
         throw new Error("invariant violated");
       },
     });
-    turn();
+    runIteration();
     expect(failures).toEqual([new Error("invariant violated")]);
   });
 
   test("stops after what was handed to the log, and says nothing more", async () => {
-    turn({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
+    runIteration({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
     let isStopped = false;
     const stopped = loop.stop().then(() => {
       isStopped = true;
@@ -362,7 +360,7 @@ describe("the ready loop", () => {
     expect(isStopped).toBe(false);
     writes[0]?.done.resolve();
     await stopped;
-    turn({ messages: [message({})] });
+    runIteration({ messages: [message({})] });
     expect(sent).toEqual([]);
   });
 });

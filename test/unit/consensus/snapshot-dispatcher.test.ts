@@ -7,14 +7,14 @@ import { makeMessage } from "../../../server/raft/make-message.ts";
 
 const confState = { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-function wish(term: number): Message {
+function snapshotRequest(term: number): Message {
   return makeMessage({ type: MessageType.Snap, to: 2n, from: 1n, term });
 }
 
-function sendingWith(offered: OfferedSnapshot | undefined) {
+function createDispatcher(offered: OfferedSnapshot | undefined) {
   const reportSnapshot = vi.fn();
   const sent: { readonly message: Message; readonly body: SnapshotBody }[] = [];
-  const sending = new SnapshotDispatcher({
+  const dispatcher = new SnapshotDispatcher({
     raft: { reportSnapshot, status: () => ({ progress: new Map() }) as never },
     log: { firstIndex: () => 5 },
     retention: { hold: () => ({ isSending: true, sizeBytes: 0 }) },
@@ -22,29 +22,29 @@ function sendingWith(offered: OfferedSnapshot | undefined) {
     client: { offerSnapshot: () => Promise.resolve(offered) },
     onStepped: () => undefined,
   });
-  return { sending, sent, reportSnapshot };
+  return { dispatcher, sent, reportSnapshot };
 }
 
 test("a database that is not there counts as not delivered", async () => {
-  const { sending, sent, reportSnapshot } = sendingWith(undefined);
-  await sending.send(wish(2));
+  const { dispatcher, sent, reportSnapshot } = createDispatcher(undefined);
+  await dispatcher.send(snapshotRequest(2));
   expect(sent).toEqual([]);
   expect(reportSnapshot).toHaveBeenCalledWith(2n, false);
 });
 
 test("a follower is sent one database at a time, also by a leader who is elected again meanwhile", async () => {
-  const { sending, sent } = sendingWith({
+  const { dispatcher, sent } = createDispatcher({
     metadata: { index: 9, term: 2, confState },
     data: undefined,
     sizeBytes: 1,
     read: async function* () {},
     release: () => Promise.resolve(),
   });
-  await sending.send(wish(2));
-  await sending.send(wish(4));
+  await dispatcher.send(snapshotRequest(2));
+  await dispatcher.send(snapshotRequest(4));
   expect(sent).toHaveLength(1);
   expect(sent[0]?.message).toMatchObject({ index: 4, snapshot: { metadata: { index: 9 } } });
   await sent[0]?.body.release();
-  await sending.send(wish(4));
+  await dispatcher.send(snapshotRequest(4));
   expect(sent).toHaveLength(2);
 });

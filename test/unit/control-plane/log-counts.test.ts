@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { linesOf, logCounts } from "../../integration/control-plane/log-counts.ts";
+import { matchingLines, logCounts } from "../../integration/control-plane/log-counts.ts";
 
 const LOG = [
   "W1 1 cacher.go:182] Terminating all watchers from cacher pods",
@@ -22,5 +22,5 @@ test("the lines of an API server's log are counted by kind, a line under each th
 });
 
 test("the lines of one kind can be read", () => {
-  expect(linesOf(LOG, "cache inconsistent")).toEqual([LOG.split("\n")[3]]);
+  expect(matchingLines(LOG, "cache inconsistent")).toEqual([LOG.split("\n")[3]]);
 });

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { KubeObject } from "../../integration/control-plane/kube-api.ts";
-import { unsettled } from "../../integration/control-plane/settled.ts";
+import { unsettledReasons } from "../../integration/control-plane/settled.ts";
 
-const WANTED = new Map([["web", 2]]);
+const DESIRED = new Map([["web", 2]]);
 
 function deployment(replicas: number, readyReplicas: number, observedGeneration = 3): KubeObject {
   const metadata = { name: "web", uid: "web", resourceVersion: "9", generation: 3 };
@@ -18,13 +18,13 @@ function pod(name: string, phase = "Running", deletionTimestamp?: string): KubeO
 }
 
 test("two wanted, two ready, two running is settled", () => {
-  expect(unsettled(WANTED, [deployment(2, 2)], [pod("a"), pod("b"), pod("c", "Running", "now")])).toEqual([]);
+  expect(unsettledReasons(DESIRED, [deployment(2, 2)], [pod("a"), pod("b"), pod("c", "Running", "now")])).toEqual([]);
 });
 
 test("none wanted and none there is settled", () => {
   const { metadata } = deployment(0, 0);
-  const bare: KubeObject = { metadata, spec: { replicas: 0 }, status: { observedGeneration: 3 } };
-  expect(unsettled(new Map([["web", 0]]), [bare], [])).toEqual([]);
+  const emptyDeployment: KubeObject = { metadata, spec: { replicas: 0 }, status: { observedGeneration: 3 } };
+  expect(unsettledReasons(new Map([["web", 0]]), [emptyDeployment], [])).toEqual([]);
 });
 
 test.each<readonly [string, readonly KubeObject[], readonly KubeObject[], string]>([
@@ -49,6 +49,6 @@ test.each<readonly [string, readonly KubeObject[], readonly KubeObject[], string
     [pod("a"), pod("b")],
     "web: its newest generation was not observed",
   ],
-])("a deployment that %s is waited for", (_what, deployments, pods, waits) => {
-  expect(unsettled(WANTED, deployments, pods)).toEqual([waits]);
+])("a deployment that %s is waited for", (_label, deployments, pods, reason) => {
+  expect(unsettledReasons(DESIRED, deployments, pods)).toEqual([reason]);
 });

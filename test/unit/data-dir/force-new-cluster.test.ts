@@ -92,8 +92,8 @@ test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly stri
     ]),
     ["remove 4"],
   ],
-])("removes %s", async (_what, confState, pending, wanted) => {
-  expect((await force(logWith(confState, pending))).changes).toEqual(wanted);
+])("removes %s", async (_what, confState, pending, expected) => {
+  expect((await force(logWith(confState, pending))).changes).toEqual(expected);
 });
 
 test("an uncommitted addition is dropped with its entry", async () => {

@@ -4,10 +4,10 @@ import type { RestoredMarker } from "../../../server/data-dir/restore/restored-m
 import type { VolumeContents, VolumeFile } from "../../../server/data-dir/permits/volume-verdict.ts";
 
 /** The pod that all judgements are about, and members that it may have to do with. */
-export const TAKER = { clusterUid: "u", podName: "x-0", podUid: "p1", peerUrl: "http://x-0.x-peers:2380" };
-export const RAN_HERE = { selfId: 0xan, clusterId: 0xcn };
+export const TARGET_POD = { clusterUid: "u", podName: "x-0", podUid: "p1", peerUrl: "http://x-0.x-peers:2380" };
+export const PREVIOUS_MEMBER = { selfId: 0xan, clusterId: 0xcn };
 const OTHER = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
-const OWN = { name: "x-0", peerUrls: [TAKER.peerUrl] };
+const OWN = { name: "x-0", peerUrls: [TARGET_POD.peerUrl] };
 
 /** When the permits are offered: at once. */
 export const NOW_MS = Date.UTC(2026, 0, 1);
@@ -27,8 +27,8 @@ export const ADOPT: AdoptPermit = {
   ...COMMON,
   mode: "Adopt",
   initialCluster: [OWN],
-  memberId: RAN_HERE.selfId,
-  etcdClusterId: RAN_HERE.clusterId,
+  memberId: PREVIOUS_MEMBER.selfId,
+  etcdClusterId: PREVIOUS_MEMBER.clusterId,
   formerClusterUid: "v",
 };
 
@@ -36,14 +36,14 @@ export const ADOPT: AdoptPermit = {
 export const PERMITS: Readonly<Record<string, Permit>> = {
   New: NEW,
   Join: JOIN,
-  JoinOldId: { ...JOIN, memberId: RAN_HERE.selfId },
+  JoinOldId: { ...JOIN, memberId: PREVIOUS_MEMBER.selfId },
   JoinElsewhere: { ...JOIN, etcdClusterId: 0xdn },
   Restore: RESTORE,
   Adopt: ADOPT,
 };
 
 /** The permit that started the member which ran here. */
-export const USED: Permit = { ...JOIN, memberId: RAN_HERE.selfId, issuedAt: "2025-01-01T00:00:00Z" };
+export const USED: Permit = { ...JOIN, memberId: PREVIOUS_MEMBER.selfId, issuedAt: "2025-01-01T00:00:00Z" };
 
 const owner = (content: OwnerFile): VolumeFile<OwnerFile> => ({ kind: "present", content });
 
@@ -55,13 +55,13 @@ export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
   "granted-join": owner({ state: "granted", permit: JOIN }),
   "granted-restore": owner({ state: "granted", permit: RESTORE }),
   "granted-before": owner({ state: "granted", permit: { ...NEW, podUid: "p0" } }),
-  "granted-after-loss": owner({ state: "granted", permit: JOIN, before: RAN_HERE }),
-  started: owner({ state: "started", permit: USED, member: RAN_HERE }),
-  "started-before": owner({ state: "started", permit: { ...USED, podUid: "p0" }, member: RAN_HERE }),
+  "granted-after-loss": owner({ state: "granted", permit: JOIN, before: PREVIOUS_MEMBER }),
+  started: owner({ state: "started", permit: USED, member: PREVIOUS_MEMBER }),
+  "started-before": owner({ state: "started", permit: { ...USED, podUid: "p0" }, member: PREVIOUS_MEMBER }),
   "other-cluster": owner({ state: "granted", permit: { ...NEW, clusterUid: "v" } }),
-  "left-behind": owner({ state: "started", permit: { ...USED, clusterUid: "v" }, member: RAN_HERE }),
-  "left-learner": owner({ state: "granted", permit: { ...JOIN, clusterUid: "v", memberId: RAN_HERE.selfId } }),
-  "other-pod": owner({ state: "started", permit: { ...USED, podName: "x-1" }, member: RAN_HERE }),
+  "left-behind": owner({ state: "started", permit: { ...USED, clusterUid: "v" }, member: PREVIOUS_MEMBER }),
+  "left-learner": owner({ state: "granted", permit: { ...JOIN, clusterUid: "v", memberId: PREVIOUS_MEMBER.selfId } }),
+  "other-pod": owner({ state: "started", permit: { ...USED, podName: "x-1" }, member: PREVIOUS_MEMBER }),
 };
 
 export const DATA: readonly VolumeContents["data"][] = ["none", "partial", "whole"];
@@ -75,7 +75,7 @@ export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {
 };
 
 /** What the letters of the table stand for: a part of the sentence that refuses the permit. */
-export const SENTENCES: Readonly<Record<string, string | undefined>> = {
+export const REJECTION_MESSAGES: Readonly<Record<string, string | undefined>> = {
   "+": undefined,
   F: "the volume is left untouched",
   O: "which needs no permit",

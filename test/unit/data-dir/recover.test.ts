@@ -30,10 +30,14 @@ const calls: PeerCalls = {
   entryOutcome: unreachable,
 };
 const self = { name: "m0", peerUrls: ["http://m0:2380"] };
-const founds: Birth = { clusterState: "new", cluster: { selfName: "m0", token: "t", members: [self] }, calls };
+const NEW_CLUSTER: StartOptions = {
+  clusterState: "new",
+  cluster: { selfName: "m0", token: "t", members: [self] },
+  calls,
+};
 
 /** A learner that a running cluster has: its log begins empty. */
-const joins: Birth = {
+const EXISTING_CLUSTER: StartOptions = {
   clusterState: "existing",
   cluster: {
     selfName: "m0",
@@ -54,32 +58,32 @@ const joins: Birth = {
   },
 };
 
-type Birth = Pick<RecoverOptions, "cluster" | "clusterState" | "calls">;
+type StartOptions = Pick<RecoverOptions, "cluster" | "clusterState" | "calls">;
 
 /** A member's machine on which processes come and go. */
 class TestHost {
   readonly #random = seededRandom(1);
   readonly #stores = new SimulatedStores();
-  readonly #birth: Birth;
+  readonly #startOptions: StartOptions;
   #disk = new SimulatedDisk();
   calls = 0;
 
-  constructor(birth: Birth) {
-    this.#birth = birth;
+  constructor(startOptions: StartOptions) {
+    this.#startOptions = startOptions;
   }
 
   hasLog(): Promise<boolean> {
     return walExists(this.#disk, dataFolder("/data", undefined).wal);
   }
 
-  knowsItsMembers(): Promise<boolean> {
+  hasMembership(): Promise<boolean> {
     return hasStoredMembership(this.#disk, dataFolder("/data", undefined));
   }
 
   /** What a copy that was broken off leaves of a log's files. */
   async emptyLog(): Promise<void> {
     const { wal } = dataFolder("/data", undefined);
-    for (const name of (await this.#disk.list(wal)).filter((each) => each.endsWith(".wal"))) {
+    for (const name of (await this.#disk.list(wal)).filter((fileName) => fileName.endsWith(".wal"))) {
       await this.#disk.remove(join(wal, name));
       await (await this.#disk.open(join(wal, name), "create")).close();
     }
@@ -91,14 +95,14 @@ class TestHost {
   }
 
   /** Undefined if the process died at this call to the disk or the store. */
-  async recover(dieAt = Infinity, forcesNewCluster = false): Promise<Recovered | undefined> {
+  async recover(crashAt = Infinity, forcesNewCluster = false): Promise<Recovered | undefined> {
     this.calls = 0;
     const time = new VirtualTime();
     const process = new SimulatedProcess({
       time,
       random: { below: () => 1 },
       skew: { rate: 1, unixOffsetMs: 0 },
-      diesAt: () => ++this.calls >= dieAt,
+      diesAt: () => ++this.calls >= crashAt,
     });
     const disk = processDisk(this.#disk, process, { doesSyncLie: false });
     const { memberId: _, ...machine } = MACHINE_OPTIONS;
@@ -109,7 +113,7 @@ class TestHost {
       clock: process,
       random: this.#random,
       forcesNewCluster,
-      ...this.#birth,
+      ...this.#startOptions,
       folder: dataFolder("/data", undefined),
       walSegmentBytes: 4096,
       lock: (path) => disk.lock(path),
@@ -121,42 +125,42 @@ class TestHost {
 
 describe("recovering", () => {
   test("a member that ended at any call of its first start gives the member that it was to be", async () => {
-    const host = new TestHost(founds);
+    const host = new TestHost(NEW_CLUSTER);
     await host.recover();
-    const { calls: all } = host;
-    expect(all).toBeGreaterThan(30);
-    for (let dieAt = 1; dieAt <= all; dieAt++) {
+    const { calls: totalCalls } = host;
+    expect(totalCalls).toBeGreaterThan(30);
+    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
       for (const isPowerCut of [false, true]) {
-        const crashed = new TestHost(founds);
-        await crashed.recover(dieAt);
+        const crashed = new TestHost(NEW_CLUSTER);
+        await crashed.recover(crashAt);
         if (isPowerCut) crashed.cutPower();
-        const isKnown = await crashed.knowsItsMembers();
-        const again = must(await crashed.recover(), "nothing stops the second start");
-        expect([dieAt, again.log.entries.length, again.log.hardState.commit]).toEqual([dieAt, 1, 1]);
-        expect([dieAt, isKnown], "whoever begins again has to ask who the members are").toEqual([
-          dieAt,
-          !again.isFresh,
+        const hasMembership = await crashed.hasMembership();
+        const recovered = must(await crashed.recover(), "nothing stops the second start");
+        expect([crashAt, recovered.log.entries.length, recovered.log.hardState.commit]).toEqual([crashAt, 1, 1]);
+        expect([crashAt, hasMembership], "whoever begins again has to ask who the members are").toEqual([
+          crashAt,
+          !recovered.isFresh,
         ]);
       }
     }
   });
 
   test("makes durable what the last process renamed and did not come to sync", async () => {
-    const host = new TestHost(founds);
+    const host = new TestHost(NEW_CLUSTER);
     await host.recover();
-    const { calls: all } = host;
-    for (let dieAt = 1; dieAt <= all; dieAt++) {
-      const crashed = new TestHost(founds);
-      await crashed.recover(dieAt);
+    const { calls: totalCalls } = host;
+    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
+      const crashed = new TestHost(NEW_CLUSTER);
+      await crashed.recover(crashAt);
       await crashed.recover();
       crashed.cutPower();
-      const again = must(await crashed.recover(), "nothing stops the third start");
-      expect([dieAt, again.isFresh, again.log.entries.length]).toEqual([dieAt, false, 1]);
+      const recovered = must(await crashed.recover(), "nothing stops the third start");
+      expect([crashAt, recovered.isFresh, recovered.log.entries.length]).toEqual([crashAt, false, 1]);
     }
   });
 
   test("the mark of a removal stays until a person forces a new cluster", async () => {
-    const host = new TestHost(founds);
+    const host = new TestHost(NEW_CLUSTER);
     await (await host.recover())?.removalMarker.recordRemoval([2n]);
     for (const isForced of [false, true]) {
       const { removalMarker } = must(await host.recover(Infinity, isForced));
@@ -166,7 +170,7 @@ describe("recovering", () => {
   });
 
   test("a log without content is refused with what to do", async () => {
-    const host = new TestHost(founds);
+    const host = new TestHost(NEW_CLUSTER);
     await host.recover();
     await host.emptyLog();
     await expect(host.recover()).rejects.toThrow(
@@ -175,7 +179,7 @@ describe("recovering", () => {
   });
 
   test("a store of a later release is refused, and stays as it is", async () => {
-    const host = new TestHost(founds);
+    const host = new TestHost(NEW_CLUSTER);
     const row = { key: bucketKey("meta", META.storageVersion), value: Buffer.from("3.8.0") };
     const { store } = must(await host.recover(), "nothing stops the first start").replica;
     await store.write([row], { sync: true });
@@ -189,19 +193,24 @@ describe("recovering", () => {
   });
 
   test("a learner that ended before its log held anything goes on in it, and is never without it again", async () => {
-    const begun = new TestHost(joins);
-    await begun.recover();
-    await begun.recover();
-    const { calls: all } = begun;
-    for (let dieAt = 1; dieAt <= all; dieAt++) {
+    const reference = new TestHost(EXISTING_CLUSTER);
+    await reference.recover();
+    await reference.recover();
+    const { calls: totalCalls } = reference;
+    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
       for (const isPowerCut of [false, true]) {
-        const host = new TestHost(joins);
+        const host = new TestHost(EXISTING_CLUSTER);
         await host.recover();
-        await host.recover(dieAt);
+        await host.recover(crashAt);
         if (isPowerCut) host.cutPower();
-        expect([dieAt, isPowerCut, await host.hasLog()]).toEqual([dieAt, isPowerCut, true]);
-        const again = must(await host.recover(), "nothing stops the third start");
-        expect([again.selfId, again.clusterId, again.isFresh, again.log.entries.length]).toEqual([5n, 9n, true, 0]);
+        expect([crashAt, isPowerCut, await host.hasLog()]).toEqual([crashAt, isPowerCut, true]);
+        const recovered = must(await host.recover(), "nothing stops the third start");
+        expect([recovered.selfId, recovered.clusterId, recovered.isFresh, recovered.log.entries.length]).toEqual([
+          5n,
+          9n,
+          true,
+          0,
+        ]);
       }
     }
   });

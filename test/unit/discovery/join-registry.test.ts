@@ -61,22 +61,22 @@ function join(registry: Registry, id: bigint, clock = new ManualClock()) {
   return joinRegistry({ registry, keys, peers, clock, logger: silentLogger });
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("members wait for each other and then know the same cluster", async () => {
   const registry = new FakeRegistry("3");
   const first = join(registry, 1n);
   const second = join(registry, 2n);
-  await turn();
+  await nextIteration();
   let isDone = false;
   void first.then(() => {
     isDone = true;
   });
-  await turn();
+  await nextIteration();
   expect(isDone).toBe(false);
   const clusters = await Promise.all([first, second, join(registry, 3n)]);
-  const all = "m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380";
-  expect(clusters).toEqual([all, all, all]);
+  const expected = "m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380";
+  expect(clusters).toEqual([expected, expected, expected]);
 });
 
 test("a member that was there before joins again", async () => {
@@ -107,9 +107,9 @@ test("a registry that cannot be reached is asked again, ever more seldom", async
     [1, 3],
     [7999, 3],
   ] as const) {
-    await turn();
+    await nextIteration();
     clock.advance(ms);
-    await turn();
+    await nextIteration();
     expect(registry.calls).toBe(calls);
   }
   clock.advance(1);

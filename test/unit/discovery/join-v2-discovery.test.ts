@@ -38,8 +38,8 @@ class FakeKeys implements V2Keys {
     this.#attempt(`get ${path}`);
     if (path === FOLDER) {
       const config = { key: "/t/_config", value: "", createdIndex: 1, modifiedIndex: 1, nodes: [] };
-      const inside = this.#changes.filter(({ key }) => !key.includes("_config"));
-      return { index: this.#index, node: { ...config, key: "/t", nodes: [config, ...inside.toReversed()] } };
+      const memberNodes = this.#changes.filter(({ key }) => !key.includes("_config"));
+      return { index: this.#index, node: { ...config, key: "/t", nodes: [config, ...memberNodes.toReversed()] } };
     }
     const node = this.#changes.find(({ key }) => `/v2/keys${key}` === path);
     if (node === undefined) throw new V2KeysError(100, `100: Key not found (${path}) [4]`);
@@ -76,7 +76,7 @@ function join(keys: FakeKeys, memberId: bigint, { clock = new ManualClock(), nam
   return joinV2Discovery({ keys, folder: FOLDER, memberId, peers, clock, logger: silentLogger });
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("members wait for each other and then know the same cluster, in the order of their coming", async () => {
   const keys = new FakeKeys("3");
@@ -85,10 +85,10 @@ test("members wait for each other and then know the same cluster, in the order o
   void first.then(() => {
     isDone = true;
   });
-  await turn();
+  await nextIteration();
   expect(isDone).toBe(false);
-  const all = "m11=http://m11:2380,m10=http://m10:2380,m1=http://m1:2380";
-  expect(await Promise.all([first, second, join(keys, 1n)])).toEqual([all, all, all]);
+  const expected = "m11=http://m11:2380,m10=http://m10:2380,m1=http://m1:2380";
+  expect(await Promise.all([first, second, join(keys, 1n)])).toEqual([expected, expected, expected]);
 });
 
 test("a member writes itself under its id and looks whether it is there", async () => {
@@ -156,14 +156,14 @@ test("a service that cannot be reached is asked again, ever more seldom", async 
   const joined = join(keys, 1n, { clock });
   const calls: number[] = [];
   for (const pauseMs of [2000, 4000, 8000, 16_000, 32_000, 64_000, 128_000, 256_000]) {
-    await turn();
+    await nextIteration();
     clock.advance(pauseMs - 1);
-    await turn();
+    await nextIteration();
     calls.push(keys.calls.length);
     clock.advance(1);
   }
   expect(calls).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
-  await turn();
+  await nextIteration();
   clock.advance(256_000);
   expect(await joined).toBe("m1=http://m1:2380");
 });
@@ -173,7 +173,7 @@ test("a service that goes away while members are waited for is asked again who i
   const clock = new ManualClock();
   keys.failures.push(...Array.from({ length: 6 }, () => undefined), new UnavailableError("away"));
   const joined = join(keys, 1n, { clock });
-  await turn();
+  await nextIteration();
   expect(keys.calls.at(-1)).toBe(`wait folder ${FOLDER} after 6`);
   keys.add("2", "m2=http://m2:2380");
   clock.advance(2000);

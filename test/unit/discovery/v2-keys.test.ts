@@ -17,8 +17,8 @@ test("a folder is read with what is in it", () => {
 });
 
 test("the root of all keys has no key", () => {
-  const inside = '{"key":"/f794","value":"a=http://a:2380","modifiedIndex":6,"createdIndex":5}';
-  const { node } = parseV2Response(`{"action":"get","node":{"dir":true,"nodes":[${inside}]}}`, "7")!;
+  const child = '{"key":"/f794","value":"a=http://a:2380","modifiedIndex":6,"createdIndex":5}';
+  const { node } = parseV2Response(`{"action":"get","node":{"dir":true,"nodes":[${child}]}}`, "7")!;
   expect(node).toMatchObject({ key: "", nodes: [{ key: "/f794" }] });
 });
 
@@ -30,7 +30,7 @@ test.each(["", "404 page not found", "[]", "null", "{}", '{"node":3}', '{"node":
 );
 
 test("a refusal is shown as etcd shows it", () => {
-  const refusal = parseV2Error('{"errorCode":105,"message":"Key already exists","cause":"/d/t/a","index":5}');
-  expect(refusal).toMatchObject({ code: 105, message: "105: Key already exists (/d/t/a) [5]" });
+  const error = parseV2Error('{"errorCode":105,"message":"Key already exists","cause":"/d/t/a","index":5}');
+  expect(error).toMatchObject({ code: 105, message: "105: Key already exists (/d/t/a) [5]" });
   expect(parseV2Error("404 page not found\n")).toBeUndefined();
 });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { equalData, type MemberHash } from "../../e2e/observer/equal-data.ts";
 
-const hash = (member: string, more: Partial<MemberHash> = {}): MemberHash => {
-  return { member, revision: 9, hash: 7, compactRevision: -1, ...more };
+const hash = (member: string, overrides: Partial<MemberHash> = {}): MemberHash => {
+  return { member, revision: 9, hash: 7, compactRevision: -1, ...overrides };
 };
 
 describe("I6: the data are equal over all members", () => {

@@ -5,6 +5,6 @@ test.each([
   [[], 0],
   [[5], 0],
   [[0, 10, 2010, 2020], 2000],
-])("the longest gap of %j is %i", (moments, gap) => {
-  expect(longestGap(moments)).toBe(gap);
+])("the longest gap of %j is %i", (timestamps, gap) => {
+  expect(longestGap(timestamps)).toBe(gap);
 });

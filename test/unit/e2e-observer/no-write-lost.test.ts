@@ -1,23 +1,26 @@
 import { describe, expect, test } from "vitest";
-import { noWriteLost, type AcknowledgedWrite, type FoundKey } from "../../e2e/observer/no-write-lost.ts";
+import { noWriteLost, type AcknowledgedWrite, type StoredKey } from "../../e2e/observer/no-write-lost.ts";
 
 const write = (lane: number, n: number, revision: number): AcknowledgedWrite => {
   const key = `appended/${String(lane)}/${String(n)}`;
   return { lane, key, value: `value of ${key}`, revision };
 };
 const writes = [write(0, 0, 2), write(1, 0, 3), write(0, 1, 4)];
-const asWritten = new Map<string, FoundKey>(
+const asWritten = new Map<string, StoredKey>(
   writes.map(({ key, value, revision }) => [key, { value, createRevision: revision, modRevision: revision }]),
 );
-const changed = (key: string, change: Partial<FoundKey>): ReadonlyMap<string, FoundKey> => {
+const changed = (key: string, change: Partial<StoredKey>): ReadonlyMap<string, StoredKey> => {
   const found = asWritten.get(key);
   return new Map([...asWritten, ...(found ? [[key, { ...found, ...change }] as const] : [])]);
 };
 
 describe("I1: no acknowledged write is lost, changed or reordered", () => {
   test("what was acknowledged is there at its revision, and what was not may be", () => {
-    const more = new Map([...asWritten, ["appended/0/9", { value: "unknown", createRevision: 5, modRevision: 5 }]]);
-    expect(noWriteLost(writes, more)).toEqual([]);
+    const withUnacknowledged = new Map([
+      ...asWritten,
+      ["appended/0/9", { value: "unknown", createRevision: 5, modRevision: 5 }],
+    ]);
+    expect(noWriteLost(writes, withUnacknowledged)).toEqual([]);
   });
 
   test("a lost write is reported", () => {
@@ -44,7 +47,10 @@ describe("I1: no acknowledged write is lost, changed or reordered", () => {
   test("an answer at an earlier revision than the answer before in the same lane is reported", () => {
     const reordered = [write(0, 0, 5), write(0, 1, 4)];
     const found = new Map(
-      reordered.map(({ key, value, revision: at }) => [key, { value, createRevision: at, modRevision: at }]),
+      reordered.map(({ key, value, revision: writeRevision }) => [
+        key,
+        { value, createRevision: writeRevision, modRevision: writeRevision },
+      ]),
     );
     expect(noWriteLost(reordered, found)).toEqual([
       "appended/0/1, acknowledged at revision 4, was begun after appended/0/0 was acknowledged at 5",

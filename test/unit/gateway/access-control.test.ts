@@ -13,22 +13,22 @@ interface Outcome {
   readonly status: number | undefined;
   readonly headers: Record<string, unknown>;
   /** The path with which the request went on. */
-  readonly passed: string | undefined;
+  readonly forwardedPath: string | undefined;
 }
 
-function ask(options: Partial<AccessControlOptions>, request: Partial<IncomingMessage>): Outcome {
+function sendRequest(options: Partial<AccessControlOptions>, request: Partial<IncomingMessage>): Outcome {
   const headers: Record<string, unknown> = {};
   let status: number | undefined;
-  let passed: string | undefined;
+  let forwardedPath: string | undefined;
   const response = {
     setHeader: (name: string, value: unknown) => (headers[name] = value),
     writeHead: (code: number) => (status = code),
     end: () => undefined,
   } as unknown as ServerResponse;
-  const asked = { method: "POST", url: "/v3/kv/range", headers: {}, socket: {}, ...request } as IncomingMessage;
-  const next = async ({ url }: IncomingMessage): Promise<void> => void (passed = url);
-  void accessControl({ ...OPEN, ...options }, next)(asked, response);
-  return { status, headers, passed };
+  const incoming = { method: "POST", url: "/v3/kv/range", headers: {}, socket: {}, ...request } as IncomingMessage;
+  const next = async ({ url }: IncomingMessage): Promise<void> => void (forwardedPath = url);
+  void accessControl({ ...OPEN, ...options }, next)(incoming, response);
+  return { status, headers, forwardedPath };
 }
 
 describe("plain HTTP on the client port", () => {
@@ -39,9 +39,9 @@ describe("plain HTTP on the client port", () => {
     [["http://a"], "http://b", undefined],
     [["http://a"], undefined, undefined],
   ])("with --cors %j, a page from %j may read what is for %j", (cors, origin, allowed) => {
-    const { headers, passed } = ask({ cors }, { headers: { origin } });
+    const { headers, forwardedPath } = sendRequest({ cors }, { headers: { origin } });
     expect(headers["Access-Control-Allow-Origin"]).toBe(allowed);
-    expect(passed).toBe("/v3/kv/range");
+    expect(forwardedPath).toBe("/v3/kv/range");
   });
 
   test.each<[readonly string[], string, boolean]>([
@@ -53,18 +53,20 @@ describe("plain HTTP on the client port", () => {
     [["good"], "", false],
   ])("with --host-whitelist %j a request for %j passes: %j", (hostWhitelist, host, isAllowed) => {
     const refused: string[] = [];
-    const { status, passed } = ask(
+    const { status, forwardedPath } = sendRequest(
       { hostWhitelist, onRefusedHost: (name) => refused.push(name) },
       { headers: { host } },
     );
-    expect([status, passed !== undefined, refused.length]).toEqual(isAllowed ? [undefined, true, 0] : [421, false, 1]);
+    expect([status, forwardedPath !== undefined, refused.length]).toEqual(
+      isAllowed ? [undefined, true, 0] : [421, false, 1],
+    );
   });
 
   test("a browser's question what it may do is answered here", () => {
-    expect(ask({}, { method: "OPTIONS" })).toMatchObject({ status: 200, passed: undefined });
+    expect(sendRequest({}, { method: "OPTIONS" })).toMatchObject({ status: 200, forwardedPath: undefined });
   });
 
   test("the gateway's old place leads to its new one", () => {
-    expect(ask({}, { url: "/v3beta/kv/put" }).passed).toBe("/v3/kv/put");
+    expect(sendRequest({}, { url: "/v3beta/kv/put" }).forwardedPath).toBe("/v3/kv/put");
   });
 });

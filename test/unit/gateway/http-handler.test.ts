@@ -3,17 +3,17 @@ import { expect, test } from "vitest";
 import { httpHandler, type HttpSources } from "../../../server/gateway/http-handler.ts";
 
 async function get(path: string, sources: Partial<HttpSources>, method = "GET"): Promise<readonly [number, string]> {
-  const answered = Promise.withResolvers<readonly [number, string]>();
+  const result = Promise.withResolvers<readonly [number, string]>();
   let status = 0;
   const response = {
     setHeader: () => undefined,
     writeHead: (code: number) => (status = code),
     end: (body: string) => {
-      answered.resolve([status, body]);
+      result.resolve([status, body]);
     },
   } as unknown as ServerResponse;
   void httpHandler(sources as HttpSources)({ url: path, method } as IncomingMessage, response);
-  return answered.promise;
+  return result.promise;
 }
 
 const debugVariables = () => ({ cmdline: ["etcd", "--name=a"], "raft.status": { term: 2 } });

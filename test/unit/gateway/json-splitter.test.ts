@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { JsonSplitter } from "../../../server/gateway/json-splitter.ts";
 
 function split(pieces: readonly string[], maxLength = 1000): string[] {
-  const values = new JsonSplitter(maxLength);
-  const all = pieces.flatMap((piece) => [...values.push(piece)]);
-  const rest = values.rest();
+  const splitter = new JsonSplitter(maxLength);
+  const all = pieces.flatMap((piece) => [...splitter.push(piece)]);
+  const rest = splitter.rest();
   return rest === "" ? all : [...all, rest];
 }
 
@@ -28,10 +28,10 @@ test("it does not matter where the text is cut", () => {
   const value = fc.oneof(fc.object({ maxDepth: 2 }), fc.array(fc.string()));
   fc.assert(
     fc.property(fc.array(value, { maxLength: 4 }), fc.array(fc.nat(200), { maxLength: 6 }), (values, cuts) => {
-      const texts = values.map((one) => JSON.stringify(one));
+      const texts = values.map((item) => JSON.stringify(item));
       const whole = texts.join("\n");
-      const places = [0, ...cuts.filter((cut) => cut < whole.length).toSorted((a, b) => a - b), whole.length];
-      const pieces = places.slice(1).map((place, at) => whole.slice(places[at], place));
+      const offsets = [0, ...cuts.filter((cut) => cut < whole.length).toSorted((a, b) => a - b), whole.length];
+      const pieces = offsets.slice(1).map((offset, index) => whole.slice(offsets[index], offset));
       expect(split(pieces, 1_000_000)).toEqual(texts);
     }),
   );

@@ -20,12 +20,12 @@ test("who has little to translate does not wait for all who have much", async ()
 test("each is answered with its own", async () => {
   const thread = new JsonThread();
   const sizes = [30_000, 3, 300_000, 3000];
-  const answers = await Promise.all(sizes.map((bytes) => thread.convert(job(bytes))));
-  const valueLength = (answer: (typeof answers)[number]): number =>
-    "failure" in answer
+  const results = await Promise.all(sizes.map((bytes) => thread.convert(job(bytes))));
+  const valueLength = (result: (typeof results)[number]): number =>
+    "failure" in result
       ? -1
-      : Buffer.from((JSON.parse(String(answer.content)) as { value: string }).value, "base64").length;
-  expect(answers.map(valueLength)).toEqual(sizes);
+      : Buffer.from((JSON.parse(String(result.content)) as { value: string }).value, "base64").length;
+  expect(results.map(valueLength)).toEqual(sizes);
 });
 
 test("the jobs of clients that have gone do not pile up", async () => {

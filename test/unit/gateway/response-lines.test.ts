@@ -6,29 +6,29 @@ import { KV, RangeResponseSchema, type TxnRequest } from "../../../server/proto/
 import { bindService, type Implementation } from "../../../server/rpc/service.ts";
 
 const methods = bindService(KV, new Proxy({}, { get: () => () => undefined }) as Implementation<typeof KV>);
-const methodOf = (name: string) => {
-  const method = methods.find((one) => one.name === name);
+const findMethod = (name: string) => {
+  const method = methods.find((candidate) => candidate.name === name);
   if (!method) throw new Error(`there is a method ${name}`);
   return method;
 };
 
 test("answers of a stream keep their order, though large ones are translated in another thread", async () => {
   const lines: string[] = [];
-  const answers = new ResponseLines(methodOf("Range"), {
+  const responses = new ResponseLines(findMethod("Range"), {
     send: (line) => lines.push(line) > 0,
     drained: () => Promise.resolve(),
   });
   const send = (count: bigint, bytes: number): boolean =>
-    answers.send(create(RangeResponseSchema, { count, kvs: [{ value: new Uint8Array(bytes) }] }));
+    responses.send(create(RangeResponseSchema, { count, kvs: [{ value: new Uint8Array(bytes) }] }));
   expect([send(1n, 1), send(2n, 100_000), send(3n, 1)]).toEqual([true, false, false]);
-  await answers.drained();
+  await responses.drained();
   expect([send(4n, 1)]).toEqual([true]);
-  const read = lines.map((line) => (JSON.parse(line) as { result: { count: string } }).result.count);
-  expect(read).toEqual(["1", "2", "3", "4"]);
+  const counts = lines.map((line) => (JSON.parse(line) as { result: { count: string } }).result.count);
+  expect(counts).toEqual(["1", "2", "3", "4"]);
 });
 
 test("a large request is read as a small one is, and so is what is wrong with it", async () => {
-  const txn = methodOf("Txn");
+  const txn = findMethod("Txn");
   const text = `{"compare":[${'{"modRevision":"7"},'.repeat(5000)}{}]}`;
   const { compare } = (await decodeRequest(txn, text, 1_000_000)) as TxnRequest;
   expect([compare.length, compare[0]?.targetUnion.value]).toEqual([5001, 7n]);

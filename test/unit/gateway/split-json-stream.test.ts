@@ -4,33 +4,33 @@ import type { CallMemory } from "../../../server/memory/call-memory.ts";
 import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
 
 /** How many values there are, what stays counted after them, and how many turns of the event loop they took. */
-async function read(pieces: readonly string[]): Promise<{ values: number; keptBytes: number; turns: number }> {
-  let [keptBytes, turns] = [0, 0];
-  const memory = { keep: (bytes: number) => void (keptBytes += bytes) } as CallMemory;
+async function read(pieces: readonly string[]): Promise<{ values: number; chargedBytes: number; iterations: number }> {
+  let [chargedBytes, iterations] = [0, 0];
+  const memory = { keep: (bytes: number) => void (chargedBytes += bytes) } as CallMemory;
   let counting = setImmediate(function count() {
-    turns++;
+    iterations++;
     counting = setImmediate(count);
   });
   const values = await Readable.from(splitJsonStream(Readable.from(pieces), 1_000_000, memory)).toArray();
   clearImmediate(counting);
-  return { values: values.length, keptBytes, turns };
+  return { values: values.length, chargedBytes, iterations };
 }
 
 test("the longest piece of a stream stays counted, however short its value was, and no more than that", async () => {
   const pieces = ["{}".padEnd(100_000), ...Array.from({ length: 1000 }, () => "{}")];
-  expect(await read(pieces)).toMatchObject({ values: 1001, keptBytes: 100_000 });
+  expect(await read(pieces)).toMatchObject({ values: 1001, chargedBytes: 100_000 });
 });
 
 test("one character beyond ASCII makes all of a value count twice", async () => {
-  expect((await read(['"'.padEnd(100_000), "€", '"'])).keptBytes).toBeGreaterThan(200_000);
+  expect((await read(['"'.padEnd(100_000), "€", '"'])).chargedBytes).toBeGreaterThan(200_000);
 });
 
 test("a value that comes character by character counts as so many strings", async () => {
-  expect((await read(["[", ...Array.from({ length: 10_000 }, () => " "), "]"])).keptBytes).toBeGreaterThan(320_000);
+  expect((await read(["[", ...Array.from({ length: 10_000 }, () => " "), "]"])).chargedBytes).toBeGreaterThan(320_000);
 });
 
 test("a long piece is looked at over many turns", async () => {
-  const { values, turns } = await read([`[${'""'.repeat(1_000_000)}]`]);
+  const { values, iterations } = await read([`[${'""'.repeat(1_000_000)}]`]);
   expect(values).toBe(1);
-  expect(turns).toBeGreaterThan(50);
+  expect(iterations).toBeGreaterThan(50);
 });

@@ -10,16 +10,16 @@ const MASK = Buffer.from([1, 2, 3, 4]);
 /** A frame as clients send them. */
 function masked(opcode: Opcode, payload: Buffer, isFinal = true): Buffer {
   const frame = encodeFrame(opcode, payload);
-  const head = frame.subarray(0, frame.length - payload.length);
-  head[1] = (head[1] ?? 0) | 0x80;
-  if (!isFinal) head[0] = opcode;
-  return Buffer.concat([head, MASK, payload.map((byte, at) => byte ^ (MASK[at % 4] ?? 0))]);
+  const header = frame.subarray(0, frame.length - payload.length);
+  header[1] = (header[1] ?? 0) | 0x80;
+  if (!isFinal) header[0] = opcode;
+  return Buffer.concat([header, MASK, payload.map((byte, index) => byte ^ (MASK[index % 4] ?? 0))]);
 }
 
 function read(bytes: Buffer, cuts: readonly number[] = [], maxBytes = 100_000): WebSocketMessage[] {
   const reader = new FrameReader(maxBytes);
-  const places = [0, ...cuts.filter((cut) => cut < bytes.length).toSorted((a, b) => a - b), bytes.length];
-  return places.slice(1).flatMap((place, at) => [...reader.push(bytes.subarray(places[at], place))]);
+  const offsets = [0, ...cuts.filter((cut) => cut < bytes.length).toSorted((a, b) => a - b), bytes.length];
+  return offsets.slice(1).flatMap((offset, index) => [...reader.push(bytes.subarray(offsets[index], offset))]);
 }
 
 const text = (value: string): WebSocketMessage => ({ kind: "text", text: value });
@@ -40,13 +40,13 @@ describe("frames of a WebSocket", () => {
   });
 
   test("a message may come in parts, and a ping between them", () => {
-    const parts = [
+    const frames = [
       masked(Opcode.Text, Buffer.from("a"), false),
       masked(Opcode.Ping, Buffer.from("p")),
       masked(Opcode.Continuation, Buffer.from("b"), false),
       masked(Opcode.Continuation, Buffer.from("c")),
     ];
-    expect(read(Buffer.concat(parts))).toEqual([{ kind: "ping", payload: Buffer.from("p") }, text("abc")]);
+    expect(read(Buffer.concat(frames))).toEqual([{ kind: "ping", payload: Buffer.from("p") }, text("abc")]);
   });
 
   test.each<[string, Buffer]>([
@@ -67,8 +67,8 @@ describe("frames of a WebSocket", () => {
 
   test("parts that together exceed the limit do too", () => {
     const half = Buffer.alloc(60_000);
-    const parts = [masked(Opcode.Text, half, false), masked(Opcode.Continuation, half)];
-    expect(read(Buffer.concat(parts))).toEqual([{ kind: "broken" }]);
+    const frames = [masked(Opcode.Text, half, false), masked(Opcode.Continuation, half)];
+    expect(read(Buffer.concat(frames))).toEqual([{ kind: "broken" }]);
   });
 
   test("a goodbye is told", () => {
@@ -85,9 +85,9 @@ test("all that a WebSocket has read is a text, a part of one, or given back", ()
     masked(Opcode.Pong, Buffer.alloc(100)),
     masked(Opcode.Text, Buffer.from("part"), false),
   ]);
-  let held = bytes.length;
-  const options = { maxMessageBytes: 1000, onOverhead: (count: number) => void (held -= count) };
+  let heldBytes = bytes.length;
+  const options = { maxMessageBytes: 1000, onOverhead: (count: number) => void (heldBytes -= count) };
   acceptWebSocket({ headers } as IncomingMessage, socket, bytes.subarray(0, 50), options);
   socket.emit("data", bytes.subarray(50));
-  expect(held).toBe("whole".length + "part".length);
+  expect(heldBytes).toBe("whole".length + "part".length);
 });

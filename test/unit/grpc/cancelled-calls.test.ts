@@ -6,7 +6,7 @@ import { serveHealth } from "../../support/health-server.ts";
 /** The empty request. */
 const EMPTY = Buffer.alloc(5);
 
-async function connected(): Promise<ClientHttp2Session> {
+async function openSession(): Promise<ClientHttp2Session> {
   const session = connect(`http://127.0.0.1:${String(await serveHealth({}))}`);
   session.on("error", () => undefined);
   onTestFinished(() => session.destroy());
@@ -23,24 +23,24 @@ function check(session: ClientHttp2Session, headers = {}): ClientHttp2Stream {
   return stream;
 }
 
-async function statusOf(stream: ClientHttp2Stream): Promise<unknown> {
+async function readStatus(stream: ClientHttp2Stream): Promise<unknown> {
   const [trailers] = (await once(stream.resume(), "trailers")) as [Record<string, string>];
   return trailers["grpc-status"];
 }
 
 test("a connection lives on when its client has cancelled thousands of calls on it", async () => {
-  const session = await connected();
-  let hasEnded = false;
-  session.on("goaway", () => (hasEnded = true)).on("close", () => (hasEnded = true));
+  const session = await openSession();
+  let isClosed = false;
+  session.on("goaway", () => (isClosed = true)).on("close", () => (isClosed = true));
   for (let round = 0; round < 300; round++) {
     const calls = Array.from({ length: 10 }, () => check(session));
     for (const call of calls) call.close(constants.NGHTTP2_CANCEL);
     await Promise.all(calls.map((call) => once(call, "close")));
   }
-  expect(await statusOf(check(session))).toBe("0");
-  expect(hasEnded).toBe(false);
+  expect(await readStatus(check(session))).toBe("0");
+  expect(isClosed).toBe(false);
 });
 
 test("a deadline of a month is no deadline of a millisecond", async () => {
-  expect(await statusOf(check(await connected(), { "grpc-timeout": "720H" }))).toBe("0");
+  expect(await readStatus(check(await openSession(), { "grpc-timeout": "720H" }))).toBe("0");
 });

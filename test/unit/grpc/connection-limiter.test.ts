@@ -14,24 +14,24 @@ class FakeSocket extends EventEmitter {
 
 test("a full share makes room for who comes by closing strangers, the first of them first", () => {
   let warnings = 0;
-  const share = new ConnectionLimiter(4, () => warnings++, { prefersTrusted: true });
+  const limiter = new ConnectionLimiter(4, () => warnings++, { prefersTrusted: true });
   const sockets: FakeSocket[] = [];
-  const come = (): boolean => {
+  const admitNewSocket = (): boolean => {
     const socket = new FakeSocket();
     sockets.push(socket);
-    return share.admit(socket as unknown as Socket);
+    return limiter.admit(socket as unknown as Socket);
   };
-  const trust = (at: number): void => {
-    share.trust(sockets[at] as unknown as Socket);
+  const trust = (index: number): void => {
+    limiter.trust(sockets[index] as unknown as Socket);
   };
-  const open = (): number[] => sockets.flatMap(({ isOpen }, at) => (isOpen ? [at] : []));
+  const openIndexes = (): number[] => sockets.flatMap(({ isOpen }, index) => (isOpen ? [index] : []));
 
-  for (let i = 0; i < 4; i++) expect(come()).toBe(true);
+  for (let i = 0; i < 4; i++) expect(admitNewSocket()).toBe(true);
   trust(0);
-  expect(come()).toBe(true);
-  expect(come()).toBe(true);
-  expect(open()).toEqual([0, 3, 4, 5]);
-  for (const at of [3, 4, 5]) trust(at);
-  expect(come()).toBe(false);
+  expect(admitNewSocket()).toBe(true);
+  expect(admitNewSocket()).toBe(true);
+  expect(openIndexes()).toEqual([0, 3, 4, 5]);
+  for (const index of [3, 4, 5]) trust(index);
+  expect(admitNewSocket()).toBe(false);
   expect(warnings).toBe(1);
 });

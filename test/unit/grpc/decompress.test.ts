@@ -3,12 +3,12 @@ import { expect, test } from "vitest";
 import { decompress } from "../../../server/grpc/decompress.ts";
 
 test("messages are decompressed two at a time, unless their call is cancelled or they grow too large", async () => {
-  const packed = gzipSync(Buffer.alloc(1000));
-  const givingUp = new AbortController();
+  const compressed = gzipSync(Buffer.alloc(1000));
+  const controller = new AbortController();
   const begin = (signal = new AbortController().signal, maxBytes = 1000): Promise<number | undefined> =>
-    decompress(packed, maxBytes, signal).then((bytes) => bytes?.length);
-  const results = [begin(), begin(givingUp.signal), begin(givingUp.signal), begin(undefined, 999), begin()];
-  givingUp.abort();
+    decompress(compressed, maxBytes, signal).then((bytes) => bytes?.length);
+  const results = [begin(), begin(controller.signal), begin(controller.signal), begin(undefined, 999), begin()];
+  controller.abort();
   // The cancelled message leaves the queue at once.
   expect(await Promise.race(results)).toBeUndefined();
   const settled = await Promise.allSettled(results);

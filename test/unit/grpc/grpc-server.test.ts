@@ -41,7 +41,7 @@ interface Handlers {
   readonly watch?: (call: StreamCall<WatchRequest, WatchResponse>) => Promise<void>;
 }
 
-const never = (): never => {
+const failIfCalled = (): never => {
   throw new Error("not called");
 };
 
@@ -51,11 +51,11 @@ function methods({ put, watch = async () => undefined }: Handlers): readonly Bou
       await put?.(context);
       return create(PutResponseSchema, { prevKv: { key, value } });
     },
-    range: never,
-    rangeStream: never,
-    deleteRange: never,
-    txn: never,
-    compact: never,
+    range: failIfCalled,
+    rangeStream: failIfCalled,
+    deleteRange: failIfCalled,
+    txn: failIfCalled,
+    compact: failIfCalled,
   });
   return [...kv, ...bindService(Watch, { watch })];
 }
@@ -68,7 +68,12 @@ interface TestServer {
 /** A server on a port of its own, and a client's connection to it. */
 async function start(handlers: Handlers, options: Partial<GrpcServerOptions> = {}): Promise<TestServer> {
   const server = new GrpcServer(methods(handlers), { ...LIMITS, ...options });
-  const protocols = { guard: strictGuard, http1: never, http2: server.serve.bind(server), onRejected: () => undefined };
+  const protocols = {
+    guard: strictGuard,
+    http1: failIfCalled,
+    http2: server.serve.bind(server),
+    onRejected: () => undefined,
+  };
   const listener = new SharedListener(protocols, undefined);
   await listener.listen({ host: "127.0.0.1", port: 0 });
   const session = connect(`http://127.0.0.1:${String(listener.port())}`);
@@ -94,76 +99,76 @@ function call(session: ClientHttp2Session, path: string, headers = {}): ClientHt
   return stream;
 }
 
-interface Answer {
+interface CallResult {
   readonly code: string;
   readonly text: string;
   readonly body: Buffer;
 }
 
 /** What a call ends with; a reset has the code `reset N`. */
-async function answerOf(stream: ClientHttp2Stream): Promise<Answer> {
-  const parts: Buffer[] = [];
+async function readResult(stream: ClientHttp2Stream): Promise<CallResult> {
+  const chunks: Buffer[] = [];
   let status: Record<string, unknown> = {};
   stream.on("response", (headers) => (status = { ...headers }));
   stream.on("trailers", (headers) => (status = { ...status, ...headers }));
-  stream.on("data", (part: Buffer) => parts.push(part));
+  stream.on("data", (chunk: Buffer) => chunks.push(chunk));
   await once(stream, "close");
   const code = (status["grpc-status"] as string | undefined) ?? `reset ${String(stream.rstCode)}`;
-  return { code, text: (status["grpc-message"] as string | undefined) ?? "", body: Buffer.concat(parts) };
+  return { code, text: (status["grpc-message"] as string | undefined) ?? "", body: Buffer.concat(chunks) };
 }
 
 const put = (message: MessageInitShape<typeof PutRequestSchema> = {}): Uint8Array =>
   framed(toBinary(PutRequestSchema, create(PutRequestSchema, message)));
 
-async function putOver(session: ClientHttp2Session, body: Uint8Array = put(), headers = {}): Promise<Answer> {
+async function sendPut(session: ClientHttp2Session, body: Uint8Array = put(), headers = {}): Promise<CallResult> {
   const stream = call(session, "/etcdserverpb.KV/Put", headers);
   stream.end(body);
-  return answerOf(stream);
+  return readResult(stream);
 }
 
 /** The value that an answer gives back. */
-function valueIn({ body }: Answer): Uint8Array {
+function echoedValue({ body }: CallResult): Uint8Array {
   return Uint8Array.from(fromBinary(PutResponseSchema, body.subarray(5)).prevKv?.value ?? []);
 }
 
 test("a request of any length is put together, however it is cut, and its answer comes back whole", async () => {
   const { session } = await start({});
   const value = Uint8Array.from({ length: 250_000 }, (_, i) => i * 7);
-  const large = await putOver(session, put({ value }));
-  expect(equalBytes(valueIn(large), value)).toBe(true);
+  const large = await sendPut(session, put({ value }));
+  expect(equalBytes(echoedValue(large), value)).toBe(true);
   const slow = call(session, "/etcdserverpb.KV/Put");
   for (const byte of put({ value: Uint8Array.of(1, 2) })) {
     slow.write(Uint8Array.of(byte));
     await new Promise(setImmediate);
   }
-  const answer = await answerOf(slow);
-  expect([answer.code, valueIn(answer)]).toEqual(["0", Uint8Array.of(1, 2)]);
+  const result = await readResult(slow);
+  expect([result.code, echoedValue(result)]).toEqual(["0", Uint8Array.of(1, 2)]);
 });
 
 test("what is wrong with a request is said in grpc-go's words", async () => {
   const { session } = await start({});
-  const packed = gzipSync(toBinary(PutRequestSchema, create(PutRequestSchema, { value: Uint8Array.of(5) })));
-  const flagged = framed(packed);
+  const compressed = gzipSync(toBinary(PutRequestSchema, create(PutRequestSchema, { value: Uint8Array.of(5) })));
+  const flagged = framed(compressed);
   flagged[0] = 1;
-  const unpacked = await putOver(session, flagged, { "grpc-encoding": "gzip" });
-  expect(valueIn(unpacked)).toEqual(Uint8Array.of(5));
+  const decompressed = await sendPut(session, flagged, { "grpc-encoding": "gzip" });
+  expect(echoedValue(decompressed)).toEqual(Uint8Array.of(5));
   const bomb = framed(gzipSync(Buffer.alloc(10_000_000)));
   bomb[0] = 1;
   const refused = [
-    [await putOver(session, flagged), "13", "compressed flag set with identity or empty encoding"],
-    [await putOver(session, flagged, { "grpc-encoding": "snappy" }), "12", "Decompressor is not installed"],
-    [await putOver(session, bomb, { "grpc-encoding": "gzip" }), "8", "failed to decompress"],
-    [await putOver(session, put({ value: new Uint8Array(300_001) })), "8", "received message larger than max (300"],
-    [await putOver(session, framed(Uint8Array.of(0xff))), "13", "error unmarshalling request"],
-    [await putOver(session, new Uint8Array(0)), "13", "EOF"],
-    [await putOver(session, new Uint8Array(3)), "13", "unexpected EOF"],
-    [await putOver(session, put(), { "grpc-timeout": "soon" }), "13", "malformed grpc-timeout"],
-    [await putOver(session, put(), { ":path": "/a.B/C%" }), "12", "unknown service a.B"],
-    [await putOver(session, put(), { ":path": "/etcdserverpb.KV/%" }), "12", "unknown method %25 for service"],
+    [await sendPut(session, flagged), "13", "compressed flag set with identity or empty encoding"],
+    [await sendPut(session, flagged, { "grpc-encoding": "snappy" }), "12", "Decompressor is not installed"],
+    [await sendPut(session, bomb, { "grpc-encoding": "gzip" }), "8", "failed to decompress"],
+    [await sendPut(session, put({ value: new Uint8Array(300_001) })), "8", "received message larger than max (300"],
+    [await sendPut(session, framed(Uint8Array.of(0xff))), "13", "error unmarshalling request"],
+    [await sendPut(session, new Uint8Array(0)), "13", "EOF"],
+    [await sendPut(session, new Uint8Array(3)), "13", "unexpected EOF"],
+    [await sendPut(session, put(), { "grpc-timeout": "soon" }), "13", "malformed grpc-timeout"],
+    [await sendPut(session, put(), { ":path": "/a.B/C%" }), "12", "unknown service a.B"],
+    [await sendPut(session, put(), { ":path": "/etcdserverpb.KV/%" }), "12", "unknown method %25 for service"],
   ] as const;
-  for (const [answer, code, text] of refused) {
-    expect(answer.code, text).toBe(code);
-    expect(answer.text).toContain(text);
+  for (const [result, code, text] of refused) {
+    expect(result.code, text).toBe(code);
+    expect(result.text).toContain(text);
   }
 });
 
@@ -181,9 +186,9 @@ test("a client that says goodbye with calls under way is answered all of them, w
   for (const code of [constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_INTERNAL_ERROR]) {
     const release = Promise.withResolvers<void>();
     const { session } = await start({ put: () => release.promise });
-    const early = putOver(session);
+    const early = sendPut(session);
     await new Promise(setImmediate);
-    const late = putOver(session);
+    const late = sendPut(session);
     session.goaway(code);
     session.close();
     setImmediate(release.resolve);
@@ -194,7 +199,7 @@ test("a client that says goodbye with calls under way is answered all of them, w
 test("a server that stops waits for its calls, and for nobody who is gone", async () => {
   const release = Promise.withResolvers<void>();
   const { server, session } = await start({ put: () => release.promise });
-  const running = putOver(session);
+  const running = sendPut(session);
   await new Promise((resolve) => session.ping(resolve));
   const stopped = server.stop(60_000);
   await once(session, "goaway");
@@ -202,7 +207,7 @@ test("a server that stops waits for its calls, and for nobody who is gone", asyn
   expect((await running).code).toBe("0");
   await stopped;
   const other = await start({ put: () => new Promise(() => undefined) });
-  void putOver(other.session);
+  void sendPut(other.session);
   await new Promise((resolve) => other.session.ping(resolve));
   other.session.destroy();
   await other.server.stop(60_000);
@@ -216,7 +221,7 @@ test("who cancels, or waits no longer than until its deadline, is told apart fro
       return new Promise((resolve) => context.onCancelled(resolve));
     },
   });
-  const expired = await putOver(session, put(), { "grpc-timeout": "20m" });
+  const expired = await sendPut(session, put(), { "grpc-timeout": "20m" });
   expect([expired.code, expired.text]).toEqual(["4", "context deadline exceeded"]);
   // On a busy machine it has expired before it reached its handler.
   const before = calls.length;
@@ -238,11 +243,11 @@ test("a stream that its client does not read waits, and holds up nobody else on 
   });
   const watch = call(session, "/etcdserverpb.Watch/Watch");
   await once(watch, "response");
-  for (let i = 0; i < 20; i++) expect((await putOver(session)).code).toBe("0");
-  const held = sent;
-  expect(held).toBeLessThan(20);
+  for (let i = 0; i < 20; i++) expect((await sendPut(session)).code).toBe("0");
+  const sentWhileBlocked = sent;
+  expect(sentWhileBlocked).toBeLessThan(20);
   let bytes = 0;
-  watch.on("data", (part: Buffer) => (bytes += part.length));
+  watch.on("data", (chunk: Buffer) => (bytes += chunk.length));
   watch.end();
   await once(watch, "end");
   expect([sent, bytes > 50_000_000]).toEqual([1000, true]);
@@ -263,18 +268,18 @@ test("a stream that cannot be read any further is over for its handler, too", as
   ] as const) {
     const watch = call(session, "/etcdserverpb.Watch/Watch");
     watch.end(body);
-    expect((await answerOf(watch)).code).toBe(code);
+    expect((await readResult(watch)).code).toBe(code);
   }
   await expect.poll(() => ended).toEqual([true, true, true]);
 });
 
 test("requests that nobody reads hold their client up, and are all read in the end", async () => {
   const release = Promise.withResolvers<void>();
-  let read = 0;
+  let readCount = 0;
   const { session } = await start({
     watch: async (stream) => {
       await release.promise;
-      for await (const request of stream.requests) read += request.requestUnion.case === "createRequest" ? 1 : 0;
+      for await (const request of stream.requests) readCount += request.requestUnion.case === "createRequest" ? 1 : 0;
     },
   });
   const value = { case: "createRequest", value: { key: new Uint8Array(10_000) } } as const;
@@ -282,11 +287,11 @@ test("requests that nobody reads hold their client up, and are all read in the e
   const watch = call(session, "/etcdserverpb.Watch/Watch");
   for (let i = 0; i < 500; i++) watch.write(request);
   watch.end();
-  expect((await putOver(session)).code).toBe("0");
+  expect((await sendPut(session)).code).toBe("0");
   expect(watch.writableLength).toBeGreaterThan(1_000_000);
   release.resolve();
-  expect((await answerOf(watch)).code).toBe("0");
-  expect(read).toBe(500);
+  expect((await readResult(watch)).code).toBe("0");
+  expect(readCount).toBe(500);
 });
 
 test("a client that pings too often is told to calm down, in grpc-go's words", async () => {
@@ -303,20 +308,20 @@ test("a client that pings too often is told to calm down, in grpc-go's words", a
 test("what calls hold is counted while they hold it, and no longer", async () => {
   const accounts = new SocketAccounts();
   const { ledger } = accounts.memory;
-  let read = 0;
+  let readCount = 0;
   const watch: Handlers["watch"] = async ({ requests }) => {
-    for await (const _ of requests) read++;
+    for await (const _ of requests) readCount++;
   };
   const { session } = await start({ watch }, { accounts });
   const key = new Uint8Array(200_000);
-  await answerOf(call(session, "/etcdserverpb.KV/Put").end(put({ key })));
+  await readResult(call(session, "/etcdserverpb.KV/Put").end(put({ key })));
   const watching = call(session, "/etcdserverpb.Watch/Watch");
   const request = create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key } } });
   for (let i = 0; i < 10; i++) watching.write(framed(toBinary(WatchRequestSchema, request)));
-  await expect.poll(() => read).toBe(10);
+  await expect.poll(() => readCount).toBe(10);
   // The handler's loop still has one, and a small one may be a view on its buffer.
   watching.write(framed(new Uint8Array()));
-  await expect.poll(() => read).toBe(11);
+  await expect.poll(() => readCount).toBe(11);
   expect(Math.floor(ledger.heldBytes / key.length)).toBe(1);
   const halfSent = call(session, "/etcdserverpb.KV/Put");
   halfSent.write(put({ key }).subarray(0, 100_000));
@@ -333,11 +338,11 @@ test.each(["KV/Put", "Watch/Watch"])(
   "messages that still wait when a call of %s has been answered are dropped",
   async (name) => {
     const { session } = await start({ watch: readOneRequest });
-    const packed = framed(gzipSync(new Uint8Array()));
-    packed[0] = 1;
+    const compressed = framed(gzipSync(new Uint8Array()));
+    compressed[0] = 1;
     vi.mocked(decompress).mockClear();
     const stream = call(session, `/etcdserverpb.${name}`, { "grpc-encoding": "gzip" });
-    expect((await answerOf(stream.end(Buffer.concat(Array.from({ length: 200 }, () => packed))))).code).toBe("0");
+    expect((await readResult(stream.end(Buffer.concat(Array.from({ length: 200 }, () => compressed))))).code).toBe("0");
     await sleep(200);
     expect(vi.mocked(decompress).mock.calls.length).toBeLessThan(20);
   },

@@ -11,8 +11,8 @@ const HEADER_BYTES = 100_000;
 
 test("pipelined requests count against their connection until each of them is answered", async () => {
   const accounts = new SocketAccounts();
-  const asked: ServerResponse[] = [];
-  const { http1 } = httpServers(strictGuard, (_, response) => void asked.push(response), accounts);
+  const pendingResponses: ServerResponse[] = [];
+  const { http1 } = httpServers(strictGuard, (_, response) => void pendingResponses.push(response), accounts);
   let arrived = 0;
   http1.on("request", () => arrived++);
   await once(http1.listen(0, "127.0.0.1"), "listening");
@@ -23,24 +23,24 @@ test("pipelined requests count against their connection until each of them is an
   });
   client.write(`GET / HTTP/1.1\r\nHost: a\r\nX: ${"x".repeat(HEADER_BYTES)}\r\n\r\n`.repeat(3));
   await expect.poll(() => arrived).toBe(3);
-  for (const left of [2, 1, 0]) {
-    await expect.poll(() => asked).toHaveLength(1);
-    asked.pop()?.end();
-    await expect.poll(() => Math.floor(accounts.memory.ledger.heldBytes / HEADER_BYTES)).toBe(left);
+  for (const remaining of [2, 1, 0]) {
+    await expect.poll(() => pendingResponses).toHaveLength(1);
+    pendingResponses.pop()?.end();
+    await expect.poll(() => Math.floor(accounts.memory.ledger.heldBytes / HEADER_BYTES)).toBe(remaining);
   }
 });
 
 /** Sends requests and closes the sending side. Each is answered, once the server has seen that, with its method. */
-async function halfClosed(...methods: readonly string[]): Promise<readonly string[]> {
+async function sendAndHalfClose(...methods: readonly string[]): Promise<readonly string[]> {
   const { http1 } = httpServers(strictGuard, async ({ socket, method }, response) => {
     if (!socket.readableEnded) await once(socket, "end");
     await new Promise(setImmediate);
     response.end(`<${String(method)}>`);
   });
-  const port = createServer((socket) => http1.emit("connection", socket));
-  await once(port.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void port.close());
-  const client = connect((port.address() as AddressInfo).port, "127.0.0.1");
+  const server = createServer((socket) => http1.emit("connection", socket));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
   client.end(methods.map((method) => `${method} / HTTP/1.1\r\nHost: a\r\n\r\n`).join(""));
   return (await text(client)).match(/<\w+>/g) ?? [];
 }
@@ -53,8 +53,8 @@ test.each([
   ],
   [["POST"], []],
   [["GET", "POST"], ["<GET>"]],
-])("of %j before a half-close, %j are answered", async (methods, answers) => {
-  expect(await halfClosed(...methods)).toEqual(answers);
+])("of %j before a half-close, %j are answered", async (methods, responses) => {
+  expect(await sendAndHalfClose(...methods)).toEqual(responses);
 });
 
 test("a head with more than a few thousand headers is refused", async () => {

@@ -8,8 +8,8 @@ import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-c
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
 
 const PING = frame(FRAME.ping, 0, 0, new Uint8Array(8));
-const request = (at: number) => frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * at + 1, callHeaders("/a"));
-const ANSWER_BYTES = 9;
+const request = (index: number) => frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * index + 1, callHeaders("/a"));
+const RESPONSE_BYTES = 9;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
@@ -44,20 +44,20 @@ function busySession() {
   receive(GREETING);
   receive(request(0));
   writes.length = 0;
-  const answer = (): void => {
+  const respond = (): void => {
     session.streams.end(events.streams.get(1)!, []);
     session.flushSoon();
     vi.advanceTimersByTime(1);
   };
-  return { writes, receive, answer };
+  return { writes, receive, respond };
 }
 
 test("the answers to a ping and to a request leave in one write", () => {
-  const { writes, receive, answer } = busySession();
+  const { writes, receive, respond } = busySession();
   receive(PING);
-  answer();
+  respond();
   vi.advanceTimersByTime(2 * PING_ACK_DELAY_MS);
-  expect(writes).toEqual([PING.length + ANSWER_BYTES]);
+  expect(writes).toEqual([PING.length + RESPONSE_BYTES]);
 });
 
 test("a request that is not answered keeps no ping waiting for long", () => {
@@ -70,10 +70,10 @@ test("a request that is not answered keeps no ping waiting for long", () => {
 });
 
 test("without a request a ping is answered at once", () => {
-  const { writes, receive, answer } = busySession();
-  answer();
+  const { writes, receive, respond } = busySession();
+  respond();
   receive(PING);
-  expect(writes).toEqual([ANSWER_BYTES, PING.length]);
+  expect(writes).toEqual([RESPONSE_BYTES, PING.length]);
 });
 
 test("a slice of what a client has sent does not keep the rest", () => {
@@ -106,7 +106,7 @@ function costlySessions() {
       nowMs += costMs;
       handled.push(name);
     };
-    socket.emit("data", Buffer.concat([GREETING, ...Array.from({ length: requests }, (_, at) => request(at))]));
+    socket.emit("data", Buffer.concat([GREETING, ...Array.from({ length: requests }, (_, index) => request(index))]));
   };
   return { handled, connect };
 }
@@ -115,7 +115,7 @@ test("one connection has a share of a turn, and all together a part of it, howev
   const { handled, connect } = costlySessions();
   connect("first", 10, 1);
   expect(handled).toHaveLength(CONNECTION_INPUT_MS);
-  for (let at = 0; at < 50; at++) connect("other", 10, 1);
+  for (let index = 0; index < 50; index++) connect("other", 10, 1);
   expect(handled.length).toBeLessThanOrEqual(ALL_INPUT_MS + CONNECTION_INPUT_MS);
   vi.runAllTimers();
   expect(handled).toHaveLength(510);
@@ -123,7 +123,7 @@ test("one connection has a share of a turn, and all together a part of it, howev
 
 test("a cheap connection does not wait behind those that have used up their share, and none of these is left out", () => {
   const { handled, connect } = costlySessions();
-  const names = Array.from({ length: 20 }, (_, at) => `dear ${String(at)}`);
+  const names = Array.from({ length: 20 }, (_, index) => `dear ${String(index)}`);
   for (const name of names) connect(name, 20, 10);
   while (handled.length < 100) vi.advanceTimersToNextTimer();
   const before = handled.length;

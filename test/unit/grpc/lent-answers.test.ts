@@ -11,13 +11,13 @@ import { bindService, type Implementation } from "../../../server/rpc/service.ts
 import { strictGuard } from "../../support/strict-guard.ts";
 import { framed } from "./framed.ts";
 
-const ANSWER_BYTES = 70_000;
+const RESPONSE_BYTES = 70_000;
 const WINDOW_BYTES = 2 ** 30;
 
 /** A server whose answer is the first byte of the key, many times. */
 async function start(buffers: Set<ArrayBufferLike>): Promise<number> {
   const encode = (request: unknown): Uint8Array => {
-    const bytes = borrowBuffer(ANSWER_BYTES).fill((request as RangeRequest).key[0] ?? 0);
+    const bytes = borrowBuffer(RESPONSE_BYTES).fill((request as RangeRequest).key[0] ?? 0);
     buffers.add(bytes.buffer);
     return bytes;
   };
@@ -61,48 +61,48 @@ async function client(port: number): Promise<ClientHttp2Session> {
 }
 
 /** A way to the port on which nothing comes back until it is opened. */
-async function dam(port: number): Promise<{ readonly port: number; readonly open: () => void }> {
+async function startBlockingProxy(port: number): Promise<{ readonly port: number; readonly open: () => void }> {
   const opened = Promise.withResolvers<void>();
-  const server = createServer((near) => {
-    const far = near.pipe(connectTcp(port, "127.0.0.1"));
-    for (const socket of [near, far]) socket.on("error", () => undefined);
-    void opened.promise.then(() => far.pipe(near));
+  const server = createServer((downstream) => {
+    const upstream = downstream.pipe(connectTcp(port, "127.0.0.1"));
+    for (const socket of [downstream, upstream]) socket.on("error", () => undefined);
+    void opened.promise.then(() => upstream.pipe(downstream));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
   return { port: (server.address() as AddressInfo).port, open: opened.resolve };
 }
 
-async function isAnsweredRight(session: ClientHttp2Session, mark: number): Promise<boolean> {
+async function getsCorrectResponse(session: ClientHttp2Session, fillByte: number): Promise<boolean> {
   const stream = session.request({
     ":method": "POST",
     ":path": "/etcdserverpb.KV/Range",
     "content-type": "application/grpc",
   });
-  stream.end(framed(Uint8Array.of(0x0a, 1, mark)));
+  stream.end(framed(Uint8Array.of(0x0a, 1, fillByte)));
   return Buffer.concat(await stream.toArray())
     .subarray(5)
-    .equals(Buffer.alloc(ANSWER_BYTES, mark));
+    .equals(Buffer.alloc(RESPONSE_BYTES, fillByte));
 }
 
 test("the memory of an answer that has left is used for the next one", async () => {
   const buffers = new Set<ArrayBufferLike>();
   const session = await client(await start(buffers));
-  for (let mark = 0; mark < 20; mark++) expect(await isAnsweredRight(session, mark)).toBe(true);
+  for (let fillByte = 0; fillByte < 20; fillByte++) expect(await getsCorrectResponse(session, fillByte)).toBe(true);
   expect(buffers.size).toBeLessThanOrEqual(2);
 });
 
 test("an answer that a full socket has not taken yet is not overwritten by others", async () => {
   const port = await start(new Set());
-  const way = await dam(port);
-  const [slow, quick] = [await client(way.port), await client(port)];
-  const late: Promise<boolean>[] = [];
+  const proxy = await startBlockingProxy(port);
+  const [slow, quick] = [await client(proxy.port), await client(port)];
+  const delayed: Promise<boolean>[] = [];
   // One at a time, so that each is handed to the socket whole, until that is full.
   for (let i = 0; i < 200; i++) {
-    late.push(isAnsweredRight(slow, i));
+    delayed.push(getsCorrectResponse(slow, i));
     await sleep(1);
-    expect(await Promise.all([254, 255].map((mark) => isAnsweredRight(quick, mark)))).toEqual([true, true]);
+    expect(await Promise.all([254, 255].map((fillByte) => getsCorrectResponse(quick, fillByte)))).toEqual([true, true]);
   }
-  way.open();
-  expect(await Promise.all(late)).not.toContain(false);
+  proxy.open();
+  expect(await Promise.all(delayed)).not.toContain(false);
 }, 30_000);

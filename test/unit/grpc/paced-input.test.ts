@@ -13,18 +13,18 @@ test("input comes whole and in order, a slice a turn, and is read no faster than
   connect((server.address() as AddressInfo).port, "127.0.0.1").end(sent);
   const [socket] = (await once(server, "connection")) as [Socket];
   paceInput(socket);
-  const parts: Buffer[] = [];
-  let [inTurn, mostInTurn, passed, mostWaiting] = [0, 0, 0, 0];
-  socket.on("data", (part: Buffer) => {
-    if (inTurn === 0) setImmediate(() => (inTurn = 0));
-    parts.push(part);
-    mostInTurn = Math.max(mostInTurn, (inTurn += part.length));
-    mostWaiting = Math.max(mostWaiting, socket.bytesRead - (passed += part.length));
+  const slices: Buffer[] = [];
+  let [iterationBytes, maxIterationBytes, deliveredBytes, maxBufferedBytes] = [0, 0, 0, 0];
+  socket.on("data", (slice: Buffer) => {
+    if (iterationBytes === 0) setImmediate(() => (iterationBytes = 0));
+    slices.push(slice);
+    maxIterationBytes = Math.max(maxIterationBytes, (iterationBytes += slice.length));
+    maxBufferedBytes = Math.max(maxBufferedBytes, socket.bytesRead - (deliveredBytes += slice.length));
   });
   await once(socket, "end");
-  expect(Buffer.concat(parts).equals(sent)).toBe(true);
-  expect(mostInTurn).toBeLessThanOrEqual(20 * 1024);
-  expect(mostWaiting).toBeLessThanOrEqual(128 * 1024);
+  expect(Buffer.concat(slices).equals(sent)).toBe(true);
+  expect(maxIterationBytes).toBeLessThanOrEqual(20 * 1024);
+  expect(maxBufferedBytes).toBeLessThanOrEqual(128 * 1024);
 });
 
 test.each([false, true])(
@@ -37,12 +37,12 @@ test.each([false, true])(
     if (hasEnded) input.push(null);
     paceInput(input);
     if (!hasEnded) for (const chunk of [late, null]) input.push(chunk);
-    const parts: Buffer[] = [];
+    const slices: Buffer[] = [];
     await once(
-      input.on("data", (part: Buffer) => parts.push(part)),
+      input.on("data", (slice: Buffer) => slices.push(slice)),
       "end",
     );
-    expect(Buffer.concat(parts).equals(Buffer.concat([early, late]))).toBe(true);
-    expect(parts.length).toBe(hasEnded ? 2 : 9);
+    expect(Buffer.concat(slices).equals(Buffer.concat([early, late]))).toBe(true);
+    expect(slices.length).toBe(hasEnded ? 2 : 9);
   },
 );

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
 import { ServerTls } from "../../../server/host/tls/tls-files.ts";
-import { TestAuthority, type CertificateFiles } from "../../support/certificates.ts";
+import { TestCA, type CertificateFiles } from "../../support/certificates.ts";
 import { checkHealth, serveHealth } from "../../support/health-server.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -14,7 +14,7 @@ async function serve(tls: ServerTls | undefined) {
   return { port, names };
 }
 
-function channelOf(caFile: string, client?: CertificateFiles) {
+function channelCredentials(caFile: string, client?: CertificateFiles) {
   const ca = readFileSync(caFile);
   return client
     ? credentials.createSsl(ca, readFileSync(client.keyFile), readFileSync(client.certFile))
@@ -22,19 +22,19 @@ function channelOf(caFile: string, client?: CertificateFiles) {
 }
 
 test("a caller's certificate says its common name, over TLS with client certificates alone", async () => {
-  const authority = await TestAuthority.make(tempFolder(), "good");
-  const server = await authority.issue("server", ["127.0.0.1", "localhost"]);
-  const alice = await authority.issue("client", ["127.0.0.1"], "alice");
+  const ca = await TestCA.make(tempFolder(), "good");
+  const server = await ca.issue("server", ["127.0.0.1", "localhost"]);
+  const alice = await ca.issue("client", ["127.0.0.1"], "alice");
 
   const mutual = await serve(
-    new ServerTls({ ...server, trustedCaFile: authority.caFile, clientCertAuth: true }, silentLogger),
+    new ServerTls({ ...server, trustedCaFile: ca.caFile, clientCertAuth: true }, silentLogger),
   );
-  await checkHealth(mutual.port, channelOf(authority.caFile, alice));
+  await checkHealth(mutual.port, channelCredentials(ca.caFile, alice));
   expect(mutual.names).toEqual(["alice"]);
 
-  const oneSided = await serve(new ServerTls(server, silentLogger));
-  await checkHealth(oneSided.port, channelOf(authority.caFile));
-  expect(oneSided.names).toEqual([undefined]);
+  const serverOnly = await serve(new ServerTls(server, silentLogger));
+  await checkHealth(serverOnly.port, channelCredentials(ca.caFile));
+  expect(serverOnly.names).toEqual([undefined]);
 
   const plain = await serve(undefined);
   await checkHealth(plain.port, credentials.createInsecure());

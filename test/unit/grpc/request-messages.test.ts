@@ -1,11 +1,11 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { LARGE_MESSAGE_BYTES, RequestMessages } from "../../../server/grpc/request-messages.ts";
 import { framed } from "./framed.ts";
 
 test("frames of one byte behind a message that waits count for what they take", () => {
-  let keptBytes = 0;
-  const memory = { keep: (bytes: number) => (keptBytes += bytes) };
+  let chargedBytes = 0;
+  const memory = { keep: (bytes: number) => (chargedBytes += bytes) };
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
     memory,
     onMessage: () => {},
@@ -13,9 +13,9 @@ test("frames of one byte behind a message that waits count for what they take", 
   });
   const message = framed(new Uint8Array(LARGE_MESSAGE_BYTES));
   messages.push(message, false, () => undefined);
-  for (let at = 0; at < 1000; at++) messages.push(message.subarray(at, at + 1), false, () => undefined);
+  for (let index = 0; index < 1000; index++) messages.push(message.subarray(index, index + 1), false, () => undefined);
   messages.close();
-  expect(keptBytes).toBeGreaterThan(LARGE_MESSAGE_BYTES + 1000 * 300);
+  expect(chargedBytes).toBeGreaterThan(LARGE_MESSAGE_BYTES + 1000 * 300);
 });
 
 test("messages behind a large one keep their order and take turns; later ones are handed over at once again", async () => {
@@ -25,11 +25,11 @@ test("messages behind a large one keep their order and take turns; later ones ar
     onMessage: ({ length }) => lengths.push(length),
     onEnd: () => undefined,
   });
-  const sent = [LARGE_MESSAGE_BYTES, ...Array.from({ length: 10 }, (_, at) => 30_000 + at)];
+  const sent = [LARGE_MESSAGE_BYTES, ...Array.from({ length: 10 }, (_, index) => 30_000 + index)];
   for (const length of sent) messages.push(framed(new Uint8Array(length)), false, () => undefined);
-  let turns = 0;
-  for (; lengths.length < sent.length; turns++) await nextTurn();
-  expect(turns).toBeGreaterThanOrEqual(sent.length);
+  let iterations = 0;
+  for (; lengths.length < sent.length; iterations++) await nextIteration();
+  expect(iterations).toBeGreaterThanOrEqual(sent.length);
   messages.push(framed(new Uint8Array(5)), false, () => undefined);
   expect(lengths).toEqual([...sent, 5]);
 });

@@ -6,12 +6,12 @@ test("thousands of requests that come at once are read in their order, and other
   for (let at = 0; at < 1000; at++) queue.push({ at });
   queue.end();
   const read: number[] = [];
-  let readByThen = 0;
-  setImmediate(() => (readByThen = read.length));
+  let readBeforeYield = 0;
+  setImmediate(() => (readBeforeYield = read.length));
   for await (const { at } of queue) read.push(at);
   expect(read).toEqual(Array.from({ length: 1000 }, (_, at) => at));
-  expect(readByThen).toBeGreaterThan(0);
-  expect(readByThen).toBeLessThan(100);
+  expect(readBeforeYield).toBeGreaterThan(0);
+  expect(readBeforeYield).toBeLessThan(100);
 });
 
 test("what waits when the client has gone is not read", async () => {

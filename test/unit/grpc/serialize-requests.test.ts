@@ -1,20 +1,20 @@
 import { createServer, type ServerResponse } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { once } from "node:events";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { serializeRequests } from "../../../server/grpc/serialize-requests.ts";
 
 const REQUESTS = 20_000;
 
 test("requests that come without waiting are answered in their order, and read no faster than that", async () => {
-  let [came, answered, waitingMax] = [0, 0, 0];
+  let [received, handled, maxQueued] = [0, 0, 0];
   const handler = serializeRequests((request, response) => {
-    expect(request.url).toBe(`/${String(answered++)}`);
+    expect(request.url).toBe(`/${String(handled++)}`);
     response.end("ok");
   });
   const server = createServer((request, response) => {
-    waitingMax = Math.max(waitingMax, ++came - answered);
+    maxQueued = Math.max(maxQueued, ++received - handled);
     handler(request, response);
   });
   server.listen(0, "127.0.0.1");
@@ -28,15 +28,15 @@ test("requests that come without waiting are answered in their order, and read n
   client.write(Array.from({ length: REQUESTS }, (_, i) => `GET /${String(i)} HTTP/1.1\r\nHost: a\r\n\r\n`).join(""));
   client.write("GET /20000 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
   await once(client, "close");
-  expect(answered).toBe(REQUESTS + 1);
+  expect(handled).toBe(REQUESTS + 1);
   // What one packet holds.
-  expect(waitingMax).toBeLessThan(5000);
+  expect(maxQueued).toBeLessThan(5000);
 });
 
-const STANDSTILL_MS = 5 * 60 * 1000;
+const STALL_TIMEOUT_MS = 5 * 60 * 1000;
 
 /** The answer that so many more requests wait behind, with timers that the test moves. */
-async function answerBefore(waiting: number): Promise<ServerResponse> {
+async function firstPipelinedResponse(waiting: number): Promise<ServerResponse> {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   const first = Promise.withResolvers<ServerResponse>();
@@ -49,21 +49,21 @@ async function answerBefore(waiting: number): Promise<ServerResponse> {
   });
   client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(1 + waiting));
   await first.promise;
-  await nextTurn();
+  await nextIteration();
   return first.promise;
 }
 
 test("a connection that is read no further ends once nothing was sent on it for five minutes", async () => {
-  const response = await answerBefore(100);
+  const response = await firstPipelinedResponse(100);
   await new Promise((resolve) => response.write("more", resolve));
-  vi.advanceTimersByTime(2 * STANDSTILL_MS - 1);
+  vi.advanceTimersByTime(2 * STALL_TIMEOUT_MS - 1);
   expect(response.req.socket.destroyed).toBe(false);
   vi.advanceTimersByTime(1);
   expect(response.req.socket.destroyed).toBe(true);
 });
 
 test("one that is still read may wait for ever, as for a lock", async () => {
-  const response = await answerBefore(1);
-  vi.advanceTimersByTime(10 * STANDSTILL_MS);
+  const response = await firstPipelinedResponse(1);
+  vi.advanceTimersByTime(10 * STALL_TIMEOUT_MS);
   expect(response.req.socket.destroyed).toBe(false);
 });

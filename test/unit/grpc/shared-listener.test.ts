@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { connect, Socket } from "node:net";
-import { text as textOf } from "node:stream/consumers";
-import { setImmediate as nextTurn, setTimeout } from "node:timers/promises";
+import { text as readText } from "node:stream/consumers";
+import { setImmediate as nextIteration, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { peekFirstBytes } from "../../../server/grpc/first-bytes.ts";
 import { httpServers } from "../../../server/grpc/http-servers.ts";
@@ -14,11 +14,16 @@ test.each([
   ["GET / HTTP/1.1\r\n", "http1"],
 ])("%j is known for what it is also if it comes byte by byte", async (text, expected) => {
   const served = Promise.withResolvers<string>();
-  const take = (protocol: string) => (socket: Socket) => {
+  const handlerFor = (protocol: string) => (socket: Socket) => {
     socket.once("data", (first) => served.resolve(`${protocol} ${first.toString()}`));
     onTestFinished(() => void socket.destroy());
   };
-  const protocols = { guard: strictGuard, http1: take("http1"), http2: take("http2"), onRejected: () => undefined };
+  const protocols = {
+    guard: strictGuard,
+    http1: handlerFor("http1"),
+    http2: handlerFor("http2"),
+    onRejected: () => undefined,
+  };
   const listener = new SharedListener(protocols, undefined);
   await listener.listen({ host: "127.0.0.1", port: 0 });
   onTestFinished(() => listener.stopAccepting());
@@ -33,14 +38,14 @@ test.each([
 
 test("connections that speak at once are handed over in many turns", async () => {
   const served: Socket[] = [];
-  let [inTurn, mostInTurn] = [0, 0];
-  const take = (socket: Socket): void => {
+  let [acceptedInIteration, maxPerIteration] = [0, 0];
+  const accept = (socket: Socket): void => {
     served.push(socket);
-    if (inTurn === 0) setImmediate(() => (inTurn = 0));
-    mostInTurn = Math.max(mostInTurn, ++inTurn);
+    if (acceptedInIteration === 0) setImmediate(() => (acceptedInIteration = 0));
+    maxPerIteration = Math.max(maxPerIteration, ++acceptedInIteration);
   };
   const listener = new SharedListener(
-    { guard: strictGuard, http1: take, http2: take, onRejected: () => undefined },
+    { guard: strictGuard, http1: accept, http2: accept, onRejected: () => undefined },
     undefined,
   );
   await listener.listen({ host: "127.0.0.1", port: 0 });
@@ -52,7 +57,7 @@ test("connections that speak at once are handed over in many turns", async () =>
   await setTimeout(200);
   for (const client of clients) client.write("GET");
   await expect.poll(() => served.length).toBe(100);
-  expect(mostInTurn).toBeLessThanOrEqual(32);
+  expect(maxPerIteration).toBeLessThanOrEqual(32);
 });
 
 test("first bytes that have come in two chunks are both seen", async () => {
@@ -66,10 +71,10 @@ test("first bytes that have come in two chunks are both seen", async () => {
 test.each([5000, 100_000, 700_000])(
   "a body of %i bytes that comes while its connection waits is whole",
   async (bytes) => {
-    const { http1 } = httpServers(strictGuard, async (request, response) => void response.end(await textOf(request)));
-    const take = (socket: Socket): void => void http1.emit("connection", socket);
+    const { http1 } = httpServers(strictGuard, async (request, response) => void response.end(await readText(request)));
+    const accept = (socket: Socket): void => void http1.emit("connection", socket);
     const listener = new SharedListener(
-      { guard: strictGuard, http1: take, http2: take, onRejected: () => undefined },
+      { guard: strictGuard, http1: accept, http2: accept, onRejected: () => undefined },
       undefined,
     );
     await listener.listen({ host: "127.0.0.1", port: 0 });
@@ -79,9 +84,9 @@ test.each([5000, 100_000, 700_000])(
       const client = connect(listener.port(), "127.0.0.1").setNoDelay(true);
       await setTimeout(50);
       client.write(`POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: ${String(bytes)}\r\n\r\n`);
-      await nextTurn();
+      await nextIteration();
       client.write(body);
-      return (await textOf(client)).endsWith(body);
+      return (await readText(client)).endsWith(body);
     };
     expect(await Promise.all(Array.from({ length: 40 }, isEchoed))).not.toContain(false);
   },

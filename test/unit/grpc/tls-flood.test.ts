@@ -4,7 +4,7 @@ import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { ServerTls } from "../../../server/host/tls/tls-files.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -23,40 +23,40 @@ async function recordedHello(): Promise<Buffer> {
 }
 
 test("handshakes that come together begin in turns of their own, and whoever leaves meanwhile is forgotten", async () => {
-  const files = await (await TestAuthority.make(tempFolder(), "good")).issue("server", ["127.0.0.1"]);
+  const files = await (await TestCA.make(tempFolder(), "good")).issue("server", ["127.0.0.1"]);
   const tls = new ServerTls(files, silentLogger);
-  let turn = 0;
-  const begun: number[] = [];
+  let iteration = 0;
+  const startIterations: number[] = [];
   const ignored = { guard: strictGuard, http1: () => undefined, http2: () => undefined, onRejected: () => undefined };
   const listener = new SharedListener(ignored, {
     verifyPeer: (socket) => tls.verifyPeer(socket),
     accept: (plain, protocols, next) => {
-      begun.push(turn);
+      startIterations.push(iteration);
       return tls.accept(plain, protocols, next);
     },
   });
   await listener.listen({ host: "127.0.0.1", port: 0 });
-  let isOver = false;
+  let isFinished = false;
   const count = (): void => {
-    turn++;
-    if (!isOver) setImmediate(count);
+    iteration++;
+    if (!isFinished) setImmediate(count);
   };
   count();
   onTestFinished(() => {
-    isOver = true;
+    isFinished = true;
     listener.stopAccepting();
     listener.destroyConnections();
   });
   const hello = await recordedHello();
-  const clients = Array.from({ length: 40 }, (_, at) => {
+  const clients = Array.from({ length: 40 }, (_, index) => {
     const client = connect(listener.port(), "127.0.0.1");
     client.on("error", () => undefined);
     // Every other client leaves without waiting for an answer.
-    if (at % 2 === 0) client.on("data", () => client.destroy()).write(hello);
+    if (index % 2 === 0) client.on("data", () => client.destroy()).write(hello);
     else client.resume().end(hello);
     return client;
   });
   await Promise.all(clients.map((client) => once(client, "close")));
-  expect(begun.length).toBeGreaterThanOrEqual(20);
-  expect(new Set(begun).size).toBe(begun.length);
+  expect(startIterations.length).toBeGreaterThanOrEqual(20);
+  expect(new Set(startIterations).size).toBe(startIterations.length);
 });

@@ -10,21 +10,21 @@ test("monotonic time does not go back, and the Unix time is of this century", ()
 test("a timer runs once, a period again and again until it is cancelled", async () => {
   let ticks = 0;
   await new Promise<void>((resolve) => {
-    const period = nodeClock.every(1, () => {
+    const interval = nodeClock.every(1, () => {
       if (++ticks < 3) return;
-      period.cancel();
+      interval.cancel();
       resolve();
     });
   });
-  const never = nodeClock.after(0, () => ticks++);
-  never.cancel();
+  const canceled = nodeClock.after(0, () => ticks++);
+  canceled.cancel();
   await new Promise<void>((resolve) => void nodeClock.after(1, resolve));
   expect(ticks).toBe(3);
 });
 
 test("the next turn comes after everything that is already promised", async () => {
   const order: string[] = [];
-  const turn = new Promise<void>((resolve) =>
+  const iteration = new Promise<void>((resolve) =>
     nodeClock.nextIteration(() => {
       order.push("next turn");
       resolve();
@@ -32,7 +32,7 @@ test("the next turn comes after everything that is already promised", async () =
   );
   await Promise.resolve();
   order.push("promise");
-  await turn;
+  await iteration;
   expect(order).toEqual(["promise", "next turn"]);
 });
 
@@ -42,7 +42,7 @@ test("a delay and a period of a month are a month: Node's own timers take them f
     const monthMs = 30 * 24 * 3_600_000;
     const calls: string[] = [];
     nodeClock.after(monthMs, () => calls.push("once"));
-    const period = nodeClock.every(monthMs, () => calls.push("again"));
+    const interval = nodeClock.every(monthMs, () => calls.push("again"));
     nodeClock.after(3 * monthMs, () => calls.push("never")).cancel();
     vi.advanceTimersByTime(monthMs - 1);
     expect(calls).toEqual([]);
@@ -50,7 +50,7 @@ test("a delay and a period of a month are a month: Node's own timers take them f
     expect(calls.toSorted()).toEqual(["again", "once"]);
     vi.advanceTimersByTime(3 * monthMs);
     expect(calls).toHaveLength(5);
-    period.cancel();
+    interval.cancel();
     vi.advanceTimersByTime(3 * monthMs);
     expect(calls).toHaveLength(5);
   } finally {

@@ -8,19 +8,21 @@ import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME, PREFACE } from "../
 const PADDED = 8;
 const PRIORITY = 0x20;
 const ACK = 1;
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 const HEADERS = callHeaders("/a");
 const OK = [headerField(":status", "200")];
 const STATUS = [headerField("grpc-status", "0")];
 
 const text = (value: string): Uint8Array => Buffer.from(value, "latin1");
-const number = (value: number): Uint8Array => Buffer.from(Uint32Array.of(value).buffer).toReversed();
+const uint32 = (value: number): Uint8Array => Buffer.from(Uint32Array.of(value).buffer).toReversed();
 const request = (id: number, flags = END_HEADERS): Uint8Array => frame(FRAME.headers, flags, id, HEADERS);
-const whole = (id: number): Uint8Array => request(id, END_HEADERS | END_STREAM);
+const completeRequest = (id: number): Uint8Array => request(id, END_HEADERS | END_STREAM);
 const setting = (id: number, value: number): Uint8Array =>
-  frame(FRAME.settings, 0, 0, concatBytes([Uint8Array.of(0, id), number(value)]));
+  frame(FRAME.settings, 0, 0, concatBytes([Uint8Array.of(0, id), uint32(value)]));
 
-function greeted(limits: ConstructorParameters<typeof ConnectionWithoutSocket>[0] = {}): ConnectionWithoutSocket {
+function establishedConnection(
+  limits: ConstructorParameters<typeof ConnectionWithoutSocket>[0] = {},
+): ConnectionWithoutSocket {
   const client = new ConnectionWithoutSocket(limits).receive(GREETING);
   expect(client.sent()).toEqual(["SETTINGS 0", "WINDOW_UPDATE 0 4128769", "SETTINGS 0 ack"]);
   return client;
@@ -28,7 +30,7 @@ function greeted(limits: ConstructorParameters<typeof ConnectionWithoutSocket>[0
 
 describe("what breaks the protocol ends the connection or the stream, as the cases of h2spec have it", () => {
   const open = request(1);
-  const trailers = frame(FRAME.headers, END_HEADERS | END_STREAM, 1, NOTHING);
+  const trailers = frame(FRAME.headers, END_HEADERS | END_STREAM, 1, EMPTY);
   const cases: readonly (readonly [section: string, what: string, frames: readonly Uint8Array[], outcome: string])[] = [
     [
       "4.2",
@@ -50,23 +52,23 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
     ],
     ["4.3", "headers of another stream within a block", [request(1, 0), request(3)], "PROTOCOL_ERROR"],
     ["5.1", "DATA for an idle stream", [frame(FRAME.data, 0, 1, text("a"))], "PROTOCOL_ERROR"],
-    ["5.1", "RST_STREAM for an idle stream", [frame(FRAME.reset, 0, 1, number(8))], "PROTOCOL_ERROR"],
-    ["5.1", "WINDOW_UPDATE for an idle stream", [frame(FRAME.window, 0, 1, number(8))], "PROTOCOL_ERROR"],
+    ["5.1", "RST_STREAM for an idle stream", [frame(FRAME.reset, 0, 1, uint32(8))], "PROTOCOL_ERROR"],
+    ["5.1", "WINDOW_UPDATE for an idle stream", [frame(FRAME.window, 0, 1, uint32(8))], "PROTOCOL_ERROR"],
     ["5.1", "CONTINUATION for an idle stream", [frame(FRAME.continuation, 4, 1, HEADERS)], "PROTOCOL_ERROR"],
     [
       "5.1",
       "DATA after the request's end",
-      [whole(1), frame(FRAME.data, 0, 1, text("a"))],
+      [completeRequest(1), frame(FRAME.data, 0, 1, text("a"))],
       "RST_STREAM 1 STREAM_CLOSED",
     ],
-    ["5.1", "HEADERS after the request's end", [whole(1), trailers], "RST_STREAM 1 STREAM_CLOSED"],
+    ["5.1", "HEADERS after the request's end", [completeRequest(1), trailers], "RST_STREAM 1 STREAM_CLOSED"],
     [
       "5.1",
       "DATA after a reset",
-      [open, frame(3, 0, 1, number(8)), frame(0, 0, 1, text("a"))],
+      [open, frame(3, 0, 1, uint32(8)), frame(0, 0, 1, text("a"))],
       "RST_STREAM 1 STREAM_CLOSED",
     ],
-    ["5.1", "HEADERS after a reset", [open, frame(3, 0, 1, number(8)), open], "STREAM_CLOSED"],
+    ["5.1", "HEADERS after a reset", [open, frame(3, 0, 1, uint32(8)), open], "STREAM_CLOSED"],
     ["5.1.1", "a stream with an even number", [request(2)], "PROTOCOL_ERROR"],
     ["5.1.1", "a stream with a smaller number", [request(5), request(3)], "STREAM_CLOSED"],
     ["6.1", "DATA on stream 0", [frame(FRAME.data, 0, 0, text("a"))], "PROTOCOL_ERROR"],
@@ -81,7 +83,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
     ],
     ["6.3", "PRIORITY on stream 0", [frame(FRAME.priority, 0, 0, new Uint8Array(5))], "PROTOCOL_ERROR"],
     ["6.3", "PRIORITY of a wrong length", [frame(FRAME.priority, 0, 1, new Uint8Array(4))], "FRAME_SIZE_ERROR"],
-    ["6.4", "RST_STREAM on stream 0", [frame(FRAME.reset, 0, 0, number(8))], "PROTOCOL_ERROR"],
+    ["6.4", "RST_STREAM on stream 0", [frame(FRAME.reset, 0, 0, uint32(8))], "PROTOCOL_ERROR"],
     ["6.4", "RST_STREAM of a wrong length", [open, frame(FRAME.reset, 0, 1, new Uint8Array(3))], "FRAME_SIZE_ERROR"],
     [
       "6.5",
@@ -89,39 +91,39 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
       [frame(FRAME.settings, ACK, 0, new Uint8Array(6))],
       "FRAME_SIZE_ERROR",
     ],
-    ["6.5", "SETTINGS on a stream", [frame(FRAME.settings, 0, 1, NOTHING)], "PROTOCOL_ERROR"],
+    ["6.5", "SETTINGS on a stream", [frame(FRAME.settings, 0, 1, EMPTY)], "PROTOCOL_ERROR"],
     ["6.5", "SETTINGS that are cut off", [frame(FRAME.settings, 0, 0, new Uint8Array(3))], "FRAME_SIZE_ERROR"],
     ["6.5.2", "SETTINGS_ENABLE_PUSH of 2", [setting(2, 2)], "PROTOCOL_ERROR"],
     ["6.5.2", "SETTINGS_INITIAL_WINDOW_SIZE above the largest window", [setting(4, 2 ** 31)], "FLOW_CONTROL_ERROR"],
     ["6.5.2", "SETTINGS_MAX_FRAME_SIZE below the smallest", [setting(5, 16_383)], "PROTOCOL_ERROR"],
     ["6.5.2", "SETTINGS_MAX_FRAME_SIZE above the largest", [setting(5, 2 ** 24)], "PROTOCOL_ERROR"],
-    ["6.6", "PUSH_PROMISE from a client", [open, frame(5, 4, 1, number(2))], "PROTOCOL_ERROR"],
+    ["6.6", "PUSH_PROMISE from a client", [open, frame(5, 4, 1, uint32(2))], "PROTOCOL_ERROR"],
     ["6.7", "PING on a stream", [frame(FRAME.ping, 0, 1, new Uint8Array(8))], "PROTOCOL_ERROR"],
     ["6.7", "PING of a wrong length", [frame(FRAME.ping, 0, 0, new Uint8Array(6))], "FRAME_SIZE_ERROR"],
     ["6.9", "WINDOW_UPDATE of a wrong length", [frame(FRAME.window, 0, 0, new Uint8Array(3))], "FRAME_SIZE_ERROR"],
-    ["6.9", "a connection's window grows by 0", [frame(FRAME.window, 0, 0, number(0))], "PROTOCOL_ERROR"],
+    ["6.9", "a connection's window grows by 0", [frame(FRAME.window, 0, 0, uint32(0))], "PROTOCOL_ERROR"],
     [
       "6.9",
       "a stream's window grows by 0",
-      [open, frame(FRAME.window, 0, 1, number(0))],
+      [open, frame(FRAME.window, 0, 1, uint32(0))],
       "RST_STREAM 1 PROTOCOL_ERROR",
     ],
     [
       "6.9.1",
       "a connection's window beyond the largest",
-      [frame(FRAME.window, 0, 0, number(2 ** 31 - 1))],
+      [frame(FRAME.window, 0, 0, uint32(2 ** 31 - 1))],
       "FLOW_CONTROL_ERROR",
     ],
     [
       "6.9.1",
       "a stream's window beyond the largest",
-      [open, frame(FRAME.window, 0, 1, number(2 ** 31 - 1))],
+      [open, frame(FRAME.window, 0, 1, uint32(2 ** 31 - 1))],
       "RST_STREAM 1 FLOW_CONTROL_ERROR",
     ],
     [
       "6.9.2",
       "all streams' windows beyond the largest",
-      [open, frame(8, 0, 1, number(2 ** 31 - 1 - 65_535)), setting(4, 65_536)],
+      [open, frame(8, 0, 1, uint32(2 ** 31 - 1 - 65_535)), setting(4, 65_536)],
       "FLOW_CONTROL_ERROR",
     ],
     ["6.10", "CONTINUATION after a block's end", [open, frame(FRAME.continuation, 4, 1, HEADERS)], "PROTOCOL_ERROR"],
@@ -133,26 +135,27 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
       "RST_STREAM 1 PROTOCOL_ERROR",
     ],
   ];
-  test.each(cases)("%s %s", (_section, _what, frames, outcome) => {
-    const client = greeted().receive(...frames);
-    const ends = client.sent().filter((line) => /^(GOAWAY|RST_STREAM)/.test(line));
-    expect(ends).toHaveLength(1);
-    expect(ends[0]).toContain(outcome);
+  test.each(cases)("%s %s", (_section, _label, frames, outcome) => {
+    const client = establishedConnection().receive(...frames);
+    const errorFrames = client.sent().filter((line) => /^(GOAWAY|RST_STREAM)/.test(line));
+    expect(errorFrames).toHaveLength(1);
+    expect(errorFrames[0]).toContain(outcome);
     expect(client.connection.isFinished).toBe(!outcome.startsWith("RST_STREAM"));
     // A stream's error is its own: the next request is served.
-    if (outcome.startsWith("RST_STREAM")) expect(client.receive(whole(9)).events.at(-1)).toBe("request 9 /a end");
+    if (outcome.startsWith("RST_STREAM"))
+      expect(client.receive(completeRequest(9)).events.at(-1)).toBe("request 9 /a end");
   });
 
   test("a client that does not begin with the preface and its settings", () => {
-    const stranger = new ConnectionWithoutSocket().receive(text("GET / HTTP/1.1\r\n\r\n"));
-    expect(stranger.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR invalid HTTP/2 connection preface");
-    const hasty = new ConnectionWithoutSocket().receive(PREFACE, request(1));
-    expect(hasty.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR the first frame is not SETTINGS");
+    const http1Client = new ConnectionWithoutSocket().receive(text("GET / HTTP/1.1\r\n\r\n"));
+    expect(http1Client.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR invalid HTTP/2 connection preface");
+    const withoutSettings = new ConnectionWithoutSocket().receive(PREFACE, request(1));
+    expect(withoutSettings.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR the first frame is not SETTINGS");
   });
 });
 
 test("what Go's servers take is taken: padding, priorities, unknown frames and settings, trailers, an early GOAWAY", () => {
-  const client = greeted().receive(
+  const client = establishedConnection().receive(
     frame(
       FRAME.headers,
       END_HEADERS | PADDED | PRIORITY,
@@ -163,11 +166,11 @@ test("what Go's servers take is taken: padding, priorities, unknown frames and s
     frame(FRAME.priority, 0, 7, new Uint8Array(5)),
     frame(0x16, 0xff, 1, text("?")),
     setting(0x99, 5),
-    frame(FRAME.goAway, 0, 0, concatBytes([number(0), number(2), text("bye")])),
-    frame(FRAME.headers, END_HEADERS | END_STREAM, 1, NOTHING),
+    frame(FRAME.goAway, 0, 0, concatBytes([uint32(0), uint32(2), text("bye")])),
+    frame(FRAME.headers, END_HEADERS | END_STREAM, 1, EMPTY),
     request(3, END_STREAM),
-    frame(FRAME.continuation, 0, 3, NOTHING),
-    frame(FRAME.continuation, END_HEADERS, 3, NOTHING),
+    frame(FRAME.continuation, 0, 3, EMPTY),
+    frame(FRAME.continuation, END_HEADERS, 3, EMPTY),
   );
   expect(client.events).toEqual(["request 1 /a", "data 1 abc", "data 1  end", "request 3 /a end"]);
   expect(client.connection.isFinished).toBe(false);
@@ -178,14 +181,14 @@ test("any cut of the input gives the same events and the same answers", () => {
   const input = concatBytes([
     GREETING,
     request(1, 0),
-    frame(FRAME.continuation, END_HEADERS, 1, NOTHING),
+    frame(FRAME.continuation, END_HEADERS, 1, EMPTY),
     frame(FRAME.data, 0, 1, body),
-    whole(3),
+    completeRequest(3),
     frame(FRAME.ping, 0, 0, new Uint8Array(8)),
-    frame(FRAME.data, END_STREAM, 1, NOTHING),
+    frame(FRAME.data, END_STREAM, 1, EMPTY),
     request(5),
-    frame(FRAME.reset, 0, 5, number(8)),
-    frame(FRAME.data, 0, 9, NOTHING),
+    frame(FRAME.reset, 0, 5, uint32(8)),
+    frame(FRAME.data, 0, 9, EMPTY),
   ]);
   const run = (cuts: readonly number[]): unknown => {
     const client = new ConnectionWithoutSocket();
@@ -195,8 +198,9 @@ test("any cut of the input gives the same events and the same answers", () => {
       client.connection.streams.send(stream, text("answer"));
       client.connection.streams.end(stream, STATUS);
     };
-    const ends = [...new Set(cuts)].toSorted((a, b) => a - b);
-    for (const [i, end] of [...ends, input.length].entries()) client.receive(input.subarray(ends[i - 1] ?? 0, end));
+    const offsets = [...new Set(cuts)].toSorted((a, b) => a - b);
+    for (const [i, end] of [...offsets, input.length].entries())
+      client.receive(input.subarray(offsets[i - 1] ?? 0, end));
     return { events: client.events, sent: client.sent() };
   };
   const expected = run([]);
@@ -210,7 +214,7 @@ test("any cut of the input gives the same events and the same answers", () => {
 });
 
 test("an answer waits for the windows of its stream and of the connection, and trailers wait for it", () => {
-  const client = greeted().receive(setting(4, 10), whole(1));
+  const client = establishedConnection().receive(setting(4, 10), completeRequest(1));
   const { streams } = client.connection;
   const stream = client.streams.get(1);
   if (!stream) throw new Error("the request has begun");
@@ -218,27 +222,27 @@ test("an answer waits for the windows of its stream and of the connection, and t
   streams.send(stream, new Uint8Array(25));
   streams.end(stream, STATUS);
   expect(client.sent()).toEqual(["SETTINGS 0 ack", "HEADERS 1", "DATA 1 10"]);
-  expect(client.receive(frame(FRAME.window, 0, 1, number(8))).sent()).toEqual(["DATA 1 8"]);
+  expect(client.receive(frame(FRAME.window, 0, 1, uint32(8))).sent()).toEqual(["DATA 1 8"]);
   // The client takes back what it had offered, and offers it again.
   expect(client.receive(setting(4, 0)).sent()).toEqual(["SETTINGS 0 ack"]);
-  expect(client.receive(frame(FRAME.window, 0, 1, number(10))).sent()).toEqual([]);
+  expect(client.receive(frame(FRAME.window, 0, 1, uint32(10))).sent()).toEqual([]);
   expect(client.receive(setting(4, 100)).sent()).toEqual(["SETTINGS 0 ack", "DATA 1 7", "HEADERS 1 end"]);
   expect(streams.size).toBe(0);
 });
 
 test("a client that takes back what it had offered is sent nothing, also if the answer stood in the row by then", () => {
-  const client = greeted().receive(whole(1), whole(3));
+  const client = establishedConnection().receive(completeRequest(1), completeRequest(3));
   const [first, second] = [client.streams.get(1), client.streams.get(3)];
   // The first answer uses up the window of the connection.
   if (first) client.connection.streams.send(first, new Uint8Array(65_535));
   client.sent();
   if (second) client.connection.streams.send(second, new Uint8Array(2000));
-  expect(client.receive(setting(4, 0), frame(FRAME.window, 0, 0, number(100_000))).sent()).toEqual(["SETTINGS 0 ack"]);
+  expect(client.receive(setting(4, 0), frame(FRAME.window, 0, 0, uint32(100_000))).sent()).toEqual(["SETTINGS 0 ack"]);
   expect(client.receive(setting(4, 1500)).sent()).toEqual(["SETTINGS 0 ack", "DATA 3 1500"]);
 });
 
 test("a large answer leaves room for the pings and windows that it takes to read it", () => {
-  const client = greeted({ minPingIntervalMs: 5000 }).receive(whole(1));
+  const client = establishedConnection({ minPingIntervalMs: 5000 }).receive(completeRequest(1));
   const stream = client.streams.get(1);
   if (stream) client.connection.streams.send(stream, new Uint8Array(50_000_000));
   let bytes = 0;
@@ -248,10 +252,10 @@ test("a large answer leaves room for the pings and windows that it takes to read
       .reduce((sum, line) => sum + (line.startsWith("DATA") ? Number(line.split(" ")[2]) : 0), 0);
     expect(sent).toBeGreaterThan(0);
     bytes += sent;
-    const more = number(sent);
+    const increment = uint32(sent);
     client.receive(
-      frame(FRAME.window, 0, 0, more),
-      frame(FRAME.window, 0, 1, more),
+      frame(FRAME.window, 0, 0, increment),
+      frame(FRAME.window, 0, 1, increment),
       frame(FRAME.ping, 0, 0, new Uint8Array(8)),
     );
   }
@@ -259,12 +263,12 @@ test("a large answer leaves room for the pings and windows that it takes to read
 });
 
 test("streams take turns, and no more is handed to the socket at a time than a small answer may wait behind", () => {
-  const client = greeted().receive(
+  const client = establishedConnection().receive(
     setting(4, 2 ** 30),
-    frame(FRAME.window, 0, 0, number(2 ** 30)),
-    whole(1),
-    whole(3),
-    whole(5),
+    frame(FRAME.window, 0, 0, uint32(2 ** 30)),
+    completeRequest(1),
+    completeRequest(3),
+    completeRequest(5),
   );
   client.sent();
   for (const id of [1, 3]) {
@@ -283,7 +287,7 @@ test("streams take turns, and no more is handed to the socket at a time than a s
 });
 
 test("a client may send as much as has been dealt with, and not more", () => {
-  const client = greeted().receive(request(1), request(3));
+  const client = establishedConnection().receive(request(1), request(3));
   const chunk = frame(FRAME.data, 0, 1, new Uint8Array(16_000));
   client.receive(chunk, chunk, chunk);
   expect(client.sent()).toEqual([]);
@@ -297,35 +301,35 @@ test("a client may send as much as has been dealt with, and not more", () => {
 });
 
 test("an answer before the request's end tells the client that nobody listens, and what still comes is passed over", () => {
-  const client = greeted().receive(request(1));
+  const client = establishedConnection().receive(request(1));
   const stream = client.streams.get(1);
   if (stream) client.connection.streams.end(stream, STATUS);
   expect(client.sent()).toEqual(["HEADERS 1 end", "RST_STREAM 1 NO_ERROR"]);
-  client.receive(frame(FRAME.data, 0, 1, text("late")), frame(FRAME.headers, END_HEADERS | END_STREAM, 1, NOTHING));
+  client.receive(frame(FRAME.data, 0, 1, text("late")), frame(FRAME.headers, END_HEADERS | END_STREAM, 1, EMPTY));
   expect(client.sent()).toEqual([]);
   expect(client.connection.isFinished).toBe(false);
 });
 
 test("a client that cancels every call lives, however many there are; one that only makes work does not", () => {
-  const busy = greeted();
-  for (let id = 1; id < 100_000; id += 2) busy.receive(request(id), frame(FRAME.reset, 0, id, number(8)));
+  const busy = establishedConnection();
+  for (let id = 1; id < 100_000; id += 2) busy.receive(request(id), frame(FRAME.reset, 0, id, uint32(8)));
   expect([busy.connection.isFinished, busy.connection.streams.size]).toEqual([false, 0]);
-  const idle = greeted();
-  for (let i = 0; i < 11_000; i++) idle.receive(frame(FRAME.settings, ACK, 0, NOTHING));
+  const idle = establishedConnection();
+  for (let i = 0; i < 11_000; i++) idle.receive(frame(FRAME.settings, ACK, 0, EMPTY));
   expect(idle.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM too many frames without a request"]);
 });
 
 test("a list of headers that is far too long ends the connection before it is read to its end", () => {
   // A field of 34 bytes as HPACK counts it, in four.
   const block = Buffer.alloc(16_000, Uint8Array.of(0x40, 1, 0x61, 0));
-  const tooLong = greeted({ maxHeaderListBytes: 100_000 }).receive(frame(FRAME.headers, 5, 1, block));
+  const tooLong = establishedConnection({ maxHeaderListBytes: 100_000 }).receive(frame(FRAME.headers, 5, 1, block));
   expect(tooLong.sent()).toEqual(["RST_STREAM 1 FRAME_SIZE_ERROR"]);
-  const farTooLong = greeted({ maxHeaderListBytes: 50_000 }).receive(frame(FRAME.headers, 5, 1, block));
+  const farTooLong = establishedConnection({ maxHeaderListBytes: 50_000 }).receive(frame(FRAME.headers, 5, 1, block));
   expect(farTooLong.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM header list too large"]);
 });
 
 test("who changes the windows of thousands of streams again and again is ended after a few hundred times", () => {
-  const client = greeted({ maxConcurrentStreams: 10_000 });
+  const client = establishedConnection({ maxConcurrentStreams: 10_000 });
   for (let id = 1; id < 20_000; id += 2) client.receive(request(id));
   for (let i = 0; i < 50; i++) client.receive(setting(4, 60_000 + i));
   expect(client.connection.isFinished).toBe(false);
@@ -334,7 +338,7 @@ test("who changes the windows of thousands of streams again and again is ended a
 });
 
 test("thousands of requests hear in portions that their connection is gone, and none can be answered any more", () => {
-  const client = greeted({ maxConcurrentStreams: 1000 });
+  const client = establishedConnection({ maxConcurrentStreams: 1000 });
   for (let id = 1; id < 2000; id += 2) client.receive(request(id));
   client.events = [];
   client.connection.close();
@@ -347,9 +351,9 @@ test("thousands of requests hear in portions that their connection is gone, and 
 });
 
 test("nothing more is read from a client that does not read its answers", () => {
-  const client = greeted();
+  const client = establishedConnection();
   client.onEvent = (stream) => client.connection.streams.end(stream, [headerField("x", "y".repeat(100))]);
-  client.connection.receive(concatBytes(Array.from({ length: 5000 }, (_, i) => whole(2 * i + 1))));
+  client.connection.receive(concatBytes(Array.from({ length: 5000 }, (_, i) => completeRequest(2 * i + 1))));
   const requests = (): readonly string[] => client.events.filter((line) => line.startsWith("request"));
   expect(client.connection.advance(0, Infinity)).toBe(true);
   expect(requests().length).toBeLessThan(3000);
@@ -361,19 +365,19 @@ test("nothing more is read from a client that does not read its answers", () => 
 });
 
 test("a client that cancels what it does not read leaves nothing behind", () => {
-  const client = greeted();
+  const client = establishedConnection();
   client.onEvent = (stream, line) => {
     if (line.startsWith("request")) client.connection.streams.send(stream, new Uint8Array(70_000));
   };
-  for (let id = 1; id < 20; id += 2) client.receive(whole(id), frame(FRAME.reset, 0, id, number(8)));
+  for (let id = 1; id < 20; id += 2) client.receive(completeRequest(id), frame(FRAME.reset, 0, id, uint32(8)));
   client.sent();
-  client.receive(frame(FRAME.window, 0, 0, number(1_000_000)));
+  client.receive(frame(FRAME.window, 0, 0, uint32(1_000_000)));
   expect(client.connection.hasOutput).toBe(false);
 });
 
 test("a connection takes no more than its share of a turn", () => {
-  const client = greeted();
-  client.connection.receive(concatBytes(Array.from({ length: 5 }, (_, i) => whole(2 * i + 1))));
+  const client = establishedConnection();
+  client.connection.receive(concatBytes(Array.from({ length: 5 }, (_, i) => completeRequest(2 * i + 1))));
   expect(client.connection.advance(0, 2)).toBe(true);
   expect(client.events).toHaveLength(2);
   expect(client.connection.advance(0, 10)).toBe(false);
@@ -382,7 +386,7 @@ test("a connection takes no more than its share of a turn", () => {
 
 test("pings that come too early end the connection, unless there has been something to measure", () => {
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
-  const client = greeted({ minPingIntervalMs: 5000 }).receive(request(1));
+  const client = establishedConnection({ minPingIntervalMs: 5000 }).receive(request(1));
   for (let i = 0; i < 5; i++) {
     const stream = client.streams.get(1);
     if (stream) client.connection.streams.send(stream, text("event"));
@@ -400,7 +404,7 @@ test("pings that come too early end the connection, unless there has been someth
 });
 
 test("a silent client is asked whether it is there, and ended if it is not", () => {
-  const client = greeted({ keepaliveTimeMs: 3000, keepaliveTimeoutMs: 2000 }).receive(request(1));
+  const client = establishedConnection({ keepaliveTimeMs: 3000, keepaliveTimeoutMs: 2000 }).receive(request(1));
   const tick = (): string[] => {
     client.connection.tick();
     return client.sent();
@@ -414,10 +418,10 @@ test("a silent client is asked whether it is there, and ended if it is not", () 
 });
 
 test("a server that stops answers what has begun, also what was on its way, and refuses the rest", () => {
-  const client = greeted().receive(whole(1));
+  const client = establishedConnection().receive(completeRequest(1));
   client.connection.drain();
   expect(client.sent()).toEqual(["GOAWAY 0 2147483647 NO_ERROR", "PING 0"]);
-  client.receive(whole(3), frame(FRAME.ping, ACK, 0, text("draining")), whole(5));
+  client.receive(completeRequest(3), frame(FRAME.ping, ACK, 0, text("draining")), completeRequest(5));
   expect(client.sent()).toEqual(["GOAWAY 0 3 NO_ERROR", "RST_STREAM 5 REFUSED_STREAM"]);
   for (const id of [1, 3]) {
     expect(client.connection.isFinished).toBe(false);
@@ -425,36 +429,36 @@ test("a server that stops answers what has begun, also what was on its way, and 
     if (stream) client.connection.streams.end(stream, STATUS);
   }
   expect(client.connection.isFinished).toBe(true);
-  const silent = greeted();
+  const silent = establishedConnection();
   silent.connection.drain();
   for (let i = 0; i < 5; i++) silent.connection.tick();
   expect(silent.connection.isFinished).toBe(true);
 });
 
 test("more requests at a time than allowed are refused", () => {
-  const client = greeted({ maxConcurrentStreams: 1 }).receive(request(1), request(3));
+  const client = establishedConnection({ maxConcurrentStreams: 1 }).receive(request(1), request(3));
   expect(client.sent()).toEqual(["RST_STREAM 3 REFUSED_STREAM"]);
   expect(client.events).toEqual(["request 1 /a"]);
 });
 
 test("a body does not keep the frames in memory that came with it", () => {
-  const client = greeted();
-  const kept: number[] = [];
-  client.onData = (_, bytes) => void kept.push(bytes.buffer.byteLength);
+  const client = establishedConnection();
+  const bufferSizes: number[] = [];
+  client.onData = (_, bytes) => void bufferSizes.push(bytes.buffer.byteLength);
   client.receive(request(1), frame(FRAME.data, 0, 1, new Uint8Array(4096)), frame(99, 0, 0, new Uint8Array(16_000)));
-  expect(kept).toEqual([4096]);
+  expect(bufferSizes).toEqual([4096]);
 });
 
 test("the answer to one ping can wait for that of a request, and nothing else can", () => {
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
-  const client = greeted();
+  const client = establishedConnection();
   const canWaitAfter = (...frames: readonly Uint8Array[]): boolean => {
     const { canOutputWait } = client.receive(...frames).connection;
     client.sent();
     return canOutputWait;
   };
   expect(canWaitAfter(ping)).toBe(false);
-  expect(canWaitAfter(whole(1), ping)).toBe(true);
+  expect(canWaitAfter(completeRequest(1), ping)).toBe(true);
   expect(canWaitAfter(ping, ping)).toBe(false);
   expect(canWaitAfter(ping, setting(4, 1000))).toBe(false);
   // The server's own ping is as long.
@@ -463,5 +467,5 @@ test("the answer to one ping can wait for that of a request, and nothing else ca
   expect(client.sent()).toEqual(["PING 0"]);
   client.connection.streams.send(client.streams.get(1)!, new Uint8Array(2000));
   client.sent();
-  expect(canWaitAfter(ping, frame(FRAME.window, 0, 1, number(1000)))).toBe(false);
+  expect(canWaitAfter(ping, frame(FRAME.window, 0, 1, uint32(1000)))).toBe(false);
 });

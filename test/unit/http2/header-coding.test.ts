@@ -23,9 +23,9 @@ test("the examples of RFC 7541, appendix C, are read: literals, indexes, Huffman
     ...third,
     "custom-key: custom-value",
   ]);
-  const coded = new HeaderDecoder(LIST_BYTES);
-  expect(decode(coded, "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff")).toEqual(first);
-  expect(decode(coded, "8286 84be 5886 a8eb 1064 9cbf")).toEqual([...first, "cache-control: no-cache"]);
+  const huffman = new HeaderDecoder(LIST_BYTES);
+  expect(decode(huffman, "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff")).toEqual(first);
+  expect(decode(huffman, "8286 84be 5886 a8eb 1064 9cbf")).toEqual([...first, "cache-control: no-cache"]);
   // C.6, after a change of the table's size to 256.
   const small = new HeaderDecoder(LIST_BYTES);
   decode(
@@ -102,7 +102,7 @@ test.each([
   ["an integer that never ends", "ffffffffffffffffffffff"],
   ["a table that is larger than allowed", "3fe21f"],
   ["a change of the table's size after fields", "400161 0131 20"],
-])("%s ends the connection", (_what, hex) => {
+])("%s ends the connection", (_label, hex) => {
   expect(() => decode(new HeaderDecoder(LIST_BYTES), hex)).toThrow("malformed header block");
 });
 
@@ -126,9 +126,9 @@ test.each([
     "duplicate",
   ],
   ["a pseudo header of answers", [[":status", "200"]], "invalid pseudo header"],
-])("%s is a flaw of the request", (_what, fields, flaw) => {
+])("%s is a flaw of the request", (_label, fields, expectedError) => {
   const block = new HeaderEncoder().encode(fields.map(([name = "", value = ""]) => headerField(name, value)));
-  expect(new HeaderDecoder(LIST_BYTES).decode(block, 0, block.length).validationError).toContain(flaw);
+  expect(new HeaderDecoder(LIST_BYTES).decode(block, 0, block.length).validationError).toContain(expectedError);
 });
 
 test("what is encoded is decoded again, whatever the other side allows for its table in between", () => {
@@ -139,12 +139,12 @@ test("what is encoded is decoded again, whatever the other side allows for its t
     fc.tuple(text, text).map(([name, value]) => headerField(name, value)),
   );
   // The same arrays again and again, as for answers: their blocks are remembered.
-  const answers = [
+  const responseHeaders = [
     frequentFields(headerField(":status", "200"), ...frequent.slice(0, 1)),
     frequentFields(...frequent.slice(1)),
   ];
   const step = fc.record({
-    fields: fc.oneof(fc.constantFrom(...answers), fc.array(field) as fc.Arbitrary<readonly HeaderField[]>),
+    fields: fc.oneof(fc.constantFrom(...responseHeaders), fc.array(field) as fc.Arbitrary<readonly HeaderField[]>),
     tableBytes: fc.constantFrom(undefined, 0, 60, 100, 4096, 10_000),
   });
   fc.assert(
@@ -154,8 +154,8 @@ test("what is encoded is decoded again, whatever the other side allows for its t
       for (const { fields, tableBytes } of steps) {
         if (tableBytes !== undefined) encoder.limitTable(tableBytes);
         const block = encoder.encode(fields);
-        const read = decoder.decode(block, 0, block.length).fields;
-        expect(read.map(({ name, value }) => [name, value])).toEqual(fields.map(({ name, value }) => [name, value]));
+        const decoded = decoder.decode(block, 0, block.length).fields;
+        expect(decoded.map(({ name, value }) => [name, value])).toEqual(fields.map(({ name, value }) => [name, value]));
       }
     }),
   );
@@ -163,8 +163,8 @@ test("what is encoded is decoded again, whatever the other side allows for its t
 
 test("a block that is remembered is made anew when the table has changed since", () => {
   const [encoder, decoder] = [new HeaderEncoder(), new HeaderDecoder(LIST_BYTES)];
-  const [answer, trailers] = [frequentFields(frequentField("a", "1")), frequentFields(frequentField("b", "2"))];
-  const names = [answer, answer, answer, trailers, answer, trailers, answer].map((fields) => {
+  const [headers, trailers] = [frequentFields(frequentField("a", "1")), frequentFields(frequentField("b", "2"))];
+  const names = [headers, headers, headers, trailers, headers, trailers, headers].map((fields) => {
     const block = encoder.encode(fields);
     return decoder
       .decode(block, 0, block.length)

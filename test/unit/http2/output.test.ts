@@ -10,14 +10,14 @@ interface Frame {
   readonly payload: Uint8Array;
 }
 
-function framesIn(parts: readonly Uint8Array[]): readonly Frame[] {
+function parseFrames(parts: readonly Uint8Array[]): readonly Frame[] {
   const bytes = Buffer.from(concatBytes(parts));
   const frames: Frame[] = [];
-  for (let at = 0; at < bytes.length;) {
-    const length = bytes.readUIntBE(at, 3);
-    const payload = bytes.subarray(at + 9, at + 9 + length);
-    frames.push({ type: bytes.readUInt8(at + 3), stream: bytes.readUInt32BE(at + 5), payload });
-    at += 9 + length;
+  for (let offset = 0; offset < bytes.length;) {
+    const length = bytes.readUIntBE(offset, 3);
+    const payload = bytes.subarray(offset + 9, offset + 9 + length);
+    frames.push({ type: bytes.readUInt8(offset + 3), stream: bytes.readUInt32BE(offset + 5), payload });
+    offset += 9 + length;
   }
   return frames;
 }
@@ -27,7 +27,7 @@ test("small parts of a body that follow one another share a frame", () => {
   for (const part of [1, 2, 3]) output.data(1, Uint8Array.of(part));
   output.data(3, Uint8Array.of(4));
   output.data(1, Uint8Array.of(5));
-  const frames = framesIn(output.take());
+  const frames = parseFrames(output.take());
   expect(frames.map(({ stream, payload }) => [stream, ...payload])).toEqual([
     [1, 1, 2, 3],
     [3, 4],
@@ -57,19 +57,19 @@ test("whatever is written in which order and taken when: each stream's bytes com
         expect(parts.reduce((sum, part) => sum + part.length, 0)).toBe(length);
         taken.push(...parts);
       };
-      for (const [at, next] of steps.entries()) {
+      for (const [index, next] of steps.entries()) {
         if (next === "take") take();
         else if (next === "window") {
           output.uint32Frame(FrameType.WINDOW_UPDATE, 1, 7);
           windows++;
         } else {
-          const bytes = new Uint8Array(next.size).fill(at);
+          const bytes = new Uint8Array(next.size).fill(index);
           output.data(next.stream, bytes);
           written.get(next.stream)?.push(bytes);
         }
       }
       take();
-      const frames = framesIn(taken);
+      const frames = parseFrames(taken);
       expect(frames.filter(({ type }) => type === FrameType.WINDOW_UPDATE)).toHaveLength(windows);
       for (const [stream, parts] of written) {
         const data = frames.filter((frame) => frame.type === FrameType.DATA && frame.stream === stream);

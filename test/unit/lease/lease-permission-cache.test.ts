@@ -3,36 +3,36 @@ import { describe, expect, test } from "vitest";
 import { LeasePermissionCache } from "../../../server/lease/lease-permission-cache.ts";
 
 /** Looks at keys, refuses those that begin with `x`, and counts. */
-function judge() {
-  const seen: string[] = [];
+function recordingCheck() {
+  const checkedKeys: string[] = [];
   const check = (key: string): void => {
-    seen.push(key);
+    checkedKeys.push(key);
     if (key.startsWith("x")) throw new Error("refused");
   };
-  return { seen, check };
+  return { checkedKeys, check };
 }
 
 describe("who writes to a lease must be allowed to write all of its keys", () => {
   test("n puts look at n keys and not at n²", () => {
     const keys = new Set<string>();
-    const verdicts = new LeasePermissionCache();
-    const { seen, check } = judge();
+    const cache = new LeasePermissionCache();
+    const { checkedKeys, check } = recordingCheck();
     for (let i = 0; i < 1000; i++) {
-      verdicts.check(keys, "alice", check);
+      cache.check(keys, "alice", check);
       keys.add(`a${String(i)}`);
-      verdicts.onAttached(`a${String(i)}`);
+      cache.onAttached(`a${String(i)}`);
     }
-    expect(seen.length).toBe(999);
+    expect(checkedKeys.length).toBe(999);
   });
 
   test("who is refused is refused again by the same key, without a look at the others", () => {
     const keys = new Set([...Array.from({ length: 1000 }, (_, i) => `a${String(i)}`), "x"]);
-    const verdicts = new LeasePermissionCache();
-    const { seen, check } = judge();
-    expect(() => verdicts.check(keys, "alice", check)).toThrow("refused");
-    seen.length = 0;
-    expect(() => verdicts.check(keys, "alice", check)).toThrow("refused");
-    expect(seen).toEqual(["x"]);
+    const cache = new LeasePermissionCache();
+    const { checkedKeys, check } = recordingCheck();
+    expect(() => cache.check(keys, "alice", check)).toThrow("refused");
+    checkedKeys.length = 0;
+    expect(() => cache.check(keys, "alice", check)).toThrow("refused");
+    expect(checkedKeys).toEqual(["x"]);
   });
 
   test("every verdict is that of a look at all keys, whatever came and went between", () => {
@@ -44,16 +44,16 @@ describe("who writes to a lease must be allowed to write all of its keys", () =>
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const keys = new Set<string>();
-        const verdicts = new LeasePermissionCache();
-        const { check } = judge();
+        const cache = new LeasePermissionCache();
+        const { check } = recordingCheck();
         for (const { what, key, user } of steps) {
           if (what === "detach") keys.delete(key);
           else if (what === "attach") {
             keys.add(key);
-            verdicts.onAttached(key);
+            cache.onAttached(key);
           } else if ([...keys].some((name) => name.startsWith("x"))) {
-            expect(() => verdicts.check(keys, user, check)).toThrow("refused");
-          } else verdicts.check(keys, user, check);
+            expect(() => cache.check(keys, user, check)).toThrow("refused");
+          } else cache.check(keys, user, check);
         }
       }),
     );

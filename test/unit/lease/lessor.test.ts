@@ -18,7 +18,7 @@ beforeEach(() => {
   lessor = newLessor();
 });
 
-function names(id: bigint): string[] {
+function keyNames(id: bigint): string[] {
   return runToCompletion(lessor.keysOf(id)).map((key) => Buffer.from(key).toString("latin1"));
 }
 
@@ -56,7 +56,10 @@ test("what cannot be written changes nothing", () => {
   expect(lessor.leaseCount).toBe(0);
   lessor.grant(1n, 10, 0);
   lessor.grant(2n, 10, 0);
-  const checkpoints = [5, 2 ** 63].map((remainingTtlSeconds, at) => ({ id: BigInt(at + 1), remainingTtlSeconds }));
+  const checkpoints = [5, 2 ** 63].map((remainingTtlSeconds, index) => ({
+    id: BigInt(index + 1),
+    remainingTtlSeconds,
+  }));
   expect(() => lessor.applyCheckpoints(checkpoints, 0)).toThrow();
   expect([1n, 2n].map((id) => lessor.lookup(id)?.remainingTtlSeconds)).toEqual([0, 0]);
 });
@@ -68,14 +71,14 @@ describe("keys", () => {
     for (const key of ["b", "a", "c"]) lessor.attach(key, 1n);
     lessor.attach("b", 2n);
     lessor.detach("c");
-    expect([names(1n), names(2n)]).toEqual([["a"], ["b"]]);
+    expect([keyNames(1n), keyNames(2n)]).toEqual([["a"], ["b"]]);
     expect([lessor.leaseOf("b"), lessor.leaseOf("c")]).toEqual([2n, 0n]);
   });
 
   test("a lease that does not exist is noted for its key and nothing more", () => {
     lessor.attach("a", 99n);
     expect(lessor.leaseOf("a")).toBe(99n);
-    expect(names(99n)).toEqual([]);
+    expect(keyNames(99n)).toEqual([]);
   });
 });
 
@@ -168,32 +171,32 @@ describe("expiry", () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200, size: "max" }), (steps) => {
-        const tested = newLessor();
-        tested.promote(0, 0);
+        const subject = newLessor();
+        subject.promote(0, 0);
         const due = new Map<bigint, { at: number; readonly ttl: number }>();
         let now = 0;
         for (const { kind, id: lease, ttl } of steps) {
-          const known = due.get(lease);
-          if (kind === "grant" && !known) {
-            tested.grant(lease, ttl, now);
+          const existing = due.get(lease);
+          if (kind === "grant" && !existing) {
+            subject.grant(lease, ttl, now);
             due.set(lease, { at: now + ttl * 1000, ttl });
-          } else if (kind === "renew" && known) {
-            tested.renew(lease, now);
-            if (known.at > now) known.at = now + known.ttl * 1000;
-          } else if (kind === "revoke" && known) {
-            tested.revoke(lease);
+          } else if (kind === "renew" && existing) {
+            subject.renew(lease, now);
+            if (existing.at > now) existing.at = now + existing.ttl * 1000;
+          } else if (kind === "revoke" && existing) {
+            subject.revoke(lease);
             due.delete(lease);
           } else if (kind === "wait") {
             now += ttl * 1000;
             const expected = [...due].filter(([, { at }]) => at <= now).map(([expiring]) => expiring);
-            expect(new Set(tested.expired(now, 100))).toEqual(new Set(expected));
+            expect(new Set(subject.expired(now, 100))).toEqual(new Set(expected));
             for (const expiring of expected) {
-              tested.revoke(expiring);
+              subject.revoke(expiring);
               due.delete(expiring);
             }
           }
         }
-        expect(tested.leaseCount).toBe(due.size);
+        expect(subject.leaseCount).toBe(due.size);
       }),
     );
   });

@@ -21,7 +21,7 @@ async function start(): Promise<FailingServer> {
   return { port: Number(line.toString()), process: server, log: () => log };
 }
 
-async function ask({ port }: FailingServer, path: string): Promise<string> {
+async function post({ port }: FailingServer, path: string): Promise<string> {
   try {
     const response = await fetch(`http://127.0.0.1:${String(port)}${path}`, { method: "POST", body: "a" });
     return `${String(response.status)} ${await response.text()}`.trim();
@@ -34,7 +34,7 @@ const FAILED = "500 Internal Server Error";
 
 test("whatever a request sets off that fails ends the request, is logged and counted, and the process goes on", async () => {
   const server = await start();
-  const ways = [
+  const cases = [
     ["/at-once", FAILED],
     ["/rejected", FAILED],
     ["/timer", FAILED],
@@ -45,19 +45,19 @@ test("whatever a request sets off that fails ends the request, is logged and cou
     ["/after-the-head", "hung up"],
     ["/socket", "hung up"],
   ] as const;
-  const answers: unknown[] = [];
-  for (const [path] of ways) answers.push([path, await ask(server, path)]);
-  expect(answers).toEqual(ways);
-  expect(await ask(server, "/bugs")).toBe(`200 ${String(ways.length)}`);
-  for (const [path] of ways.slice(0, 8)) await expect.poll(server.log).toContain(`"work":"POST ${path}"`);
+  const responses: unknown[] = [];
+  for (const [path] of cases) responses.push([path, await post(server, path)]);
+  expect(responses).toEqual(cases);
+  expect(await post(server, "/bugs")).toBe(`200 ${String(cases.length)}`);
+  for (const [path] of cases.slice(0, 8)) await expect.poll(server.log).toContain(`"work":"POST ${path}"`);
   await expect.poll(server.log).toContain("failing-server.ts");
 });
 
 test("what fails in the work for everybody ends the process, whoever has set it off", async () => {
   const server = await start();
-  const ended = once(server.process, "exit");
-  expect(await ask(server, "/member")).toBe("hung up");
-  expect(await ended).toEqual([1, null]);
+  const exited = once(server.process, "exit");
+  expect(await post(server, "/member")).toBe("hung up");
+  expect(await exited).toEqual([1, null]);
 });
 
 test("a call that fails after its handler has returned ends alone: others on its connection go on", async () => {

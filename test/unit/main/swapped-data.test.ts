@@ -19,6 +19,6 @@ test.each<[string, readonly RemoteMember[], readonly string[], boolean]>([
   ["at both", [ONE, TWO], ["http://one:2380", "http://two:2380"], false],
   ["where a learner is to take a place", [ONE, member(2n, ["http://two:2380"], true)], ["http://two:2380"], false],
   ["before the log tells the members", [], ["http://two:2380"], false],
-])("member 1 that is started %s", (_, members, urls, isOdd) => {
-  expect(swappedDataAdvice(members, 1n, urls) !== undefined).toBe(isOdd);
+])("member 1 that is started %s", (_, members, urls, hasAdvice) => {
+  expect(swappedDataAdvice(members, 1n, urls) !== undefined).toBe(hasAdvice);
 });

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { beforeEach, expect, test, vi } from "vitest";
 import { CallAccount } from "../../../server/memory/call-account.ts";
 import { ClientMemory } from "../../../server/memory/client-memory.ts";
@@ -25,30 +25,31 @@ function connect(host: string, unsentBytes = 0, bytesPerSecond = 0) {
   return Object.assign(state, { account, call: () => new CallAccount(memory, account) });
 }
 
-function pass(seconds: number): void {
+function advanceSeconds(seconds: number): void {
   clock.advance(seconds * 1000);
 }
 
 test("a connection that fills the budget waits, and other hosts and connections keep their shares", () => {
-  const [greedy, neighbor, stranger] = [connect("a", 100 * MB), connect("a"), connect("b")];
-  expect([greedy, neighbor, stranger].map(({ call }) => call().hasBudget(MB))).toEqual([false, true, true]);
-  expect(stranger.call().hasBudget(51 * MB)).toBe(false);
+  const [greedy, neighbor, otherHost] = [connect("a", 100 * MB), connect("a"), connect("b")];
+  expect([greedy, neighbor, otherHost].map(({ call }) => call().hasBudget(MB))).toEqual([false, true, true]);
+  expect(otherHost.call().hasBudget(51 * MB)).toBe(false);
 });
 
 test("as many calls resume as fit in the budget, and a finished call reserves nothing", async () => {
   const { account, call } = connect("a", 100 * MB);
   const calls = [call(), call(), call(), call()];
   const resumed: number[] = [];
-  for (const [at, one] of calls.entries()) void one.waitForBudget(MB).then(() => resumed.push(at));
+  for (const [index, callAccount] of calls.entries())
+    void callAccount.waitForBudget(MB).then(() => resumed.push(index));
   calls[1]?.close();
   account.setBuffered(98 * MB, 0);
-  await nextTurn();
+  await nextIteration();
   expect(resumed).toEqual([1, 0, 2]);
 });
 
 test("a client may stop reading as long as the budget is not full", () => {
   const paused = connect("a", 99 * MB);
-  pass(3600);
+  advanceSeconds(3600);
   expect(paused.isEvicted).toBe(false);
 });
 
@@ -57,31 +58,31 @@ test.each([
   [30, false],
 ])(
   "with a full budget, a stalled client is evicted after %i s, but a slow or small one is not",
-  (patience, isAwaited) => {
-    const [stalled, slow, modest] = [connect("a", 60 * MB), connect("a", 60 * MB, 2000), connect("a", MB)];
+  (timeoutSeconds, isAwaited) => {
+    const [stalled, slow, small] = [connect("a", 60 * MB), connect("a", 60 * MB, 2000), connect("a", MB)];
     if (isAwaited) void slow.call().waitForBudget(MB);
-    pass(patience - 1);
+    advanceSeconds(timeoutSeconds - 1);
     expect(stalled.isEvicted).toBe(false);
-    pass(1);
-    expect([stalled.isEvicted, slow.isEvicted, modest.isEvicted]).toEqual([true, false, false]);
+    advanceSeconds(1);
+    expect([stalled.isEvicted, slow.isEvicted, small.isEvicted]).toEqual([true, false, false]);
   },
 );
 
 test("slow readers do not starve a response that is larger than a share", () => {
   for (let i = 0; i < 1000; i++) connect("a", MB / 10, 2000);
   void connect("a").call().waitForBudget(MB);
-  pass(1);
+  advanceSeconds(1);
   expect(memory.waiting.isEmpty).toBe(true);
 });
 
 test("above the limit, the host that uses the most loses connections, silent ones first", () => {
-  const [stranger, busy] = [connect("b"), connect("a", 0, MB)];
-  stranger.call().keep(100 * MB);
-  const silent = Array.from({ length: 299 }, () => connect("a"));
-  for (const { call } of silent) call().keep(MB);
-  pass(2);
+  const [otherHost, busy] = [connect("b"), connect("a", 0, MB)];
+  otherHost.call().keep(100 * MB);
+  const idle = Array.from({ length: 299 }, () => connect("a"));
+  for (const { call } of idle) call().keep(MB);
+  advanceSeconds(2);
   busy.call().keep(2 * MB);
-  expect([stranger.isEvicted, busy.isEvicted, silent.filter(({ isEvicted }) => isEvicted).length]).toEqual([
+  expect([otherHost.isEvicted, busy.isEvicted, idle.filter(({ isEvicted }) => isEvicted).length]).toEqual([
     false,
     false,
     51,
@@ -112,12 +113,12 @@ test.each([
 test("a host with too many abandoned requests is refused on every connection until they finish", () => {
   const abandoned = Array.from({ length: 51 }, () => {
     const { account, call } = connect("a");
-    const one = call();
-    one.keep(2 * MB);
-    one.beginHandling();
-    one.close();
+    const callAccount = call();
+    callAccount.keep(2 * MB);
+    callAccount.beginHandling();
+    callAccount.close();
     memory.close(account);
-    return one;
+    return callAccount;
   });
   expect(() => connect("a").call().beginHandling()).toThrow(expect.objectContaining({ fault: "too-many-requests" }));
   expect(() => connect("b").call().beginHandling()).not.toThrow();
@@ -130,9 +131,9 @@ test("connections are polled while any is open, and the timer stops with the las
   const link = { host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh: () => void polls++, close: () => {} };
   const every = vi.spyOn(clock, "every");
   const [first, second] = [memory.open(link), memory.open(link)];
-  pass(1);
+  advanceSeconds(1);
   memory.close(first);
-  pass(1);
+  advanceSeconds(1);
   expect([polls, every.mock.calls.length]).toEqual([12, 1]);
   const cancel = vi.spyOn(every.mock.results[0]?.value as Timer, "cancel");
   memory.close(second);

@@ -9,10 +9,10 @@ test.each([
   [65_536, 256, 16_384, 4096],
 ])(
   "%i MiB of memory allow %i MiB for responses, %i for one response and %i for clients",
-  (memory, all, one, clients) => {
+  (memory, budget, maxResponse, clients) => {
     expect(memoryLimits(memory * MIB)).toEqual({
-      responseBudgetBytes: all * MIB,
-      maxResponseBytes: one * MIB,
+      responseBudgetBytes: budget * MIB,
+      maxResponseBytes: maxResponse * MIB,
       maxClientBytes: clients * MIB,
     });
   },

@@ -11,7 +11,7 @@ class Client implements ResponseConsumer {
   readonly copies: number;
   readonly host: string;
   readonly #onFinished: (() => void)[] = [];
-  isOver = false;
+  isFinished = false;
 
   constructor(host: string, copies = 1) {
     this.host = host;
@@ -19,16 +19,16 @@ class Client implements ResponseConsumer {
   }
 
   onFinished(run: () => void): void {
-    if (this.isOver) run();
+    if (this.isFinished) run();
     else this.#onFinished.push(run);
   }
 
   abort(): void {
-    this.take();
+    this.finish();
   }
 
-  take(): void {
-    this.isOver = true;
+  finish(): void {
+    this.isFinished = true;
     for (const run of this.#onFinished.splice(0)) run();
   }
 }
@@ -38,15 +38,15 @@ const UNIT = 100_000;
 
 const clock = new ManualClock();
 
-function budgetOf(units: number): ResponseBudget {
+function createBudget(units: number): ResponseBudget {
   return new ResponseBudget({ responseBudgetBytes: units * UNIT, maxResponseBytes: 1000 * UNIT }, clock);
 }
 
 /** Whether a reservation has been granted. */
-async function isGranted(claim: Promise<void> | undefined): Promise<boolean> {
-  if (!claim) return true;
+async function isGranted(reservation: Promise<void> | undefined): Promise<boolean> {
+  if (!reservation) return true;
   let granted = false;
-  claim.then(
+  reservation.then(
     () => (granted = true),
     () => undefined,
   );
@@ -55,107 +55,115 @@ async function isGranted(claim: Promise<void> | undefined): Promise<boolean> {
 }
 
 test("a response that exceeds its host's share waits unless it gets the overdraft, and other hosts do not wait", async () => {
-  const budget = budgetOf(100);
+  const budget = createBudget(100);
   const [first, large, small, other] = [new Client("a"), new Client("a"), new Client("a"), new Client("b")];
   expect(budget.reserve(first, 80 * UNIT)).toBeUndefined();
   expect(budget.reserve(large, 80 * UNIT)).toBeUndefined();
   const waiting = budget.reserve(small, 30 * UNIT);
   expect(await isGranted(waiting)).toBe(false);
   expect(budget.reserve(other, 40 * UNIT)).toBeUndefined();
-  first.take();
+  first.finish();
   expect(await isGranted(waiting)).toBe(false);
-  large.take();
+  large.finish();
   expect(await isGranted(waiting)).toBe(true);
 });
 
 test("an unread response is canceled only when other responses wait for it", async () => {
-  const budget = budgetOf(100);
+  const budget = createBudget(100);
   const [stale, fresh, waiting] = [new Client("a"), new Client("a"), new Client("a")];
   expect(budget.reserve(stale, 150 * UNIT)).toBeUndefined();
   clock.advance(60_000);
-  expect(stale.isOver).toBe(false);
-  const claims = [budget.reserve(fresh, 60 * UNIT), budget.reserve(waiting, 60 * UNIT)];
+  expect(stale.isFinished).toBe(false);
+  const reservations = [budget.reserve(fresh, 60 * UNIT), budget.reserve(waiting, 60 * UNIT)];
   clock.advance(8000);
-  expect([stale.isOver, await isGranted(claims[0]), await isGranted(claims[1])]).toEqual([true, true, true]);
+  expect([stale.isFinished, await isGranted(reservations[0]), await isGranted(reservations[1])]).toEqual([
+    true,
+    true,
+    true,
+  ]);
 });
 
 test("an unread overdraft is also canceled when another host waits", async () => {
-  const budget = budgetOf(100);
+  const budget = createBudget(100);
   const [stale, other] = [new Client("a"), new Client("b")];
   expect(budget.reserve(stale, 150 * UNIT)).toBeUndefined();
-  const claim = budget.reserve(other, 150 * UNIT);
+  const reservation = budget.reserve(other, 150 * UNIT);
   clock.advance(8000);
-  expect([stale.isOver, await isGranted(claim)]).toEqual([true, true]);
+  expect([stale.isFinished, await isGranted(reservation)]).toEqual([true, true]);
 });
 
 test("the response to an applied write is counted and does not wait", () => {
-  const budget = budgetOf(100);
-  const [busy, owed] = [new Client("a"), new Client("a")];
+  const budget = createBudget(100);
+  const [busy, writer] = [new Client("a"), new Client("a")];
   expect(budget.reserve(busy, 150 * UNIT)).toBeUndefined();
-  budget.count(owed, 500 * UNIT);
-  owed.take();
-  busy.take();
+  budget.count(writer, 500 * UNIT);
+  writer.finish();
+  busy.finish();
   expect(budget.reserve(new Client("a"), 100 * UNIT)).toBeUndefined();
 });
 
 test("a response waits for at most twenty seconds", async () => {
-  const budget = budgetOf(100);
+  const budget = createBudget(100);
   const busy = new Client("a");
   expect(budget.reserve(busy, 150 * UNIT)).toBeUndefined();
-  const claim = budget.reserve(new Client("a"), 50 * UNIT);
+  const reservation = budget.reserve(new Client("a"), 50 * UNIT);
   for (let second = 0; second < 21; second++) {
     clock.advance(1000);
     expect(budget.reserve(busy, 0)).toBeUndefined();
   }
-  await expect(claim).rejects.toMatchObject({ fault: "too-many-requests" });
+  await expect(reservation).rejects.toMatchObject({ fault: "too-many-requests" });
   await expect(budget.reserve(busy, 900 * UNIT)).rejects.toMatchObject({ fault: "response-too-large" });
 });
 
 test("a call that finishes while it waits is rejected and leaves the queue", async () => {
-  const budget = budgetOf(100);
+  const budget = createBudget(100);
   const [holder, large, small] = [new Client("a"), new Client("a"), new Client("a")];
   expect(budget.reserve(holder, 200 * UNIT)).toBeUndefined();
-  const claims = [budget.reserve(large, 100 * UNIT), budget.reserve(small, UNIT)];
-  large.take();
-  await expect(claims[0]).rejects.toMatchObject({ fault: "canceled" });
-  expect(await isGranted(claims[1])).toBe(false);
-  holder.take();
-  expect(await isGranted(claims[1])).toBe(true);
+  const reservations = [budget.reserve(large, 100 * UNIT), budget.reserve(small, UNIT)];
+  large.finish();
+  await expect(reservations[0]).rejects.toMatchObject({ fault: "canceled" });
+  expect(await isGranted(reservations[1])).toBe(false);
+  holder.finish();
+  expect(await isGranted(reservations[1])).toBe(true);
   await expect(budget.reserve(large, UNIT)).rejects.toMatchObject({ fault: "canceled" });
 });
 
 test("every copy of a response is counted", async () => {
-  const budget = budgetOf(100);
+  const budget = createBudget(100);
   expect(budget.reserve(new Client("a", 4), 20 * UNIT)).toBeUndefined();
   expect(budget.reserve(new Client("a"), 30 * UNIT)).toBeUndefined();
   expect(await isGranted(budget.reserve(new Client("a"), UNIT))).toBe(false);
 });
 
 test("responses that reserve in steps all finish, and no host holds more than its share plus one response", async () => {
-  const answer = fc.record({ host: fc.constantFrom("a", "b", "c"), parts: fc.array(fc.nat(60), { maxLength: 5 }) });
+  const response = fc.record({ host: fc.constantFrom("a", "b", "c"), parts: fc.array(fc.nat(60), { maxLength: 5 }) });
   await fc.assert(
-    fc.asyncProperty(fc.array(answer, { maxLength: 12 }), fc.integer({ min: 1, max: 100 }), async (answers, bytes) => {
-      const budget = budgetOf(bytes);
-      const held = new Map<Client, number>();
-      const check = (host: string): void => {
-        const ofHost = [...held].filter(([client]) => client.host === host).map(([, amount]) => amount);
-        const all = ofHost.reduce((sum, amount) => sum + amount, 0);
-        expect(all - Math.max(0, ...ofHost)).toBeLessThanOrEqual(bytes);
-      };
-      await Promise.all(
-        answers.map(async ({ host, parts }) => {
-          const client = new Client(host);
-          for (const part of parts) {
-            await budget.reserve(client, part * UNIT);
-            held.set(client, (held.get(client) ?? 0) + part);
-            check(host);
-          }
-          await new Promise(setImmediate);
-          held.delete(client);
-          client.take();
-        }),
-      );
-      expect(held.size).toBe(0);
-    }),
+    fc.asyncProperty(
+      fc.array(response, { maxLength: 12 }),
+      fc.integer({ min: 1, max: 100 }),
+      async (responses, bytes) => {
+        const budget = createBudget(bytes);
+        const held = new Map<Client, number>();
+        const check = (host: string): void => {
+          const hostAmounts = [...held].filter(([client]) => client.host === host).map(([, amount]) => amount);
+          const total = hostAmounts.reduce((sum, amount) => sum + amount, 0);
+          expect(total - Math.max(0, ...hostAmounts)).toBeLessThanOrEqual(bytes);
+        };
+        await Promise.all(
+          responses.map(async ({ host, parts }) => {
+            const client = new Client(host);
+            for (const part of parts) {
+              await budget.reserve(client, part * UNIT);
+              held.set(client, (held.get(client) ?? 0) + part);
+              check(host);
+            }
+            await new Promise(setImmediate);
+            held.delete(client);
+            client.finish();
+          }),
+        );
+        expect(held.size).toBe(0);
+      },
+    ),
   );
 });

@@ -17,10 +17,10 @@ const NO_CACHE = {
 };
 
 function revisions(from: number, count: number): RevisionKey[] {
-  return Array.from({ length: count }, (_, at) => ({ main: from + at, sub: 0, isTombstone: false }));
+  return Array.from({ length: count }, (_, index) => ({ main: from + index, sub: 0, isTombstone: false }));
 }
 
-function fetched<T>(read: Fetching<T>, recordOf: (revision: RevisionKey) => Uint8Array): T {
+function runFetch<T>(read: Fetching<T>, recordOf: (revision: RevisionKey) => Uint8Array): T {
   let step = read.next();
   while (!step.done) step = read.next(typeof step.value === "object" ? step.value.map(recordOf) : undefined);
   return step.value;
@@ -28,35 +28,41 @@ function fetched<T>(read: Fetching<T>, recordOf: (revision: RevisionKey) => Uint
 
 test("a record that is remembered does not keep what was fetched with it", () => {
   const { mvcc } = new TestMachine().machine;
-  const together = Uint8Array.of(1, 2, 3);
-  const parts = [together.subarray(0, 1), together.subarray(1)];
-  fetched(fetchRecords(mvcc, revisions(1, 2)), ({ main }) => parts[main - 1]!);
-  const remembered = revisions(1, 2).map((revision) => mvcc.record(revision)!);
-  expect(remembered.map((record) => [...record])).toEqual([[1], [2, 3]]);
-  expect(remembered.some(({ buffer }) => buffer === together.buffer)).toBe(false);
+  const sharedBytes = Uint8Array.of(1, 2, 3);
+  const parts = [sharedBytes.subarray(0, 1), sharedBytes.subarray(1)];
+  runFetch(fetchRecords(mvcc, revisions(1, 2)), ({ main }) => parts[main - 1]!);
+  const cached = revisions(1, 2).map((revision) => mvcc.record(revision)!);
+  expect(cached.map((record) => [...record])).toEqual([[1], [2, 3]]);
+  expect(cached.some(({ buffer }) => buffer === sharedBytes.buffer)).toBe(false);
 });
 
 test("few records are remembered at once, many only when they are read again soon", () => {
   const doorkeeper = new Doorkeeper();
-  const remembered = (from: number, count: number): number => {
-    let kept = 0;
-    const cache = { ...NO_CACHE, admits: (first: RevisionKey) => doorkeeper.admits(first), cacheFetched: () => kept++ };
-    fetched(fetchRecords(cache, revisions(from, count)), () => new Uint8Array(10));
-    return kept;
+  const countCached = (from: number, count: number): number => {
+    let cachedCount = 0;
+    const cache = {
+      ...NO_CACHE,
+      admits: (first: RevisionKey) => doorkeeper.admits(first),
+      cacheFetched: () => cachedCount++,
+    };
+    runFetch(fetchRecords(cache, revisions(from, count)), () => new Uint8Array(10));
+    return cachedCount;
   };
-  expect([remembered(1, 31), remembered(1, 2000), remembered(2, 2000), remembered(1, 2000)]).toEqual([31, 0, 0, 2000]);
-  for (let other = 1000; other < 1200; other++) remembered(other, 40);
-  expect(remembered(1, 2000)).toBe(0);
+  expect([countCached(1, 31), countCached(1, 2000), countCached(2, 2000), countCached(1, 2000)]).toEqual([
+    31, 0, 0, 2000,
+  ]);
+  for (let other = 1000; other < 1200; other++) countCached(other, 40);
+  expect(countCached(1, 2000)).toBe(0);
 });
 
 test("a few large values make a large read, too, but one alone does not", () => {
-  const remembered = [1, 2].map((count) => {
-    let kept = 0;
+  const cachedCounts = [1, 2].map((count) => {
+    let cachedCount = 0;
     const versions = revisions(1, count).map((revision) => Object.assign(revision, { rowBytes: 300_000 }));
-    fetched(fetchRecords({ ...NO_CACHE, cacheFetched: () => kept++ }, versions), () => new Uint8Array(300_000));
-    return kept;
+    runFetch(fetchRecords({ ...NO_CACHE, cacheFetched: () => cachedCount++ }, versions), () => new Uint8Array(300_000));
+    return cachedCount;
   });
-  expect(remembered).toEqual([1, 0]);
+  expect(cachedCounts).toEqual([1, 0]);
 });
 
 test("a large read of what is in memory pushes nothing out", () => {
@@ -75,24 +81,25 @@ test("a large read of what is in memory pushes nothing out", () => {
 });
 
 test("many small records that a reader keeps share few buffers", () => {
-  const records = fetched(fetchRecords(NO_CACHE, revisions(1, 2000)), ({ main }) => new Uint8Array(100).fill(main));
-  expect(records.every((record, at) => record.length === 100 && record[99] === ((at + 1) & 0xff))).toBe(true);
+  const records = runFetch(fetchRecords(NO_CACHE, revisions(1, 2000)), ({ main }) => new Uint8Array(100).fill(main));
+  expect(records.every((record, index) => record.length === 100 && record[99] === ((index + 1) & 0xff))).toBe(true);
   expect(new Set(records.map(({ buffer }) => buffer)).size).toBeLessThan(10);
 });
 
 /** Keys of a kilobyte, and a read of those with a prefix that finds none of them in memory. */
-function storeOfLists(cut = 0) {
-  const m = new TestMachine();
-  for (const prefix of ["a", "b"]) for (let at = 1000; at < 2200; at++) m.put(`${prefix}${at}`, prefix.repeat(at));
-  const { mvcc } = m.machine;
+function createPrefixReader(missingBytes = 0) {
+  const member = new TestMachine();
+  for (const prefix of ["a", "b"])
+    for (let index = 1000; index < 2200; index++) member.put(`${prefix}${index}`, prefix.repeat(index));
+  const { mvcc } = member.machine;
   return (prefix: string) => {
     const request = create(RangeRequestSchema, { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}~`) });
-    return fetched(readRange(mvcc, NO_CACHE, request), (revision) => mvcc.record(revision)!.subarray(cut));
+    return runFetch(readRange(mvcc, NO_CACHE, request), (revision) => mvcc.record(revision)!.subarray(missingBytes));
   };
 }
 
 test("a list from the store keeps its keys when its buffer has gone to the next one", () => {
-  const list = storeOfLists();
+  const list = createPrefixReader();
   const first = list("a");
   const { kvs } = first;
   const wire = first.takeEncoded();
@@ -102,12 +109,14 @@ test("a list from the store keeps its keys when its buffer has gone to the next 
     ["a", fromBinary(RangeResponseSchema, wire).kvs],
     ["b", second.kvs],
   ] as const) {
-    const texts = found.map(({ key, value }) => Buffer.concat([key, value]).toString());
-    expect(texts).toEqual(Array.from({ length: 1200 }, (_, at) => `${prefix}${at + 1000}${prefix.repeat(at + 1000)}`));
+    const strings = found.map(({ key, value }) => Buffer.concat([key, value]).toString());
+    expect(strings).toEqual(
+      Array.from({ length: 1200 }, (_, index) => `${prefix}${index + 1000}${prefix.repeat(index + 1000)}`),
+    );
   }
   expect(() => first.takeEncoded()).toThrow("a response is not read after it was sent");
 });
 
 test("records that are shorter than the index says do not let out what the buffer held before", () => {
-  expect(() => storeOfLists(1)("a").takeEncoded()).toThrow("records are as long as the index says");
+  expect(() => createPrefixReader(1)("a").takeEncoded()).toThrow("records are as long as the index says");
 });

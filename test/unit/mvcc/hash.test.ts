@@ -16,7 +16,7 @@ function golden(name: string): Golden {
 }
 
 /** A machine that has taken over etcd's snapshot. */
-async function loaded(name: string): Promise<TestMachine> {
+async function loadSnapshot(name: string): Promise<TestMachine> {
   const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
   const rows = await gather(readDatabase(file));
   await file.close();
@@ -30,7 +30,7 @@ async function loaded(name: string): Promise<TestMachine> {
 test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
   "etcd's snapshot %s has the HashKV, the hash of everything and the keys that etcd gives",
   async (name) => {
-    const machine = await loaded(name);
+    const machine = await loadSnapshot(name);
     const { etcdHashKV, etcdutlStatus } = golden(name);
     expect(machine.hashKv()).toEqual({
       hash: etcdHashKV.hash,
@@ -43,7 +43,7 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
 );
 
 /** The history of the sheet's example. */
-function example(): TestMachine {
+function exampleMachine(): TestMachine {
   const machine = new TestMachine();
   for (const key of ["a", "b", "c"]) machine.put(key, "1");
   machine.put("a", "2");
@@ -55,7 +55,7 @@ function example(): TestMachine {
 }
 
 test("HashKV of the worked example is etcd's before, at and after the compaction, at every revision", () => {
-  const machine = example();
+  const machine = exampleMachine();
   expect(machine.hashKv(8).hash).toBe(1790630608);
   expect(machine.hashKv(9).hash).toBe(1848204740);
   machine.compact(8);
@@ -72,7 +72,7 @@ test("HashKV of the worked example is etcd's before, at and after the compaction
 });
 
 test("a restart forgets the compaction's own hash and computes as etcdutl does", () => {
-  const machine = example();
+  const machine = exampleMachine();
   machine.compact(8);
   for (const [key, value] of [
     ["a", "3"],
@@ -81,9 +81,9 @@ test("a restart forgets the compaction's own hash and computes as etcdutl does",
     machine.put(key, value);
   }
   machine.delete("e");
-  const again = machine.restarted();
-  expect(again.hashKv(8).hash).toBe(3016711988);
-  expect(again.hashKv().hash).toBe(114592535);
+  const restarted = machine.restarted();
+  expect(restarted.hashKv(8).hash).toBe(3016711988);
+  expect(restarted.hashKv().hash).toBe(114592535);
 });
 
 test("an empty store hashes its bucket's name", () => {

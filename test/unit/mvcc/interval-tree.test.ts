@@ -31,8 +31,8 @@ test("stabbing finds exactly the intervals that hold the key, whatever was added
 
 test("no order of arrival makes the tree deep, not even one that knows a generator's numbers", () => {
   const random = seededRandom(1);
-  const foreseen = Array.from({ length: 20_000 }, () => random.below(0x7fffffff));
-  for (const numbers of [foreseen, foreseen.toSorted((a, b) => a - b)]) {
+  const predicted = Array.from({ length: 20_000 }, () => random.below(0x7fffffff));
+  for (const numbers of [predicted, predicted.toSorted((a, b) => a - b)]) {
     const tree = new IntervalTree<true>();
     for (const from of new Set(numbers)) tree.add(String(from).padStart(10, "0"), undefined, true);
     let found = 0;

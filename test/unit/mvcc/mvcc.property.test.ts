@@ -27,10 +27,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("delete" as const), range }) },
   {
     weight: 2,
-    arbitrary: fc.uniqueArray(fc.tuple(key, value), { selector: ([name]) => name, maxLength: 5 }).map((all) => ({
+    arbitrary: fc.uniqueArray(fc.tuple(key, value), { selector: ([name]) => name, maxLength: 5 }).map((entries) => ({
       kind: "txn" as const,
-      puts: all.slice(0, 3),
-      deletes: all.slice(3).map(([name]) => name),
+      puts: entries.slice(0, 3),
+      deletes: entries.slice(3).map(([name]) => name),
     })),
   },
   {
@@ -47,35 +47,35 @@ function inRange(name: string, [from, end]: readonly [string, string]): boolean 
 }
 
 /** Does the step to machine and model; returns the machine to go on with. */
-function take(machine: TestMachine, model: KeyValueModel, one: Step): TestMachine {
-  switch (one.kind) {
+function applyStep(machine: TestMachine, model: KeyValueModel, action: Step): TestMachine {
+  switch (action.kind) {
     case "put":
-      machine.put(one.key, one.value);
-      model.write([{ key: one.key, value: one.value }]);
+      machine.put(action.key, action.value);
+      model.write([{ key: action.key, value: action.value }]);
       return machine;
     case "delete": {
-      machine.delete(...one.range);
-      const doomed = model.at(model.revision).filter(({ key: name }) => inRange(name, one.range));
-      model.write(doomed.map(({ key: name }) => ({ key: name, value: undefined })));
+      machine.delete(...action.range);
+      const deleted = model.at(model.revision).filter(({ key: name }) => inRange(name, action.range));
+      model.write(deleted.map(({ key: name }) => ({ key: name, value: undefined })));
       return machine;
     }
     case "txn": {
-      const puts = one.puts.map(([name, to]) => ({
+      const puts = action.puts.map(([name, to]) => ({
         request: { case: "requestPut" as const, value: { key: bytes(name), value: bytes(to) } },
       }));
-      const deletes = one.deletes.map((name) => ({
+      const deletes = action.deletes.map((name) => ({
         request: { case: "requestDeleteRange" as const, value: { key: bytes(name) } },
       }));
       machine.apply({ txn: { success: [...puts, ...deletes] } });
       const alive = new Set(model.at(model.revision).map(({ key: name }) => name));
       model.write([
-        ...one.puts.map(([name, to]) => ({ key: name, value: to })),
-        ...one.deletes.filter((name) => alive.has(name)).map((name) => ({ key: name, value: undefined })),
+        ...action.puts.map(([name, to]) => ({ key: name, value: to })),
+        ...action.deletes.filter((name) => alive.has(name)).map((name) => ({ key: name, value: undefined })),
       ]);
       return machine;
     }
     case "compact": {
-      const revision = Math.max(1, Math.ceil(one.share * model.revision));
+      const revision = Math.max(1, Math.ceil(action.share * model.revision));
       const { fault } = machine.compact(revision);
       expect(fault).toBe(revision <= model.compactRevision ? "compacted" : undefined);
       model.compactRevision = Math.max(model.compactRevision, revision);
@@ -90,7 +90,7 @@ function take(machine: TestMachine, model: KeyValueModel, one: Step): TestMachin
   }
 }
 
-function shown({ kvs }: RangeResponse): ModelKey[] {
+function toModelKeys({ kvs }: RangeResponse): ModelKey[] {
   return kvs.map((kv) => ({
     key: text(kv.key),
     value: text(kv.value),
@@ -100,20 +100,20 @@ function shown({ kvs }: RangeResponse): ModelKey[] {
   }));
 }
 
-function check(machine: TestMachine, model: KeyValueModel, asked: readonly [string, string], limit: number): void {
+function check(machine: TestMachine, model: KeyValueModel, queryRange: readonly [string, string], limit: number): void {
   expect(machine.machine.mvcc.currentRevision).toBe(model.revision);
   expect(machine.machine.mvcc.keyCount).toBe(model.at(model.revision).length);
-  const request = { key: bytes(asked[0]), rangeEnd: bytes(asked[1]) };
+  const request = { key: bytes(queryRange[0]), rangeEnd: bytes(queryRange[1]) };
   for (let revision = 1; revision <= model.revision; revision++) {
     const read = (extra: object): RangeResponse => machine.range({ ...request, revision: BigInt(revision), ...extra });
     if (revision < model.compactRevision) {
       expect(() => read({})).toThrow("compacted");
       continue;
     }
-    const expected = model.at(revision).filter(({ key: name }) => inRange(name, asked));
-    expect(shown(read({}))).toEqual(expected);
-    const cut = read({ limit: BigInt(limit) });
-    expect([shown(cut), cut.more, cut.count]).toEqual([
+    const expected = model.at(revision).filter(({ key: name }) => inRange(name, queryRange));
+    expect(toModelKeys(read({}))).toEqual(expected);
+    const limited = read({ limit: BigInt(limit) });
+    expect([toModelKeys(limited), limited.more, limited.count]).toEqual([
       expected.slice(0, limit),
       expected.length > limit,
       BigInt(expected.length),
@@ -124,25 +124,30 @@ function check(machine: TestMachine, model: KeyValueModel, asked: readonly [stri
       minModRevision: 3n,
     });
     const recent = expected.filter(({ modRevision }) => modRevision >= 3);
-    expect(shown(sorted).map(({ modRevision }) => modRevision)).toEqual(
+    expect(toModelKeys(sorted).map(({ modRevision }) => modRevision)).toEqual(
       recent.map(({ modRevision }) => modRevision).toSorted((a, b) => b - a),
     );
   }
   expect(() => machine.range({ ...request, revision: BigInt(model.revision + 1) })).toThrow("future-revision");
 }
 
-function describe(event: Event): string {
+function formatEvent(event: Event): string {
   return `${event.kv?.modRevision} ${event.type === Event_EventType.DELETE ? "DELETE" : "PUT"} ${text(event.kv?.key)}`;
 }
 
 test("the store reads at every revision as one that replays its whole history", () => {
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 40 }), range, fc.integer({ min: 1, max: 4 }), (steps, asked, limit) => {
-      let machine = new TestMachine();
-      const model = new KeyValueModel();
-      for (const one of steps) machine = take(machine, model, one);
-      check(machine, model, asked, limit);
-    }),
+    fc.property(
+      fc.array(step, { maxLength: 40 }),
+      range,
+      fc.integer({ min: 1, max: 4 }),
+      (steps, queryRange, limit) => {
+        let machine = new TestMachine();
+        const model = new KeyValueModel();
+        for (const action of steps) machine = applyStep(machine, model, action);
+        check(machine, model, queryRange, limit);
+      },
+    ),
     { numRuns: 300 },
   );
 });
@@ -150,17 +155,17 @@ test("the store reads at every revision as one that replays its whole history", 
 test("flushing and restarting at any point changes neither rows nor hashes", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-      let disturbed = new TestMachine();
-      const calm = new TestMachine();
-      const [disturbedModel, calmModel] = [new KeyValueModel(), new KeyValueModel()];
-      for (const one of steps) {
-        disturbed = take(disturbed, disturbedModel, one);
-        if (one.kind !== "flush" && one.kind !== "restart") take(calm, calmModel, one);
+      let interrupted = new TestMachine();
+      const baseline = new TestMachine();
+      const [interruptedModel, baselineModel] = [new KeyValueModel(), new KeyValueModel()];
+      for (const action of steps) {
+        interrupted = applyStep(interrupted, interruptedModel, action);
+        if (action.kind !== "flush" && action.kind !== "restart") applyStep(baseline, baselineModel, action);
       }
-      expect(disturbed.rows()).toEqual(calm.rows());
-      expect(disturbed.hashAll("everything")).toBe(calm.hashAll("everything"));
-      expect(disturbed.hashKv()).toEqual(calm.hashKv());
-      expect(disturbed.machine.sizes.dbSizeInUse).toBe(calm.machine.sizes.dbSizeInUse);
+      expect(interrupted.rows()).toEqual(baseline.rows());
+      expect(interrupted.hashAll("everything")).toBe(baseline.hashAll("everything"));
+      expect(interrupted.hashKv()).toEqual(baseline.hashKv());
+      expect(interrupted.machine.sizes.dbSizeInUse).toBe(baseline.machine.sizes.dbSizeInUse);
     }),
     { numRuns: 200 },
   );
@@ -179,14 +184,14 @@ test("history read from rows and events as they happen tell the same story", () 
         noDelete: false,
         minRevision: 0,
         deliver: (events: readonly Event[]) => {
-          for (const event of events) live.push(describe(event));
+          for (const event of events) live.push(formatEvent(event));
         },
         readLater: () => undefined,
       };
       machine.machine.watchHub.add(watcher);
-      for (const one of steps) {
-        if (one.kind === "compact") continue;
-        const next = take(machine, model, one);
+      for (const action of steps) {
+        if (action.kind === "compact") continue;
+        const next = applyStep(machine, model, action);
         if (next !== machine) next.machine.watchHub.add(watcher);
         machine = next;
       }
@@ -195,7 +200,7 @@ test("history read from rows and events as they happen tell the same story", () 
       const history = new HistoryEvents(
         [watcher],
         (_reader, events, revision) => {
-          if (revision >= from) read.push(...events.map(describe));
+          if (revision >= from) read.push(...events.map(formatEvent));
         },
         () => expect.unreachable(),
       );

@@ -7,18 +7,18 @@ import { RangeRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c");
-const seldom = <T>(usual: T, other: fc.Arbitrary<T>): fc.Arbitrary<T> =>
+const mostly = <T>(usual: T, other: fc.Arbitrary<T>): fc.Arbitrary<T> =>
   fc.oneof({ arbitrary: fc.constant(usual), weight: 9 }, other);
-const revision = seldom(0n, fc.bigInt({ min: -1n, max: 12n }));
+const revision = mostly(0n, fc.bigInt({ min: -1n, max: 12n }));
 const request = fc.record({
   key: key.map(bytes),
-  rangeEnd: seldom("", key).map(bytes),
+  rangeEnd: mostly("", key).map(bytes),
   limit: fc.bigInt({ min: -1n, max: 2n }),
   revision,
   sortOrder: fc.integer({ min: 0, max: 2 }),
   sortTarget: fc.integer({ min: 0, max: 4 }),
-  keysOnly: seldom(false, fc.boolean()),
-  countOnly: seldom(false, fc.boolean()),
+  keysOnly: mostly(false, fc.boolean()),
+  countOnly: mostly(false, fc.boolean()),
   minModRevision: revision,
   maxCreateRevision: revision,
 });
@@ -27,17 +27,17 @@ test("a read that takes the short way has the bytes that the long way gives", ()
   const writes = fc.array(fc.tuple(key, fc.option(fc.string())), { maxLength: 10 });
   fc.assert(
     fc.property(writes, request, (history, init) => {
-      const m = new TestMachine();
+      const member = new TestMachine();
       for (const [name, value] of history) {
-        if (value === null) m.delete(name);
-        else m.put(name, value);
+        if (value === null) member.delete(name);
+        else member.put(name, value);
       }
-      const [{ mvcc }, asked] = [m.machine, create(RangeRequestSchema, init)];
-      const short = readPoint(mvcc, asked);
-      if (!short) return;
-      const long = m.run(readRange(mvcc, mvcc, asked));
-      m.run(long.encode());
-      expect(short.takeEncoded()).toEqual(long.takeEncoded());
+      const [{ mvcc }, rangeRequest] = [member.machine, create(RangeRequestSchema, init)];
+      const fast = readPoint(mvcc, rangeRequest);
+      if (!fast) return;
+      const general = member.run(readRange(mvcc, mvcc, rangeRequest));
+      member.run(general.encode());
+      expect(fast.takeEncoded()).toEqual(general.takeEncoded());
     }),
     { numRuns: 1000 },
   );
@@ -48,8 +48,8 @@ test.each([
   ["a key that there is not", "b", 0n],
   ["a value that room has to be claimed for", "large", undefined],
 ])("the short way answers only what is small: %s", (_, name, count) => {
-  const m = new TestMachine();
-  m.put("a", "v");
-  m.put("large", "v".repeat(64 * 1024));
-  expect(readPoint(m.machine.mvcc, create(RangeRequestSchema, { key: bytes(name) }))?.count).toBe(count);
+  const member = new TestMachine();
+  member.put("a", "v");
+  member.put("large", "v".repeat(64 * 1024));
+  expect(readPoint(member.machine.mvcc, create(RangeRequestSchema, { key: bytes(name) }))?.count).toBe(count);
 });

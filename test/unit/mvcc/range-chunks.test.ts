@@ -15,28 +15,28 @@ import { bytes, TestMachine } from "../../support/test-machine.ts";
 type Init = MessageInitShape<typeof RangeRequestSchema>;
 
 /** All pieces, with something done before each. */
-function piecesOf(
-  m: TestMachine,
+function readChunks(
+  member: TestMachine,
   init: Init,
-  before: (at: number) => void = () => undefined,
+  beforeChunk: (index: number) => void = () => undefined,
 ): readonly RangeResponse[] {
-  const { mvcc } = m.machine;
-  const pieces = new RangeChunks(mvcc, mvcc, create(RangeRequestSchema, init));
+  const { mvcc } = member.machine;
+  const chunks = new RangeChunks(mvcc, mvcc, create(RangeRequestSchema, init));
   const all: RangeResponse[] = [];
-  while (!pieces.isDone) {
-    before(all.length);
-    all.push(m.run(m.run(pieces.next()).read));
+  while (!chunks.isDone) {
+    beforeChunk(all.length);
+    all.push(member.run(member.run(chunks.next()).read));
   }
   return all;
 }
 
 /** As clients merge them: lists are joined, of the rest the last one counts. */
-function merged(pieces: readonly RangeResponse[]): unknown {
-  const last = pieces.at(-1);
-  return plain({ ...last, kvs: pieces.flatMap(({ kvs }) => kvs) } as RangeResponse);
+function mergeChunks(chunks: readonly RangeResponse[]): unknown {
+  const last = chunks.at(-1);
+  return responseFields({ ...last, kvs: chunks.flatMap(({ kvs }) => kvs) } as RangeResponse);
 }
 
-function plain({ header, kvs, more, count }: RangeResponse): unknown {
+function responseFields({ header, kvs, more, count }: RangeResponse): unknown {
   return { header, kvs, more, count };
 }
 
@@ -55,23 +55,23 @@ test("the pieces of a range are merged to what Range answers, whatever is writte
   });
   fc.assert(
     fc.property(fc.array(operation, { minLength: 8, maxLength: 30 }), request, (operations, init) => {
-      const m = new TestMachine();
+      const member = new TestMachine();
       const write = ({ key, size }: { readonly key: number; readonly size: number }): void => {
-        if (size < 0) m.delete(`k${String(key)}`);
-        else m.put(`k${String(key)}`, "x".repeat(size));
+        if (size < 0) member.delete(`k${String(key)}`);
+        else member.put(`k${String(key)}`, "x".repeat(size));
       };
-      for (const each of operations) write(each);
-      const { mvcc } = m.machine;
+      for (const change of operations) write(change);
+      const { mvcc } = member.machine;
       fc.pre(init.revision <= BigInt(mvcc.currentRevision));
-      const expected = plain(m.range({ ...ALL, ...init }));
-      const pieces = piecesOf(m, { ...ALL, ...init }, (at) => {
-        if (at > 0) for (const each of operations.slice(0, 5)) write(each);
+      const expected = responseFields(member.range({ ...ALL, ...init }));
+      const chunks = readChunks(member, { ...ALL, ...init }, (index) => {
+        if (index > 0) for (const change of operations.slice(0, 5)) write(change);
       });
-      expect(merged(pieces)).toEqual({ ...(expected as object), ...(init.countOnly && { more: false }) });
-      for (const { kvs, header } of pieces.slice(0, -1)) expect([kvs.length > 0, header]).toEqual([true, undefined]);
-      for (const piece of pieces) {
-        const size = toBinary(RangeResponseSchema, piece).length;
-        expect(size < 1_100_000 || piece.kvs.length === 1).toBe(true);
+      expect(mergeChunks(chunks)).toEqual({ ...(expected as object), ...(init.countOnly && { more: false }) });
+      for (const { kvs, header } of chunks.slice(0, -1)) expect([kvs.length > 0, header]).toEqual([true, undefined]);
+      for (const chunk of chunks) {
+        const size = toBinary(RangeResponseSchema, chunk).length;
+        expect(size < 1_100_000 || chunk.kvs.length === 1).toBe(true);
       }
     }),
     { numRuns: 40 },
@@ -79,23 +79,23 @@ test("the pieces of a range are merged to what Range answers, whatever is writte
 });
 
 test("what is behind the limit is counted before the last piece, over many slices", () => {
-  const m = new TestMachine();
-  for (let i = 0; i < 12_000; i++) m.put(`k${String(i).padStart(5, "0")}`, "x");
-  const pieces = piecesOf(m, { ...ALL, limit: 7000n });
-  expect(pieces.map(({ more, count }) => [more, count])).toEqual([
+  const member = new TestMachine();
+  for (let i = 0; i < 12_000; i++) member.put(`k${String(i).padStart(5, "0")}`, "x");
+  const chunks = readChunks(member, { ...ALL, limit: 7000n });
+  expect(chunks.map(({ more, count }) => [more, count])).toEqual([
     [false, 0n],
     [true, 12_000n],
   ]);
-  expect(pieces.flatMap(({ kvs }) => kvs)).toHaveLength(7000);
+  expect(chunks.flatMap(({ kvs }) => kvs)).toHaveLength(7000);
 });
 
 test("the last piece has keys, though only dead ones follow a large one", () => {
-  const m = new TestMachine();
-  m.put("a", "x");
-  m.put("b", "x".repeat(1_200_000));
-  for (let i = 0; i < 6000; i++) m.put(`c${String(i)}`, "x");
-  m.apply({ deleteRange: { key: bytes("c"), rangeEnd: bytes("d") } });
-  expect(piecesOf(m, ALL).map(({ kvs }) => kvs.length)).toEqual([1, 1]);
+  const member = new TestMachine();
+  member.put("a", "x");
+  member.put("b", "x".repeat(1_200_000));
+  for (let i = 0; i < 6000; i++) member.put(`c${String(i)}`, "x");
+  member.apply({ deleteRange: { key: bytes("c"), rangeEnd: bytes("d") } });
+  expect(readChunks(member, ALL).map(({ kvs }) => kvs.length)).toEqual([1, 1]);
 });
 
 test.each([
@@ -106,32 +106,32 @@ test.each([
 ])(
   "sort target %i orders values of %i bytes only if they are one piece (etcd's TestKVGetStream)",
   (sortTarget, length, order) => {
-    const m = new TestMachine();
+    const member = new TestMachine();
     for (const [key, value] of [
       ["b", "2"],
       ["c", "1"],
       ["a", "3"],
     ] as const)
-      m.put(key, value.repeat(length));
-    const keys = piecesOf(m, { ...ALL, sortTarget }).flatMap(({ kvs }) => kvs.map(({ key }) => key));
+      member.put(key, value.repeat(length));
+    const keys = readChunks(member, { ...ALL, sortTarget }).flatMap(({ kvs }) => kvs.map(({ key }) => key));
     expect(Buffer.concat(keys).toString()).toBe(order);
   },
 );
 
 test("a message is what the generated codec makes of it", () => {
-  const m = new TestMachine();
-  for (const key of ["a", "b"]) m.put(key, "x".repeat(1_000_000));
-  const pieces = piecesOf(m, ALL);
-  expect(pieces).toHaveLength(2);
-  for (const piece of pieces) {
-    const message = new StreamedRange(piece as never);
+  const member = new TestMachine();
+  for (const key of ["a", "b"]) member.put(key, "x".repeat(1_000_000));
+  const chunks = readChunks(member, ALL);
+  expect(chunks).toHaveLength(2);
+  for (const chunk of chunks) {
+    const message = new StreamedRange(chunk as never);
     expect(Buffer.from(toBinary(RangeStreamResponseSchema, message)).equals(message.takeEncoded())).toBe(true);
   }
 });
 
 test("all pieces together leave no more in the cache than one read does", () => {
-  const m = new TestMachine();
-  for (let at = 0; at < 20; at++) m.put(`k${String(at)}`, "x".repeat(1_000_000));
+  const member = new TestMachine();
+  for (let index = 0; index < 20; index++) member.put(`k${String(index)}`, "x".repeat(1_000_000));
   const cache = {
     record: () => undefined,
     peek: () => undefined,
@@ -139,9 +139,9 @@ test("all pieces together leave no more in the cache than one read does", () => 
     admits: () => true,
     cacheFetched: vi.fn(),
   };
-  const pieces = new RangeChunks(m.machine.mvcc, cache, create(RangeRequestSchema, ALL));
-  while (!pieces.isDone) {
-    const { read } = m.run(pieces.next());
+  const chunks = new RangeChunks(member.machine.mvcc, cache, create(RangeRequestSchema, ALL));
+  while (!chunks.isDone) {
+    const { read } = member.run(chunks.next());
     for (let step = read.next(); !step.done;) step = read.next([new Uint8Array(1_000_000)]);
   }
   expect(cache.cacheFetched).toHaveBeenCalledTimes(5);

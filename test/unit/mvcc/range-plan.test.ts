@@ -13,8 +13,8 @@ const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 /** Several slices of the index. */
 const KEYS = 16_000;
 
-const m = new TestMachine();
-for (let i = 0; i < KEYS * 1.25; i++) m.put(String((i * 7919) % KEYS).padStart(5, "0"), "v");
+const member = new TestMachine();
+for (let i = 0; i < KEYS * 1.25; i++) member.put(String((i * 7919) % KEYS).padStart(5, "0"), "v");
 
 test("a sorted range with a limit is the beginning of the same range without one", () => {
   const request = fc.record({
@@ -24,8 +24,10 @@ test("a sorted range with a limit is the beginning of the same range without one
   });
   fc.assert(
     fc.property(request, fc.constantFrom(1, 3, 100, 2499, 4000, KEYS), (init, limit) => {
-      const plan = (most: number) =>
-        m.run(planRange(m.machine.mvcc, create(RangeRequestSchema, { ...ALL, ...init, limit: BigInt(most) })));
+      const plan = (maxKeys: number) =>
+        member.run(
+          planRange(member.machine.mvcc, create(RangeRequestSchema, { ...ALL, ...init, limit: BigInt(maxKeys) })),
+        );
       const [all, { neededVersions, frame }] = [plan(0).neededVersions, plan(limit)];
       expect(all.every(({ main }) => main >= init.minModRevision)).toBe(true);
       expect(neededVersions.map(({ main }) => main).join()).toBe(
@@ -42,9 +44,9 @@ test("a sorted range with a limit is the beginning of the same range without one
 
 test("the newest key is found without room for all", () => {
   const request = { ...ALL, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.MOD, limit: 1n };
-  const claimed = (limit: bigint): number =>
-    [...planRange(m.machine.mvcc, create(RangeRequestSchema, { ...request, limit }))]
+  const reservedBytes = (limit: bigint): number =>
+    [...planRange(member.machine.mvcc, create(RangeRequestSchema, { ...request, limit }))]
       .filter((needs) => typeof needs === "number")
-      .reduce((sum, each) => sum + each);
-  expect(claimed(1n)).toBeLessThan(claimed(0n) / 2);
+      .reduce((sum, amount) => sum + amount);
+  expect(reservedBytes(1n)).toBeLessThan(reservedBytes(0n) / 2);
 });

@@ -18,7 +18,7 @@ const record = fc
     version: counter,
     lease: fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })),
   })
-  .map(({ key, value, ...about }) => encodeRecord(key, value, about));
+  .map(({ key, value, ...metadata }) => encodeRecord(key, value, metadata));
 const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 const frame = fc
   .record({ clusterId: id, memberId: id, revision: counter, raftTerm: counter, count: counter, more: fc.boolean() })
@@ -41,21 +41,21 @@ const frame = fc
 describe("the answer to a range", () => {
   test("has the bytes that the generated codec gives", () => {
     fc.assert(
-      fc.property(frame, fc.array(record, { maxLength: 30 }), (about, records) => {
+      fc.property(frame, fc.array(record, { maxLength: 30 }), (rangeFrame, records) => {
         const kvs = records.map((bytes) => {
           const kv = decodeRecord(bytes);
-          return about.strip ? { ...kv, value: new Uint8Array() } : kv;
+          return rangeFrame.strip ? { ...kv, value: new Uint8Array() } : kv;
         });
         const message: RangeResponse = {
           $typeName: "etcdserverpb.RangeResponse",
-          header: about.header,
+          header: rangeFrame.header,
           kvs,
-          more: about.more,
-          count: BigInt(about.count),
+          more: rangeFrame.more,
+          count: BigInt(rangeFrame.count),
         };
-        const answer = new RangeWireResponse(about, records);
-        expect(Buffer.from(encode(answer)).equals(toBinary(RangeResponseSchema, message))).toBe(true);
-        expect(answer.kvs).toEqual(kvs);
+        const response = new RangeWireResponse(rangeFrame, records);
+        expect(Buffer.from(encode(response)).equals(toBinary(RangeResponseSchema, message))).toBe(true);
+        expect(response.kvs).toEqual(kvs);
       }),
     );
   });
@@ -71,12 +71,12 @@ describe("the answer to a range", () => {
     );
     const header = fc.sample(frame, 1)[0]?.header;
     if (!header) throw new Error("a sample has a header");
-    const answer = new RangeWireResponse(
+    const response = new RangeWireResponse(
       { header, count: records.length, more: false, strip: undefined, arrange: undefined },
       records,
     );
-    expect([...answer.encode()]).toEqual([answer.takeEncoded().length, undefined, undefined, undefined, undefined]);
-    expect(answer.takeEncoded().length).toBeGreaterThan(9000 * 20);
+    expect([...response.encode()]).toEqual([response.takeEncoded().length, undefined, undefined, undefined, undefined]);
+    expect(response.takeEncoded().length).toBeGreaterThan(9000 * 20);
   });
 
   test("a message that was made otherwise is encoded, too", () => {

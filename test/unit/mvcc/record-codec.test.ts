@@ -41,8 +41,8 @@ test("a record has the bytes that the generated code writes, and reads back", ()
 });
 
 test("the example of etcd's format is met to the byte", () => {
-  const about = { createRevision: 2, modRevision: 2, version: 1, lease: 0n };
-  expect(Buffer.from(encodeRecord(Uint8Array.of(0x61), Uint8Array.of(0x31), about)).toString("hex")).toBe(
+  const metadata = { createRevision: 2, modRevision: 2, version: 1, lease: 0n };
+  expect(Buffer.from(encodeRecord(Uint8Array.of(0x61), Uint8Array.of(0x31), metadata)).toString("hex")).toBe(
     "0a01611002180220012a0131",
   );
   expect(Buffer.from(encodeTombstone(Uint8Array.of(0x61))).toString("hex")).toBe("0a0161");
@@ -59,10 +59,10 @@ test("a record without its value is the record of the same key with an empty val
       fc.uint8Array({ maxLength: 300 }),
       fc.bigInt({ min: 0n, max: 9n }),
       (key, value, id) => {
-        const about = { createRevision: 5, modRevision: 300, version: 2, lease: id };
-        const record = encodeRecord(key, value, about);
+        const metadata = { createRevision: 5, modRevision: 300, version: 2, lease: id };
+        const record = encodeRecord(key, value, metadata);
         expect(recordValue(record)).toEqual(value);
-        expect(withoutValue(record)).toEqual(encodeRecord(key, new Uint8Array(), about));
+        expect(withoutValue(record)).toEqual(encodeRecord(key, new Uint8Array(), metadata));
       },
     ),
   );

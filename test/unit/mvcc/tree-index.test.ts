@@ -32,18 +32,18 @@ class NaiveIndex {
   /** What goes from one key. */
   compact(key: string, revision: number): KeyVersion[] {
     const versions = this.history(key);
-    const shown = versions.findLastIndex(({ main }) => main <= revision);
-    const version = versions[shown];
-    const isGone = version?.isTombstone === true && version.main < revision;
-    const kept = versions.slice(Math.max(0, isGone ? shown + 1 : shown));
-    if (kept.length > 0) this.#histories.set(key, kept);
+    const visibleIndex = versions.findLastIndex(({ main }) => main <= revision);
+    const version = versions[visibleIndex];
+    const isDeleted = version?.isTombstone === true && version.main < revision;
+    const retained = versions.slice(Math.max(0, isDeleted ? visibleIndex + 1 : visibleIndex));
+    if (retained.length > 0) this.#histories.set(key, retained);
     else this.#histories.delete(key);
-    return versions.slice(0, versions.length - kept.length);
+    return versions.slice(0, versions.length - retained.length);
   }
 }
 
 /** Both, with the same changes, and a revision that goes on. */
-class Pair {
+class IndexPair {
   readonly index = new TreeIndex();
   readonly naive = new NaiveIndex();
   revision = 1;
@@ -51,19 +51,19 @@ class Pair {
   /** The revision grows by leaps, beyond 32 bits too. */
   write(key: string, isTombstone: boolean, leap = 1): void {
     this.revision += leap;
-    const before = this.naive.history(key).at(-1);
-    const known = this.index.get(key);
-    expect(known?.newest()).toEqual(before);
-    const isNew = before === undefined || before.isTombstone;
+    const previous = this.naive.history(key).at(-1);
+    const existing = this.index.get(key);
+    expect(existing?.newest()).toEqual(previous);
+    const isNew = previous === undefined || previous.isTombstone;
     const version: KeyVersion = {
       main: this.revision,
       sub: this.revision % 5,
       isTombstone,
-      createRevision: isTombstone ? 0 : isNew ? this.revision : before.createRevision,
-      version: isTombstone ? 0 : isNew ? 1 : before.version + 1,
+      createRevision: isTombstone ? 0 : isNew ? this.revision : previous.createRevision,
+      version: isTombstone ? 0 : isNew ? 1 : previous.version + 1,
       rowBytes: this.revision % 1000,
     };
-    this.index.add(key, known, version);
+    this.index.add(key, existing, version);
     this.naive.add(key, version);
   }
 
@@ -111,9 +111,9 @@ class Pair {
       versions.at(-1)?.createRevision,
     ]);
     for (const revision of [0, ...versions.flatMap(({ main }) => [main - 1, main]), this.revision]) {
-      const shown = versions.findLast(({ main }) => main <= revision);
-      expect(history?.at(revision)).toEqual(shown);
-      expect(history?.isAliveAt(revision)).toBe(shown?.isTombstone === false);
+      const visible = versions.findLast(({ main }) => main <= revision);
+      expect(history?.at(revision)).toEqual(visible);
+      expect(history?.isAliveAt(revision)).toBe(visible?.isTombstone === false);
     }
   }
 }
@@ -167,18 +167,18 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-function take(pair: Pair, one: Step): void {
-  switch (one.kind) {
+function applyStep(pair: IndexPair, action: Step): void {
+  switch (action.kind) {
     case "write":
-      return pair.write(one.key, one.isTombstone, one.leap);
+      return pair.write(action.key, action.isTombstone, action.leap);
     case "fill":
-      for (let i = 0; i < one.count; i++) {
-        const n = (((one.start + i * one.stride) % 1000) + 1000) % 1000;
+      for (let i = 0; i < action.count; i++) {
+        const n = (((action.start + i * action.stride) % 1000) + 1000) % 1000;
         pair.write(`/registry/pods/default/name-${String(n).padStart(5, "0")}`, false);
       }
       return undefined;
     case "clear": {
-      const [from, to] = one.range;
+      const [from, to] = action.range;
       for (const name of pair.naive.keys({ from, to, isSingle: false })) pair.write(name, true);
       return undefined;
     }
@@ -189,7 +189,7 @@ function take(pair: Pair, one: Step): void {
     }
     case "compact":
     default:
-      return pair.compact(Math.round(pair.revision * one.share), one.limit);
+      return pair.compact(Math.round(pair.revision * action.share), action.limit);
   }
 }
 
@@ -200,8 +200,8 @@ test("the index reads, counts, scans and compacts like a sorted map of lists", (
       fc.tuple(key, fc.option(key, { nil: undefined })),
       fc.integer({ min: 1, max: 150 }),
       (steps, [from, to], limit) => {
-        const pair = new Pair();
-        for (const one of steps) take(pair, one);
+        const pair = new IndexPair();
+        for (const action of steps) applyStep(pair, action);
         pair.check(ALL, limit);
         pair.check({ from, to, isSingle: false }, limit);
         pair.compact(pair.revision, limit);
@@ -215,7 +215,7 @@ test("the index reads, counts, scans and compacts like a sorted map of lists", (
 test("a compaction never goes back to the keys that it has moved into the next block", () => {
   const names = Array.from({ length: 200 }, (_, n) => `key ${String(n).padStart(3, "0")}`);
   for (let limit = 1; limit <= 40; limit++) {
-    const pair = new Pair();
+    const pair = new IndexPair();
     for (const name of names) pair.write(name, false);
     for (const name of names.filter((_, n) => n % 5 !== 0)) pair.write(name, true);
     pair.compact(pair.revision + 1, limit);
@@ -224,7 +224,7 @@ test("a compaction never goes back to the keys that it has moved into the next b
 });
 
 test("a key that came between a failed lookup and its own insertion does not mislead it", () => {
-  const pair = new Pair();
+  const pair = new IndexPair();
   for (let n = 0; n < 10; n += 2) pair.write(`key ${n}`, false);
   expect(pair.index.get("key 5")).toBeUndefined();
   for (const [n, name] of ["key 3", "key 5"].entries()) {
@@ -237,7 +237,7 @@ test("a key that came between a failed lookup and its own insertion does not mis
 });
 
 test("thousands of keys come, are deleted and go, and the index can be filled again", () => {
-  const pair = new Pair();
+  const pair = new IndexPair();
   const names = Array.from({ length: 10_000 }, (_, i) => `/registry/${String((i * 7919) % 10_000).padStart(6, "0")}`);
   for (const round of [1, 2]) {
     for (const name of names) pair.write(name, false);
@@ -255,7 +255,7 @@ test("thousands of keys come, are deleted and go, and the index can be filled ag
 });
 
 test("blocks that go from the middle leave those on both sides linked", () => {
-  const pair = new Pair();
+  const pair = new IndexPair();
   for (let i = 0; i < 5000; i++) pair.write(registryName((i * 7919) % 5000), false);
   for (let from = 4500; from > 0; from -= 1000) {
     for (let n = from; n < from + 300; n++) pair.write(registryName(n), true);
@@ -265,7 +265,7 @@ test("blocks that go from the middle leave those on both sides linked", () => {
 });
 
 test("a key with a long past finds each of its versions, also after a part of it has been compacted", () => {
-  const pair = new Pair();
+  const pair = new IndexPair();
   for (let n = 0; n < 3000; n++) pair.write(n % 3 === 0 ? "hot" : `warm ${n % 7}`, n % 11 === 0);
   pair.check(ALL, 100);
   pair.compact(1500, 100);
@@ -281,9 +281,9 @@ test("a scan visits fewer keys the longer they are, and one at least", () => {
   const index = new TreeIndex();
   const version = { main: 2, sub: 0, isTombstone: false, createRevision: 2, version: 1, rowBytes: 1 };
   for (const letter of "abc") index.add(letter.repeat(100_000), undefined, version);
-  const seen: string[] = [];
-  const rest = index.scan(ALL, 10, (history) => seen.push(history.key));
-  expect([seen, rest?.from]).toEqual([["a".repeat(100_000)], "b".repeat(100_000)]);
+  const visited: string[] = [];
+  const rest = index.scan(ALL, 10, (history) => visited.push(history.key));
+  expect([visited, rest?.from]).toEqual([["a".repeat(100_000)], "b".repeat(100_000)]);
 });
 
 test("a history stays exact when its revisions outgrow 32 bits", () => {

@@ -30,7 +30,7 @@ test("each change of a large transaction is found under its own revision", () =>
     [6, 0],
     [6, 1024],
   ] as const;
-  for (const [at, [main, sub]] of changes.entries()) cache.set(main, sub, Uint8Array.of(at));
+  for (const [index, [main, sub]] of changes.entries()) cache.set(main, sub, Uint8Array.of(index));
   expect(changes.map(([main, sub]) => cache.get(main, sub)?.[0])).toEqual([0, 1, 2, 3, 4, 5]);
   expect([cache.get(5, 1025), cache.get(7, 1024)]).toEqual([undefined, undefined]);
 });
@@ -38,14 +38,14 @@ test("each change of a large transaction is found under its own revision", () =>
 test("records are found in whichever order they came, and in whichever part of a buffer they are", () => {
   const revision = fc.tuple(fc.nat(60), fc.nat(3));
   fc.assert(
-    fc.property(fc.array(revision, { maxLength: 300, size: "max" }), fc.boolean(), (drawn, isInOrder) => {
-      const revisions = isInOrder ? drawn.toSorted((a, b) => a[0] - b[0] || a[1] - b[1]) : drawn;
+    fc.property(fc.array(revision, { maxLength: 300, size: "max" }), fc.boolean(), (generated, isInOrder) => {
+      const revisions = isInOrder ? generated.toSorted((a, b) => a[0] - b[0] || a[1] - b[1]) : generated;
       const cache = new ValueCache(1_000_000);
       for (const [main, sub] of revisions) cache.set(main, sub, Uint8Array.of(9, main, sub, 9).subarray(1, 3));
-      const held = new Set(revisions.map(String));
-      const asked = Array.from({ length: 62 * 4 }, (_, at) => [at >> 2, at & 3] as const);
-      expect(asked.map(([main, sub]) => cache.get(main, sub)?.join())).toEqual(
-        asked.map(String).map((name) => (held.has(name) ? name : undefined)),
+      const stored = new Set(revisions.map(String));
+      const lookups = Array.from({ length: 62 * 4 }, (_, index) => [index >> 2, index & 3] as const);
+      expect(lookups.map(([main, sub]) => cache.get(main, sub)?.join())).toEqual(
+        lookups.map(String).map((name) => (stored.has(name) ? name : undefined)),
       );
     }),
   );
@@ -54,18 +54,18 @@ test("records are found in whichever order they came, and in whichever part of a
 test("a cache that nobody asks stays small, and grows when somebody does", () => {
   const cache = new ValueCache(100_000);
   let main = 0;
-  const mostBytes = (isAsked: boolean): number => {
-    let most = 0;
+  const peakBytes = (hasReads: boolean): number => {
+    let peak = 0;
     for (let i = 0; i < 2000; i++) {
       cache.set(++main, 0, new Uint8Array(100));
-      if (isAsked && i % 50 === 0) cache.get(1, 0);
-      if (i >= 1000) most = Math.max(most, cache.bytes);
+      if (hasReads && i % 50 === 0) cache.get(1, 0);
+      if (i >= 1000) peak = Math.max(peak, cache.bytes);
     }
-    return most;
+    return peak;
   };
-  expect(mostBytes(false)).toBeLessThanOrEqual(25_000);
-  expect(mostBytes(true)).toBeGreaterThan(95_000);
-  expect(mostBytes(false)).toBeLessThanOrEqual(25_000);
+  expect(peakBytes(false)).toBeLessThanOrEqual(25_000);
+  expect(peakBytes(true)).toBeGreaterThan(95_000);
+  expect(peakBytes(false)).toBeLessThanOrEqual(25_000);
 });
 
 const MIB = 1024 * 1024;
@@ -96,19 +96,19 @@ test("a large cache grows with the records that reads miss, and with nothing els
 
 test("misses never grow the cache beyond its limit", () => {
   const cache = new ValueCache(24 * MIB);
-  let most = 0;
+  let peak = 0;
   for (let main = 1; main <= 60_000; main++) {
     if (!cache.get(main, 0)) cache.setFetched(main, 0, KIB_RECORD);
-    most = Math.max(most, cache.bytes);
+    peak = Math.max(peak, cache.bytes);
   }
-  expect(most).toBeGreaterThan(23 * MIB);
-  expect(most).toBeLessThanOrEqual(24 * MIB);
+  expect(peak).toBeGreaterThan(23 * MIB);
+  expect(peak).toBeLessThanOrEqual(24 * MIB);
 });
 
 test("revisions that differ only above 32 bits are told apart", () => {
   const cache = new ValueCache(64 * MIB);
   const mains = [7, 2 ** 32 + 7, 2 ** 40 + 7, Number.MAX_SAFE_INTEGER];
-  for (const [at, main] of mains.entries()) cache.set(main, 0, Uint8Array.of(at));
+  for (const [index, main] of mains.entries()) cache.set(main, 0, Uint8Array.of(index));
   expect([...mains, 2 ** 33 + 7].map((main) => cache.get(main, 0)?.[0])).toEqual([0, 1, 2, 3, undefined]);
 });
 

@@ -8,11 +8,11 @@ import type { Watcher } from "../../../server/mvcc/watch-hub.ts";
 import { bytes, TestMachine, text } from "../../support/test-machine.ts";
 
 interface Recorder extends Watcher {
-  readonly seen: string[];
+  readonly received: string[];
 }
 
 function watcher(key: string, rangeEnd = "", extra: Partial<Watcher> = {}): Recorder {
-  const seen: string[] = [];
+  const received: string[] = [];
   return {
     key: bytes(key),
     rangeEnd: bytes(rangeEnd),
@@ -20,16 +20,16 @@ function watcher(key: string, rangeEnd = "", extra: Partial<Watcher> = {}): Reco
     noDelete: false,
     minRevision: 0,
     deliver: (events: readonly Event[], revision: number) => {
-      const shown = events.map(
+      const formatted = events.map(
         ({ type, kv }) => `${type === Event_EventType.DELETE ? "-" : "+"}${text(kv?.key)}${text(kv?.value)}`,
       );
-      seen.push(`${revision}:${shown.join(",")}`);
+      received.push(`${revision}:${formatted.join(",")}`);
     },
     readLater: (revision: number) => {
-      seen.push(`${revision}:later`);
+      received.push(`${revision}:later`);
     },
     ...extra,
-    seen,
+    received,
   };
 }
 
@@ -39,9 +39,9 @@ function deletion(name: string): KeyChange {
   return { name, key: bytes(name), value: bytes(""), lease: 0n, version };
 }
 
-function watched(...watchers: readonly Watcher[]): TestMachine {
+function writeWithWatchers(...watchers: readonly Watcher[]): TestMachine {
   const machine = new TestMachine();
-  for (const one of watchers) machine.machine.watchHub.add(one);
+  for (const subscriber of watchers) machine.machine.watchHub.add(subscriber);
   machine.put("a", "1");
   machine.put("b", "2");
   machine.delete("a", "z");
@@ -56,29 +56,29 @@ test.each([
   ["no puts", watcher("a", "z", { noPut: true }), ["4:-a,-b"]],
   ["no deletions", watcher("a", "z", { noDelete: true }), ["2:+a1", "3:+b2"]],
   ["only the future", watcher("a", "z", { minRevision: 4 }), ["4:-a,-b"]],
-])("a watcher of %s gets its events, all of one revision at once", (_what, one, expected) => {
-  watched(one);
-  expect(one.seen).toEqual(expected);
+])("a watcher of %s gets its events, all of one revision at once", (_what, recorder, expected) => {
+  writeWithWatchers(recorder);
+  expect(recorder.received).toEqual(expected);
 });
 
 test("an event that waits for its watcher holds its own bytes, not those of the request that brought it", () => {
-  const held: number[] = [];
+  const bufferSizes: number[] = [];
   const deliver = (events: readonly Event[]): void => {
-    for (const { kv } of events) held.push(kv?.key.buffer.byteLength ?? 0, kv?.value.buffer.byteLength ?? 0);
+    for (const { kv } of events) bufferSizes.push(kv?.key.buffer.byteLength ?? 0, kv?.value.buffer.byteLength ?? 0);
   };
-  watched(watcher("a", "z", { deliver }));
-  expect(held).toEqual([1, 1, 1, 1, 1, 0, 1, 0]);
+  writeWithWatchers(watcher("a", "z", { deliver }));
+  expect(bufferSizes).toEqual([1, 1, 1, 1, 1, 0, 1, 0]);
 });
 
 test("many watchers of the same keys are told alike, and a removed one no more", () => {
   const watchers = Array.from({ length: 5 }, () => watcher("a", "b"));
-  const machine = watched(...watchers);
+  const machine = writeWithWatchers(...watchers);
   const hub: WatchHub = machine.machine.watchHub;
   expect(hub.watcherCount).toBe(5);
   expect([hub.remove(watchers[0]!), hub.remove(watchers[0]!)]).toEqual([true, false]);
   machine.put("a", "3");
-  expect(watchers.map(({ seen }) => seen.length)).toEqual([2, 3, 3, 3, 3]);
-  for (const one of watchers.slice(1)) expect(hub.remove(one)).toBe(true);
+  expect(watchers.map(({ received }) => received.length)).toEqual([2, 3, 3, 3, 3]);
+  for (const recorder of watchers.slice(1)) expect(hub.remove(recorder)).toBe(true);
   expect(hub.watcherCount).toBe(0);
 });
 
@@ -118,81 +118,82 @@ test("a large revision is handed over with pauses: who has much of it reads it f
       })),
     },
   });
-  const [all, some, one, gone, later] = [
+  const [wholeRange, twoKeys, singleKey, removed, later] = [
     watcher("k", "l"),
     watcher("k0000", "k0002"),
     watcher("k2400"),
     watcher("k2401"),
     watcher("k", "l", { minRevision: 4 }),
   ];
-  for (const each of [all, some, one, gone]) hub.add(each);
+  for (const recorder of [wholeRange, twoKeys, singleKey, removed]) hub.add(recorder);
   const slices = hub.notifyInSlices(names.map(deletion), 3);
   let pauses = 0;
   for (; !slices.next().done; pauses++) {
     expect(hub.isNotifying).toBe(true);
     if (pauses > 0) continue;
-    hub.remove(gone);
+    hub.remove(removed);
     hub.add(later);
   }
   expect(pauses).toBeGreaterThanOrEqual(2);
   expect(hub.isNotifying).toBe(false);
-  const seen = [all, some, one, gone, later].map((each) => each.seen);
-  expect(seen).toEqual([["3:later"], ["3:-k0000,-k0001"], ["3:-k2400"], [], []]);
+  const received = [wholeRange, twoKeys, singleKey, removed, later].map((recorder) => recorder.received);
+  expect(received).toEqual([["3:later"], ["3:-k0000,-k0001"], ["3:-k2400"], [], []]);
 });
 
 test("events that concern many watchers are handed over with pauses, and added up once", () => {
   const hub = new WatchHub();
-  const given = new Map<readonly Event[], number>();
-  const deliver = (events: readonly Event[]): void => void given.set(events, (given.get(events) ?? 0) + 1);
+  const deliveryCounts = new Map<readonly Event[], number>();
+  const deliver = (events: readonly Event[]): void =>
+    void deliveryCounts.set(events, (deliveryCounts.get(events) ?? 0) + 1);
   const filters = [{}, { noPut: true }, { noDelete: true }];
   for (let i = 0; i < 9000; i++) hub.add(watcher("k", "l", { ...filters[i % 3], deliver }));
   const changes = Array.from({ length: 100 }, (_, i) => deletion(`k${String(i)}`));
   expect(hub.needsSlices(changes)).toBe(true);
   expect(hub.needsSlices(changes.slice(0, 1))).toBe(false);
-  let most = 0;
+  let maxPerSlice = 0;
   let before = 0;
-  const total = (): number => [...given.values()].reduce((sum, count) => sum + count, 0);
+  const total = (): number => [...deliveryCounts.values()].reduce((sum, count) => sum + count, 0);
   for (const slices = hub.notifyInSlices(changes, 3); !slices.next().done; before = total())
-    most = Math.max(most, total() - before);
-  expect(most).toBeLessThanOrEqual(10);
+    maxPerSlice = Math.max(maxPerSlice, total() - before);
+  expect(maxPerSlice).toBeLessThanOrEqual(10);
   // Who wants no deletions gets nothing; the others get one of two lists.
-  expect([...given.values()]).toEqual([3000, 3000]);
+  expect([...deliveryCounts.values()]).toEqual([3000, 3000]);
 });
 
 test("finding out that a revision is much work is little work", () => {
   const hub = new WatchHub();
-  for (let at = 0; at < 10_000; at++) hub.add(watcher(`a${String(at)}`, "z"));
-  const looked = new Set<number>();
-  const changes = Array.from({ length: 1000 }, (_, at) => ({
+  for (let index = 0; index < 10_000; index++) hub.add(watcher(`a${String(index)}`, "z"));
+  const inspected = new Set<number>();
+  const changes = Array.from({ length: 1000 }, (_, index) => ({
     ...deletion("key"),
     get name() {
-      looked.add(at);
+      inspected.add(index);
       return "key";
     },
   }));
   expect(hub.needsSlices(changes)).toBe(true);
-  expect(looked.size).toBe(2);
+  expect(inspected.size).toBe(2);
 });
 
 test("a few long keys and a few watchers are much work, in many slices", () => {
   const hub = new WatchHub();
-  for (let at = 0; at < 20; at++) hub.add(watcher(`a${String(at)}`, "z"));
-  const changes = Array.from({ length: 20 }, (_, at) => deletion(String(at).padStart(100_000, "k")));
+  for (let index = 0; index < 20; index++) hub.add(watcher(`a${String(index)}`, "z"));
+  const changes = Array.from({ length: 20 }, (_, index) => deletion(String(index).padStart(100_000, "k")));
   expect(hub.needsSlices(changes)).toBe(true);
   expect([...hub.notifyInSlices(changes, 3)].length).toBeGreaterThanOrEqual(changes.length);
 });
 
 test("thousands of ranges over the same keys are not given a list each", () => {
   const hub = new WatchHub();
-  const watchers = Array.from({ length: 2000 }, (_, at) => watcher(`a${String(at)}`, "z"));
+  const watchers = Array.from({ length: 2000 }, (_, index) => watcher(`a${String(index)}`, "z"));
   const late = watcher("k999", "");
-  for (const each of [...watchers, late]) hub.add(each);
+  for (const recorder of [...watchers, late]) hub.add(recorder);
   runToCompletion(
     hub.notifyInSlices(
-      Array.from({ length: 1000 }, (_, at) => deletion(`k${String(at)}`)),
+      Array.from({ length: 1000 }, (_, index) => deletion(`k${String(index)}`)),
       3,
     ),
   );
-  expect(new Set(watchers.map(({ seen }) => seen.join()))).toEqual(new Set(["3:later"]));
-  expect(late.seen).toEqual(["3:-k999"]);
+  expect(new Set(watchers.map(({ received }) => received.join()))).toEqual(new Set(["3:later"]));
+  expect(late.received).toEqual(["3:-k999"]);
 });

@@ -10,13 +10,13 @@ const watch = {
   kind: "bidi_streaming",
 } as const;
 
-async function linesAfter(make: (calls: CallMetrics) => void, isExtensive = false): Promise<readonly string[]> {
+async function linesAfter(recordCalls: (calls: CallMetrics) => void, isExtensive = false): Promise<readonly string[]> {
   const metrics = prometheusMetrics();
-  make(callMetrics(metrics, [put, watch], { isExtensive }));
+  recordCalls(callMetrics(metrics, [put, watch], { isExtensive }));
   return (await metrics.text()).text.split("\n");
 }
 
-function aFewCalls(calls: CallMetrics): void {
+function recordSampleCalls(calls: CallMetrics): void {
   calls.onStart(put);
   calls.onEnd(put, 0, 7);
   calls.onStart(watch);
@@ -28,7 +28,7 @@ const KV = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"';
 const WATCH = 'grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"';
 
 test("calls are counted under the names that etcd's alerts ask for", async () => {
-  const lines = await linesAfter(aFewCalls);
+  const lines = await linesAfter(recordSampleCalls);
   expect(lines).toContain(`grpc_server_started_total{${KV}} 1`);
   expect(lines).toContain(`grpc_server_handled_total{grpc_code="OK",${KV}} 1`);
   expect(lines).toContain(`grpc_server_handled_total{grpc_code="Unavailable",${KV}} 0`);
@@ -38,7 +38,7 @@ test("calls are counted under the names that etcd's alerts ask for", async () =>
 });
 
 test("how long they took is told when the metrics are to be extensive", async () => {
-  const lines = await linesAfter(aFewCalls, true);
+  const lines = await linesAfter(recordSampleCalls, true);
   expect(lines).toContain(`grpc_server_handling_seconds_bucket{${KV},le="0.005"} 0`);
   expect(lines).toContain(`grpc_server_handling_seconds_bucket{${KV},le="0.01"} 1`);
   expect(lines).toContain(`grpc_server_handling_seconds_bucket{${KV},le="+Inf"} 1`);

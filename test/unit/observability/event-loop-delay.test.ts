@@ -1,10 +1,10 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { observeEventLoopDelay } from "../../../server/observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../../../server/observability/prometheus-metrics.ts";
 
-const HELD_MS = 300;
+const BLOCKED_MS = 300;
 
 test("one turn that holds the event loop shows among thousands of short ones, until the next scrape", async () => {
   const metrics = prometheusMetrics();
@@ -15,14 +15,14 @@ test("one turn that holds the event loop shows among thousands of short ones, un
       .filter(({ name }) => name === "kvorum_event_loop_delay_seconds")
       .map(({ value }) => 1000 * value);
   };
-  await nextTurn();
-  const endMs = performance.now() + HELD_MS;
+  await nextIteration();
+  const endMs = performance.now() + BLOCKED_MS;
   while (performance.now() < endMs);
-  for (let i = 0; i < 5000; i++) await nextTurn();
+  for (let i = 0; i < 5000; i++) await nextIteration();
   const [p999Ms, maxMs] = await delaysMs();
-  expect(p999Ms).toBeGreaterThan(0.9 * HELD_MS);
-  expect(maxMs).toBeGreaterThan(0.9 * HELD_MS);
-  await nextTurn();
+  expect(p999Ms).toBeGreaterThan(0.9 * BLOCKED_MS);
+  expect(maxMs).toBeGreaterThan(0.9 * BLOCKED_MS);
+  await nextIteration();
   // A maximum that was not reset would be reported again, to the nanosecond.
   expect(await delaysMs()).not.toContain(maxMs);
 });
@@ -36,12 +36,12 @@ test("no timer wakes an idle process for its metrics", async () => {
 test("the seven nodejs_eventloop_lag metrics come from the same measurement", async () => {
   const metrics = prometheusMetrics();
   observeEventLoopDelay(metrics);
-  for (let i = 0; i < 100; i++) await nextTurn();
+  for (let i = 0; i < 100; i++) await nextIteration();
   const { text } = await metrics.text();
   const lines = text.matchAll(/^nodejs_eventloop_lag_([a-z0-9]+)_seconds (.*)$/gm);
-  const lag = new Map(Array.from(lines, ([, part, value]) => [part, Number(value)]));
+  const lag = new Map(Array.from(lines, ([, statistic, value]) => [statistic, Number(value)]));
   expect([...lag.keys()]).toEqual(["min", "max", "mean", "stddev", "p50", "p90", "p99"]);
-  const ascending = ["min", "p50", "p90", "p99", "max"].map((part) => lag.get(part) ?? NaN);
+  const ascending = ["min", "p50", "p90", "p99", "max"].map((statistic) => lag.get(statistic) ?? NaN);
   expect(ascending).toEqual(ascending.toSorted((a, b) => a - b));
   expect(lag.get("mean")).toBeGreaterThan(0);
   expect(text).toContain(`kvorum_event_loop_delay_seconds{quantile="1"} ${String(lag.get("max"))}\n`);

@@ -18,12 +18,12 @@ describe("pauses of the garbage collector", () => {
   it("are told by quantile, with their sum and count", () => {
     const pauses = new GcPauses(0);
     for (let duration = 1; duration <= 100; duration++) pauses.add(duration, duration);
-    const told = values(pauses, 1000);
-    expect(told["0"]).toBeCloseTo(0.001, 4);
-    expect(told["0.5"]).toBeCloseTo(0.05, 3);
-    expect(told["1"]).toBeCloseTo(0.1, 3);
-    expect(told["go_gc_duration_seconds_sum"]).toBeCloseTo(5.05, 6);
-    expect(told["go_gc_duration_seconds_count"]).toBe(100);
+    const reported = values(pauses, 1000);
+    expect(reported["0"]).toBeCloseTo(0.001, 4);
+    expect(reported["0.5"]).toBeCloseTo(0.05, 3);
+    expect(reported["1"]).toBeCloseTo(0.1, 3);
+    expect(reported["go_gc_duration_seconds_sum"]).toBeCloseTo(5.05, 6);
+    expect(reported["go_gc_duration_seconds_count"]).toBe(100);
   });
 
   it("leave the quantiles after five to ten minutes, but not the count", () => {

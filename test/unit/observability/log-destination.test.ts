@@ -4,7 +4,10 @@ import { logDestination } from "../../../server/observability/log-destination.ts
 
 function outputs(count: number) {
   const lines: string[][] = Array.from({ length: count }, () => []);
-  return { lines, streams: lines.map((own) => ({ write: (line: string): void => void own.push(line) })) };
+  return {
+    lines,
+    streams: lines.map((outputLines) => ({ write: (line: string): void => void outputLines.push(line) })),
+  };
 }
 
 test("every output gets every line", () => {
@@ -20,8 +23,8 @@ test("a line for people has zap's columns", () => {
   const logger = jsonLogger(logDestination(streams, "console"), "info");
   logger.warn("something odd", { name: "a b", list: [1, { deep: undefined }], ok: true });
   logger.info("plain");
-  const [odd = "", plain = ""] = lines[0] ?? [];
-  expect(odd).toMatch(
+  const [withFields = "", plain = ""] = lines[0] ?? [];
+  expect(withFields).toMatch(
     /^\d{4}-\d{2}-\d{2}T[\d:.]+Z\twarn\tkvorum\/server\tsomething odd\t\{"name": "a b", "list": \[1, \{\}\], "ok": true\}\n$/,
   );
   expect(plain).toMatch(/Z\tinfo\tkvorum\/server\tplain\n$/);

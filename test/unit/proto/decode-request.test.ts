@@ -51,29 +51,29 @@ test.each([
 });
 
 test("every union of a request has tags of one byte, and room for a field that nobody knows", () => {
-  const unions = new Map<string, readonly number[]>();
-  const look = (type: DescMessage, seen: Set<string>): void => {
-    if (seen.has(type.typeName)) return;
-    seen.add(type.typeName);
+  const oneofs = new Map<string, readonly number[]>();
+  const visit = (type: DescMessage, visited: Set<string>): void => {
+    if (visited.has(type.typeName)) return;
+    visited.add(type.typeName);
     expect(type.oneofs.length).toBeLessThanOrEqual(1);
     for (const { fields } of type.oneofs) {
-      unions.set(
+      oneofs.set(
         type.typeName,
         fields.map(({ number }) => number),
       );
       expect(type.fields.map(({ number }) => number)).not.toContain(UNUSED_FIELD);
     }
-    for (const { message } of type.fields) if (message) look(message, seen);
+    for (const { message } of type.fields) if (message) visit(message, visited);
   };
-  const seen = new Set<string>();
+  const visited = new Set<string>();
   for (const { methods } of [KV, Watch, Lease, Cluster, Maintenance, Auth])
-    for (const { input } of methods) look(input, seen);
-  expect([...unions.keys()].toSorted()).toEqual([
+    for (const { input } of methods) visit(input, visited);
+  expect([...oneofs.keys()].toSorted()).toEqual([
     "etcdserverpb.Compare",
     "etcdserverpb.RequestOp",
     "etcdserverpb.WatchRequest",
   ]);
-  expect([...unions.values()].flat().every((number) => number < UNUSED_FIELD)).toBe(true);
+  expect([...oneofs.values()].flat().every((number) => number < UNUSED_FIELD)).toBe(true);
 });
 
 test("what is in a group that nobody knows is no field of the message", () => {

@@ -37,27 +37,27 @@ const range = fc.record({
 });
 
 /** Of a user whose name needs more than a byte a letter. */
-const STRANGE_NAME = "Zoë";
+const NON_ASCII_NAME = "Zoë";
 const origin = fc.record({
   id: uint64,
-  username: fc.constantFrom("", "root", "client of x", STRANGE_NAME),
+  username: fc.constantFrom("", "root", "client of x", NON_ASCII_NAME),
   authRevision: fc.oneof(fc.constant(0n), uint64),
 });
 
 test("hot messages are written and read as by the generated codecs, byte for byte", () => {
   fc.assert(
-    fc.property(put, header, range, origin, (putInit, headerInit, rangeInit, { id, ...by }) => {
+    fc.property(put, header, range, origin, (putInit, headerInit, rangeInit, { id, ...user }) => {
       const message = create(PutRequestSchema, putInit);
       expect(decodePut(toBinary(PutRequestSchema, message))).toEqual(message);
       const entry = toBinary(
         InternalRaftRequestSchema,
-        create(InternalRaftRequestSchema, { put: message, header: { ID: id, ...by } }),
+        create(InternalRaftRequestSchema, { put: message, header: { ID: id, ...user } }),
       );
-      const isPlain = by.username !== STRANGE_NAME;
-      expect(encodePutEntry(message, { id, ...by })).toEqual(isPlain ? entry : undefined);
-      expect(tryFastDecodeEntry(entry)).toEqual(isPlain ? fromBinary(InternalRaftRequestSchema, entry) : undefined);
-      const answer = create(PutResponseSchema, { header: headerInit });
-      expect(encodePutResponse(answer)).toEqual(toBinary(PutResponseSchema, answer));
+      const isAscii = user.username !== NON_ASCII_NAME;
+      expect(encodePutEntry(message, { id, ...user })).toEqual(isAscii ? entry : undefined);
+      expect(tryFastDecodeEntry(entry)).toEqual(isAscii ? fromBinary(InternalRaftRequestSchema, entry) : undefined);
+      const response = create(PutResponseSchema, { header: headerInit });
+      expect(encodePutResponse(response)).toEqual(toBinary(PutResponseSchema, response));
       expect(encodeHeader(create(ResponseHeaderSchema, headerInit))).toEqual(
         toBinary(ResponseHeaderSchema, create(ResponseHeaderSchema, headerInit)),
       );
@@ -117,62 +117,68 @@ const comparison = fc.record({
 });
 type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
 /** Transactions within each other, the outermost included. */
-const LEVELS_BY_HAND = 8;
+const MAX_FAST_PATH_LEVELS = 8;
 
-function txnOf(levels: number): fc.Arbitrary<TxnInit> {
+function anyTxn(levels: number): fc.Arbitrary<TxnInit> {
   const inner = levels > 1 ? [nestedTxn(levels - 1)] : [];
   const operations = fc.array(fc.record({ request: fc.oneof(operation, ...inner) }), { maxLength: 3 });
   return fc.record({ compare: fc.array(comparison, { maxLength: 3 }), success: operations, failure: operations });
 }
 
 function nestedTxn(levels: number) {
-  return fc.record({ case: fc.constant("requestTxn" as const), value: txnOf(levels) });
+  return fc.record({ case: fc.constant("requestTxn" as const), value: anyTxn(levels) });
 }
 
 /** As many transactions around another one. */
-function within(init: TxnInit, levels: number): TxnInit {
-  return levels === 0 ? init : within({ success: [{ request: { case: "requestTxn", value: init } }] }, levels - 1);
+function wrapInTxns(init: TxnInit, levels: number): TxnInit {
+  return levels === 0 ? init : wrapInTxns({ success: [{ request: { case: "requestTxn", value: init } }] }, levels - 1);
 }
 
-function levelsOf({ success, failure }: TxnRequest): number {
+function nestingDepth({ success, failure }: TxnRequest): number {
   const inner = [...success, ...failure].map(({ request }) =>
-    request.case === "requestTxn" ? levelsOf(request.value) : 0,
+    request.case === "requestTxn" ? nestingDepth(request.value) : 0,
   );
   return 1 + Math.max(0, ...inner);
 }
 
 test("transactions are written and read as by the generated codecs, byte for byte", () => {
-  const seen = { byHand: 0, nestedByHand: 0, tooDeep: 0 };
+  const counts = { flat: 0, nested: 0, tooDeep: 0 };
   fc.assert(
-    fc.property(txnOf(3), fc.integer({ min: 0, max: 9 }), uint64, (init, around, id) => {
-      const by = { username: "root", authRevision: 3n };
-      const message = create(TxnRequestSchema, within(init, around));
+    fc.property(anyTxn(3), fc.integer({ min: 0, max: 9 }), uint64, (init, wrappers, id) => {
+      const user = { username: "root", authRevision: 3n };
+      const message = create(TxnRequestSchema, wrapInTxns(init, wrappers));
       expect(decodeTxn(toBinary(TxnRequestSchema, message))).toEqual(message);
       expect(runToCompletion(decodeTxnInSlices(toBinary(TxnRequestSchema, message)))).toEqual(message);
-      const request = create(InternalRaftRequestSchema, { txn: message, header: { ID: id, ...by } });
+      const request = create(InternalRaftRequestSchema, { txn: message, header: { ID: id, ...user } });
       const entry = toBinary(InternalRaftRequestSchema, request);
-      const written = encodeTxnEntry(message, { id, ...by });
+      const written = encodeTxnEntry(message, { id, ...user });
       if (written) expect(written).toEqual(entry);
       const read = tryFastDecodeEntry(entry);
       if (read) expect(read).toEqual(fromBinary(InternalRaftRequestSchema, entry));
-      const levels = levelsOf(message);
-      expect(written === undefined).toBe(levels > LEVELS_BY_HAND);
-      if (!written) seen.tooDeep++;
-      else if (levels > 1) seen.nestedByHand++;
-      else seen.byHand++;
+      const levels = nestingDepth(message);
+      expect(written === undefined).toBe(levels > MAX_FAST_PATH_LEVELS);
+      if (!written) counts.tooDeep++;
+      else if (levels > 1) counts.nested++;
+      else counts.flat++;
     }),
     // One of each kind: a hundred random ones may have no flat one among them.
-    { examples: [0, 1, LEVELS_BY_HAND].map((around): [TxnInit, number, bigint] => [{ success: [] }, around, 1n]) },
+    {
+      examples: [0, 1, MAX_FAST_PATH_LEVELS].map((wrappers): [TxnInit, number, bigint] => [
+        { success: [] },
+        wrappers,
+        1n,
+      ]),
+    },
   );
-  expect(Math.min(...Object.values(seen))).toBeGreaterThan(0);
+  expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
 });
 
 test("a large transaction goes into its entry as it came, and is not read again where it was known", () => {
   const wire = toBinary(
     TxnRequestSchema,
     create(TxnRequestSchema, {
-      success: Array.from({ length: 2000 }, (_, at) => ({
-        request: { case: "requestPut", value: { key: Buffer.from(`key/${String(at)}`) } } as const,
+      success: Array.from({ length: 2000 }, (_, index) => ({
+        request: { case: "requestPut", value: { key: Buffer.from(`key/${String(index)}`) } } as const,
       })),
     }),
   );
@@ -180,9 +186,9 @@ test("a large transaction goes into its entry as it came, and is not read again 
   const entry = encodeTxnEntry(txn, { id: 7n, username: "", authRevision: 0n }) ?? new Uint8Array();
   const request = create(InternalRaftRequestSchema, { txn: fromBinary(TxnRequestSchema, wire), header: { ID: 7n } });
   expect(entry).toEqual(toBinary(InternalRaftRequestSchema, request));
-  const known = tryFastDecodeEntry(entry);
-  expect(known?.txn).toBe(txn);
-  expect(known).toEqual(request);
+  const cached = tryFastDecodeEntry(entry);
+  expect(cached?.txn).toBe(txn);
+  expect(cached).toEqual(request);
   // Once applied, the log holds the bytes alone; so do other members.
   const read = tryFastDecodeEntry(entry);
   expect(read?.txn).not.toBe(txn);
@@ -198,7 +204,7 @@ const keyValue = fc.record({
   lease: int64,
 });
 const event = fc.record({ type: fc.constantFrom(0, 1), kv: keyValue, prevKv: fc.option(keyValue, { nil: undefined }) });
-const watchAnswer = fc.record({
+const watchResponse = fc.record({
   header,
   watchId: int64,
   created: flag,
@@ -211,22 +217,22 @@ const watchAnswer = fc.record({
 
 test("answers of a watch are written as by the generated codec, also a second time", () => {
   fc.assert(
-    fc.property(watchAnswer, (init) => {
-      const answer = create(WatchResponseSchema, init);
-      const expected = toBinary(WatchResponseSchema, answer);
-      expect(encodeWatchResponse(answer)).toEqual(expected);
-      expect(encodeWatchResponse(answer)).toEqual(expected);
-      for (const watchId of [answer.watchId, 7n]) {
-        const form = encodeWithSharedEvents({ ...answer, watchId });
-        expect(form !== undefined).toBe(
-          answer.events.length > 1 &&
-            answer.events.every(({ prevKv }) => !prevKv) &&
-            answer.cancelReason === "" &&
-            answer.header !== undefined,
+    fc.property(watchResponse, (init) => {
+      const response = create(WatchResponseSchema, init);
+      const expected = toBinary(WatchResponseSchema, response);
+      expect(encodeWatchResponse(response)).toEqual(expected);
+      expect(encodeWatchResponse(response)).toEqual(expected);
+      for (const watchId of [response.watchId, 7n]) {
+        const encoding = encodeWithSharedEvents({ ...response, watchId });
+        expect(encoding !== undefined).toBe(
+          response.events.length > 1 &&
+            response.events.every(({ prevKv }) => !prevKv) &&
+            response.cancelReason === "" &&
+            response.header !== undefined,
         );
-        if (form)
-          expect(Uint8Array.of(...form.own, ...form.shared)).toEqual(
-            toBinary(WatchResponseSchema, { ...answer, watchId }),
+        if (encoding)
+          expect(Uint8Array.of(...encoding.own, ...encoding.shared)).toEqual(
+            toBinary(WatchResponseSchema, { ...response, watchId }),
           );
       }
       const events = create(WatchResponseSchema, { events: init.events });
@@ -274,9 +280,9 @@ test("any bytes are read or refused as by the common decoder: also what nobody k
 
 test("a damaged transaction is read or refused in slices as in one piece", () => {
   fc.assert(
-    fc.property(txnOf(3), fc.nat(3), fc.nat(), fc.nat(0x23), (init, around, at, byte) => {
-      const input = toBinary(TxnRequestSchema, create(TxnRequestSchema, within(init, around)));
-      if (input.length > 0) input[at % input.length] = byte;
+    fc.property(anyTxn(3), fc.nat(3), fc.nat(), fc.nat(0x23), (init, wrappers, index, byte) => {
+      const input = toBinary(TxnRequestSchema, create(TxnRequestSchema, wrapInTxns(init, wrappers)));
+      if (input.length > 0) input[index % input.length] = byte;
       expect(outcome(() => runToCompletion(decodeTxnInSlices(input)))).toEqual(outcome(() => decodeTxn(input)));
     }),
     { numRuns: 1000 },
@@ -284,7 +290,7 @@ test("a damaged transaction is read or refused in slices as in one piece", () =>
 });
 
 test("thousands of operations are read with pauses, however deep they stand", () => {
-  const one = { request: { case: "requestPut", value: { key: Uint8Array.of(1) } } } as const;
-  const message = create(TxnRequestSchema, within({ success: Array.from({ length: 5000 }, () => one) }, 3));
+  const putOp = { request: { case: "requestPut", value: { key: Uint8Array.of(1) } } } as const;
+  const message = create(TxnRequestSchema, wrapInTxns({ success: Array.from({ length: 5000 }, () => putOp) }, 3));
   expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(5);
 });

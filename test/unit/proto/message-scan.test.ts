@@ -14,7 +14,7 @@ import { WireError } from "../../../server/proto/wire-error.ts";
 /** As many as a request has room for. */
 const repeated = (...field: readonly number[]): Uint8Array =>
   Buffer.alloc(field.length * 1_000_000, Uint8Array.from(field));
-const within = (...tagAndLength: readonly number[]) =>
+const withPrefix = (...tagAndLength: readonly number[]) =>
   Buffer.concat([Uint8Array.from(tagAndLength), repeated(0x0a, 0)]);
 
 test.each([
@@ -27,7 +27,7 @@ test.each([
   [
     "compares of a transaction in an operation",
     TxnRequestSchema,
-    within(0x12, 0x84, 0x89, 0x7a, 0x22, 0x80, 0x89, 0x7a),
+    withPrefix(0x12, 0x84, 0x89, 0x7a, 0x22, 0x80, 0x89, 0x7a),
   ],
 ])("a million %s are too many", (_, type, bytes) => {
   expect(hasTooManyObjects(type, bytes)).toBe(true);
@@ -65,19 +65,19 @@ test.each([
 });
 
 /** Messages within a message, elements of lists and unknown fields. */
-function partsOf(value: unknown): number {
+function countObjects(value: unknown): number {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return 0;
-  const inner = Object.entries(value).reduce((sum, [name, each]) => {
-    if (!Array.isArray(each)) return sum + partsOf(each);
-    const elements = each.map((element) => (name === "$unknown" ? 1 : Math.max(1, partsOf(element))));
-    return elements.reduce((all, parts) => all + parts, sum);
+  const inner = Object.entries(value).reduce((sum, [name, fieldValue]) => {
+    if (!Array.isArray(fieldValue)) return sum + countObjects(fieldValue);
+    const elements = fieldValue.map((element) => (name === "$unknown" ? 1 : Math.max(1, countObjects(element))));
+    return elements.reduce((total, count) => total + count, sum);
   }, 0);
   return inner + ("$typeName" in value ? 1 : 0);
 }
 
 const field = (content: fc.Arbitrary<number[]>) =>
   fc.tuple(fc.constantFrom(0x0a, 0x12, 0x22, 0x2a, 0x7a), content).map(([tag, bytes]) => [tag, bytes.length, ...bytes]);
-const many = (part: fc.Arbitrary<number[]>) => fc.array(part, { maxLength: 3 }).map((parts) => parts.flat());
+const concatenated = (part: fc.Arbitrary<number[]>) => fc.array(part, { maxLength: 3 }).map((parts) => parts.flat());
 
 test.each([
   ["transaction", TxnRequestSchema],
@@ -103,21 +103,21 @@ test.each([
     0x7d,
     0x80,
   );
-  const loose = fc.array(byte, { maxLength: 3 });
-  const leaf = fc.oneof(loose, fc.constant<number[]>([0x78, 1, 0x78, 1, 0x78, 1]));
-  const message = many(fc.oneof(loose, field(many(fc.oneof(leaf, field(many(leaf)))))));
+  const rawBytes = fc.array(byte, { maxLength: 3 });
+  const leaf = fc.oneof(rawBytes, fc.constant<number[]>([0x78, 1, 0x78, 1, 0x78, 1]));
+  const message = concatenated(fc.oneof(rawBytes, field(concatenated(fc.oneof(leaf, field(concatenated(leaf)))))));
   let decoded = 0;
   fc.assert(
     fc.property(message, (numbers) => {
       const bytes = Uint8Array.from(numbers);
-      let parts: number;
+      let objectCount: number;
       try {
-        parts = partsOf(decodeRequest<DescMessage>(type, bytes)) - 1;
+        objectCount = countObjects(decodeRequest<DescMessage>(type, bytes)) - 1;
       } catch {
         return;
       }
       decoded++;
-      expect(scanMessage(type, bytes).decodedBytes).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
+      expect(scanMessage(type, bytes).decodedBytes).toBeGreaterThanOrEqual(bytes.length + 200 * objectCount);
     }),
     { numRuns: 20_000 },
   );

@@ -50,8 +50,8 @@ test.each([
   ["SYNC", "", ""],
 ])("a request of the 2.x API that etcd 3.5 writes without a message around it is found: %s %s", (Method, Path, Val) => {
   // As etcd 3.5 encodes it: fields of no value are there all the same.
-  const texts = [Method, Path, Val].map((text, i) => [(i + 2) * 8 + 2, Buffer.from(text)] as const);
-  const bytes = [Buffer.of(0x08, 0x07), ...texts.flatMap(([tag, text]) => [Buffer.of(tag, text.length), text])];
+  const stringFields = [Method, Path, Val].map((text, i) => [(i + 2) * 8 + 2, Buffer.from(text)] as const);
+  const bytes = [Buffer.of(0x08, 0x07), ...stringFields.flatMap(([tag, text]) => [Buffer.of(tag, text.length), text])];
   const data = Buffer.concat([...bytes, Buffer.of(0x28, 0, 0x32, 0, 0x38, 0, 0x48, 0, 0x50, 0, 0x58, 0)]);
   expect(decodeEntryRequest(data)).toMatchObject({ ID: 0n, v2: { ID: 7n, Method, Path, Val } });
 });

@@ -82,19 +82,19 @@ function encodeSnapshot(snapshot: Parameters<typeof snapshotSize>[0]): Uint8Arra
 }
 
 test("every value survives its bytes", () => {
-  check(anyEntry, encodeEntry, decodeEntry);
-  check(anyMessage, encodeMessage, decodeMessage);
-  check(anyHardState, encodeHardState, decodeHardState);
-  check(anySnapshot, encodeSnapshot, (bytes) => readSnapshot(new WireReader(bytes)));
-  check(anyConfState, encodeConfState, decodeConfState);
+  checkRoundTrip(anyEntry, encodeEntry, decodeEntry);
+  checkRoundTrip(anyMessage, encodeMessage, decodeMessage);
+  checkRoundTrip(anyHardState, encodeHardState, decodeHardState);
+  checkRoundTrip(anySnapshot, encodeSnapshot, (bytes) => readSnapshot(new WireReader(bytes)));
+  checkRoundTrip(anyConfState, encodeConfState, decodeConfState);
 });
 
 test("a message cut short is refused, or reads as a shorter one, but never fails otherwise", () => {
   fc.assert(
-    fc.property(anyMessage, fc.nat(), (message, cut) => {
+    fc.property(anyMessage, fc.nat(), (message, length) => {
       const bytes = encodeMessage(message);
       try {
-        decodeMessage(bytes.subarray(0, cut % bytes.length));
+        decodeMessage(bytes.subarray(0, length % bytes.length));
       } catch (error) {
         expect(error).toBeInstanceOf(WireError);
       }
@@ -123,7 +123,11 @@ test.each([
   expect(decode).toThrow(WireError);
 });
 
-function check<T>(values: fc.Arbitrary<T>, encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T): void {
+function checkRoundTrip<T>(
+  values: fc.Arbitrary<T>,
+  encode: (value: T) => Uint8Array,
+  decode: (bytes: Uint8Array) => T,
+): void {
   fc.assert(
     fc.property(values, (value) => {
       expect(decode(encode(value))).toEqual(value);

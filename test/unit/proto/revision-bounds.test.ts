@@ -15,9 +15,9 @@ test.each([
   [{ maxCreateRevision: 2n }, false],
   [{ minModRevision: 7n, maxModRevision: 7n, minCreateRevision: 3n, maxCreateRevision: 3n }, true],
   [{ minModRevision: 1n, maxModRevision: 9n, minCreateRevision: 1n, maxCreateRevision: 2n }, false],
-])("a key of revision 7 that was created at 3, read with %o: %s", (fields, isShown) => {
+])("a key of revision 7 that was created at 3, read with %o: %s", (fields, isWithinBounds) => {
   const request = create(RangeRequestSchema, fields);
-  expect(isWithinRevisionBounds(request, { modRevision: 7n, createRevision: 3n })).toBe(isShown);
-  expect(isWithinRevisionBounds(request, { modRevision: 7, createRevision: 3 })).toBe(isShown);
+  expect(isWithinRevisionBounds(request, { modRevision: 7n, createRevision: 3n })).toBe(isWithinBounds);
+  expect(isWithinRevisionBounds(request, { modRevision: 7, createRevision: 3 })).toBe(isWithinBounds);
   expect(hasRevisionBounds(request)).toBe(Object.keys(fields).length > 0);
 });

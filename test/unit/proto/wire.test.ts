@@ -4,10 +4,10 @@ import { WireError } from "../../../server/proto/wire-error.ts";
 import { bigVarintSize, varintSize, WireReader, WireWriter } from "../../../server/proto/wire.ts";
 
 const anyNumber = fc.oneof(fc.maxSafeNat(), fc.nat(), fc.nat(300));
-const anyBig = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
+const anyUint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 
 /** The definition of a varint: seven bits at a time, low ones first. */
-function model(value: bigint): number[] {
+function referenceVarint(value: bigint): number[] {
   const bytes: number[] = [];
   for (let rest = value; ; rest >>= 7n) {
     if (rest < 128n) return [...bytes, Number(rest)];
@@ -20,7 +20,7 @@ test("numbers are written as varints of their size and read back", () => {
     fc.property(anyNumber, (value) => {
       const writer = new WireWriter(new Uint8Array(varintSize(value)));
       writer.varint(value);
-      expect([...writer.buffer]).toEqual(model(BigInt(value)));
+      expect([...writer.buffer]).toEqual(referenceVarint(BigInt(value)));
       expect(new WireReader(writer.buffer).varint()).toBe(value);
       expect(new WireReader(writer.buffer).bigVarint()).toBe(BigInt(value));
     }),
@@ -32,17 +32,17 @@ test.each([0, 127, 128, 2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 35 - 1, 2 ** 49, Num
   (value) => {
     const writer = new WireWriter(new Uint8Array(varintSize(value)));
     writer.varint(value);
-    expect([...writer.buffer]).toEqual(model(BigInt(value)));
+    expect([...writer.buffer]).toEqual(referenceVarint(BigInt(value)));
     expect(new WireReader(writer.buffer).varint()).toBe(value);
   },
 );
 
 test("ids are written as varints of their size and read back", () => {
   fc.assert(
-    fc.property(fc.oneof(anyBig, fc.bigInt({ min: 0n, max: 2n ** 36n })), (value) => {
+    fc.property(fc.oneof(anyUint64, fc.bigInt({ min: 0n, max: 2n ** 36n })), (value) => {
       const writer = new WireWriter(new Uint8Array(bigVarintSize(value)));
       writer.bigVarint(value);
-      expect([...writer.buffer]).toEqual(model(value));
+      expect([...writer.buffer]).toEqual(referenceVarint(value));
       expect(new WireReader(writer.buffer).bigVarint()).toBe(value);
     }),
   );
@@ -51,7 +51,7 @@ test("ids are written as varints of their size and read back", () => {
 test("a negative id is written as its two's complement", () => {
   const writer = new WireWriter(new Uint8Array(bigVarintSize(-1n)));
   writer.bigVarint(-1n);
-  expect([...writer.buffer]).toEqual(model(2n ** 64n - 1n));
+  expect([...writer.buffer]).toEqual(referenceVarint(2n ** 64n - 1n));
 });
 
 test.each([
@@ -62,7 +62,7 @@ test.each([
 });
 
 test("a counter beyond 2^53 is refused", () => {
-  const tooBig = Uint8Array.from(model(2n ** 53n));
+  const tooBig = Uint8Array.from(referenceVarint(2n ** 53n));
   expect(() => new WireReader(tooBig).varint()).toThrow("exceeds 2^53");
 });
 

@@ -7,7 +7,7 @@ import { spanHas, type KeySpan } from "../../../server/proxy/keys/key-span.ts";
 import type { WatchSink } from "../../../server/proxy/watch/watch-ranges.ts";
 
 /** What has happened at a revision. */
-export interface Happened {
+export interface RevisionEvents {
   readonly revision: bigint;
   readonly events: readonly Event[];
 }
@@ -16,11 +16,11 @@ export interface Happened {
 export interface WatchedHistory {
   readonly revision: bigint;
   readonly compactedTo: bigint;
-  readonly history: readonly Happened[];
+  readonly history: readonly RevisionEvents[];
 }
 
 /** What becomes of a response on its way: `false`: it is lost, and the connection with it. */
-export type Carry = () => Promise<boolean>;
+export type Transmit = () => Promise<boolean>;
 
 /**
  * A watch of a cluster that says what etcd's watches say, each response with the store's revision in its header: that it
@@ -31,20 +31,20 @@ export class ClusterWatch {
   readonly #cluster: WatchedHistory;
   readonly #span: KeySpan;
   readonly #sink: WatchSink;
-  readonly #carry: Carry;
+  readonly #transmit: Transmit;
   #isClosed = false;
   #isBusy = false;
-  #isMade = false;
-  #isCreatedTold = false;
+  #isEstablished = false;
+  #hasSentCreated = false;
   #start = FROM_NOW_ON;
-  #told = 0;
+  #historyIndex = 0;
   #progress = 0n;
 
-  constructor(cluster: WatchedHistory, span: KeySpan, sink: WatchSink, carry: Carry) {
+  constructor(cluster: WatchedHistory, span: KeySpan, sink: WatchSink, transmit: Transmit) {
     this.#cluster = cluster;
     this.#span = span;
     this.#sink = sink;
-    this.#carry = carry;
+    this.#transmit = transmit;
   }
 
   close(): void {
@@ -56,29 +56,29 @@ export class ClusterWatch {
     if (this.#isBusy) return;
     this.#isBusy = true;
     for (let next = this.#next(); next && !this.#isClosed; next = this.#next()) {
-      const isLost = !(await this.#carry());
+      const isLost = !(await this.#transmit());
       if (this.#isClosed) return;
-      if (isLost) this.#isMade = false;
+      if (isLost) this.#isEstablished = false;
       else this.#deliver(next);
     }
     this.#isBusy = false;
   }
 
   #deliver(response: WatchResponse): void {
-    this.#isCreatedTold ||= response.created;
+    this.#hasSentCreated ||= response.created;
     this.#isClosed = response.canceled;
     this.#sink.deliver(response);
   }
 
   #next(): WatchResponse | undefined {
     const header = { revision: this.#cluster.revision };
-    if (!this.#isMade) {
-      this.#make();
+    if (!this.#isEstablished) {
+      this.#establish();
       const { compactedTo } = this.#cluster;
-      const isGone = this.#start < compactedTo;
-      if (isGone) return create(WatchResponseSchema, { header, canceled: true, compactRevision: compactedTo });
+      const isCompacted = this.#start < compactedTo;
+      if (isCompacted) return create(WatchResponseSchema, { header, canceled: true, compactRevision: compactedTo });
       // A watch that goes on was created long ago, as far as its clients know.
-      if (!this.#isCreatedTold) return create(WatchResponseSchema, { header, created: true });
+      if (!this.#hasSentCreated) return create(WatchResponseSchema, { header, created: true });
     }
     const events = this.#nextEvents();
     if (events) return create(WatchResponseSchema, { header, events: [...events] });
@@ -87,22 +87,22 @@ export class ClusterWatch {
     return create(WatchResponseSchema, { header });
   }
 
-  #make(): void {
+  #establish(): void {
     const { nextRevision } = this.#sink;
-    this.#isMade = true;
+    this.#isEstablished = true;
     this.#start = nextRevision === FROM_NOW_ON ? this.#cluster.revision + 1n : nextRevision;
-    this.#told = 0;
+    this.#historyIndex = 0;
     this.#progress = 0n;
   }
 
   #nextEvents(): readonly Event[] | undefined {
     const { history } = this.#cluster;
-    for (let at = history[this.#told++]; at; at = history[this.#told++]) {
-      if (at.revision < this.#start) continue;
-      const events = at.events.filter(({ kv }) => spanHas(this.#span, byteString(kv!.key)));
+    for (let entry = history[this.#historyIndex++]; entry; entry = history[this.#historyIndex++]) {
+      if (entry.revision < this.#start) continue;
+      const events = entry.events.filter(({ kv }) => spanHas(this.#span, byteString(kv!.key)));
       if (events.length > 0) return events;
     }
-    this.#told = history.length;
+    this.#historyIndex = history.length;
     return undefined;
   }
 }

@@ -19,13 +19,13 @@ import type { OpenWatch } from "../../../server/proxy/watch/watch-ranges.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { ManualTiming } from "../../support/manual-timing.ts";
 import { TestMachine, bytes } from "../../support/test-machine.ts";
-import { ClusterWatch, type Happened } from "./cluster-watch.ts";
+import { ClusterWatch, type RevisionEvents } from "./cluster-watch.ts";
 
 /** The leasing prefix of all proxies here. */
 export const PREFIX = "leasing/";
 
 /** What the way between a proxy and the cluster does to calls. */
-export interface Way {
+export interface NetworkLink {
   /** Each message takes as long as this. */
   readonly pause: () => Promise<void>;
   /** What watches say takes as long as this instead. */
@@ -40,15 +40,15 @@ export interface Way {
   readonly breaks?: () => boolean;
 }
 
-const AT_ONCE: Way = { pause: () => Promise.resolve() };
-const AWAY = new RpcError(Code.UNAVAILABLE, "the member is away");
+const INSTANT_LINK: NetworkLink = { pause: () => Promise.resolve() };
+const UNAVAILABLE_ERROR = new RpcError(Code.UNAVAILABLE, "the member is away");
 
 /** A cluster of one state machine, the real one, in which time stands until the test moves it. */
 export class LeasedCluster {
   readonly machine = new TestMachine();
   readonly timing = new ManualTiming();
   /** What watches are told of. */
-  readonly history: Happened[] = [];
+  readonly history: RevisionEvents[] = [];
   readonly #leases = new Map<bigint, { readonly ttlSeconds: number; expiresMs: number }>();
   readonly #listeners = new Set<() => void>();
   #nextLease = 100n;
@@ -69,11 +69,11 @@ export class LeasedCluster {
 
   /** What the cluster says to somebody who has nothing to do with leasing. */
   get direct(): UpstreamKv {
-    return this.kvOver(AT_ONCE);
+    return this.kvOver(INSTANT_LINK);
   }
 
   /** The key as it was at a revision. */
-  at(key: string, revision: bigint): KeyValue | undefined {
+  keyAt(key: string, revision: bigint): KeyValue | undefined {
     let found: KeyValue | undefined;
     for (const { events } of this.history) {
       for (const { type, kv } of events) {
@@ -113,7 +113,7 @@ export class LeasedCluster {
   }
 
   /** A proxy whose calls and events go this way; `calls` are what the cluster has been asked. */
-  proxy(way: Way = AT_ONCE) {
+  proxy(link: NetworkLink = INSTANT_LINK) {
     const calls: string[] = [];
     const warnings: string[] = [];
     const logger = {
@@ -122,16 +122,16 @@ export class LeasedCluster {
       warn: (message: string, fields?: object) => void warnings.push(`${message} ${JSON.stringify(fields)}`),
       error: () => undefined,
     };
-    const kv = this.kvOver(way, (call) => calls.push(call));
+    const kv = this.kvOver(link, (call) => calls.push(call));
     const { timing: clock } = this;
     const timing: Timing = {
-      nowMs: () => clock.nowMs() + (way.lateMs?.() ?? 0),
+      nowMs: () => clock.nowMs() + (link.lateMs?.() ?? 0),
       sleep: (ms, signal) => clock.sleep(ms, signal),
     };
     const leasing = leasingKv({
       kv,
-      openWatch: this.watchesOver(way),
-      leases: this.#leasesOver(way),
+      openWatch: this.watchesOver(link),
+      leases: this.#leasesOver(link),
       prefix: PREFIX,
       logger,
       timing,
@@ -139,53 +139,54 @@ export class LeasedCluster {
     return { ...leasing, calls, warnings };
   }
 
-  kvOver(way: Way, onCall: (call: string) => void = () => undefined): UpstreamKv {
+  kvOver(link: NetworkLink, onCall: (call: string) => void = () => undefined): UpstreamKv {
     const call = <T>(name: string, apply: () => T): Promise<T> => {
       onCall(name);
-      return over(way, apply);
+      return roundTrip(link, apply);
     };
     return {
       range: (request) => call("range", () => this.machine.range(request)),
-      put: (put) => call("put", () => this.#answer(PutResponseSchema, { put })),
-      deleteRange: (deleteRange) => call("deleteRange", () => this.#answer(DeleteRangeResponseSchema, { deleteRange })),
-      txn: (txn) => call("txn", () => this.#answer(TxnResponseSchema, { txn })),
+      put: (put) => call("put", () => this.#execute(PutResponseSchema, { put })),
+      deleteRange: (deleteRange) =>
+        call("deleteRange", () => this.#execute(DeleteRangeResponseSchema, { deleteRange })),
+      txn: (txn) => call("txn", () => this.#execute(TxnResponseSchema, { txn })),
       compact: () => call("compact", () => create(CompactionResponseSchema)),
     };
   }
 
-  watchesOver(way: Way): OpenWatch {
+  watchesOver(link: NetworkLink): OpenWatch {
     return (keys, _token, sink) => {
       const watch = new ClusterWatch(this, spanOf(keys), sink, async () => {
-        await through({ ...way, pause: way.watchPause ?? way.pause });
-        return way.breaks?.() !== true;
+        await traverse({ ...link, pause: link.watchPause ?? link.pause });
+        return link.breaks?.() !== true;
       });
-      const listen = (): void => void watch.run();
-      this.#listeners.add(listen);
-      listen();
+      const listener = (): void => void watch.run();
+      this.#listeners.add(listener);
+      listener();
       return {
         close: () => {
           watch.close();
-          this.#listeners.delete(listen);
+          this.#listeners.delete(listener);
         },
       };
     };
   }
 
-  #leasesOver(way: Way): SessionLeases {
+  #leasesOver(link: NetworkLink): SessionLeases {
     return {
       grant: (ttlSeconds) =>
-        over(way, () => ({ leaseId: this.grant(ttlSeconds), ttlSeconds, revision: this.revision })),
+        roundTrip(link, () => ({ leaseId: this.grant(ttlSeconds), ttlSeconds, revision: this.revision })),
       renew: (ID) =>
-        over(way, () => {
+        roundTrip(link, () => {
           const lease = this.#leases.get(ID);
           if (lease) lease.expiresMs = this.timing.nowMs() + lease.ttlSeconds * 1000;
           return lease?.ttlSeconds ?? 0;
         }),
-      revoke: (ID) => over(way, () => this.revoke(ID)),
+      revoke: (ID) => roundTrip(link, () => this.revoke(ID)),
     };
   }
 
-  #answer<T extends Message>(schema: GenMessage<T>, init: Parameters<TestMachine["apply"]>[0]): T {
+  #execute<T extends Message>(schema: GenMessage<T>, init: Parameters<TestMachine["apply"]>[0]): T {
     const message = this.machine.resolve<Message>(this.#apply(init).response!);
     if (!isMessage(message, schema)) throw new Error(`the answer is a ${message.$typeName}`);
     return fromBinary(schema, toBinary(schema, message));
@@ -196,24 +197,24 @@ export class LeasedCluster {
     if (outcome.fault !== undefined) throw new RpcError(Code.FAILED_PRECONDITION, outcome.fault);
     if (outcome.changes.length > 0) {
       this.history.push({ revision: BigInt(outcome.revision), events: outcome.changes.map(toWatchEvent) });
-      for (const listen of this.#listeners) listen();
+      for (const listener of this.#listeners) listener();
     }
     return outcome;
   }
 }
 
 /** A call there and back; what is cut off waits, as it would for a connection. */
-async function over<T>(way: Way, apply: () => T): Promise<T> {
-  const failing = way.fails?.();
-  await through(way);
-  if (failing === "there") throw AWAY;
-  const answer = apply();
-  await through(way);
-  if (failing === "back") throw AWAY;
-  return answer;
+async function roundTrip<T>(link: NetworkLink, apply: () => T): Promise<T> {
+  const failedDirection = link.fails?.();
+  await traverse(link);
+  if (failedDirection === "there") throw UNAVAILABLE_ERROR;
+  const response = apply();
+  await traverse(link);
+  if (failedDirection === "back") throw UNAVAILABLE_ERROR;
+  return response;
 }
 
-async function through(way: Way): Promise<void> {
-  do await way.pause();
-  while (way.isCut?.() === true);
+async function traverse(link: NetworkLink): Promise<void> {
+  do await link.pause();
+  while (link.isCut?.() === true);
 }

@@ -10,47 +10,47 @@ import { NO_ORIGIN } from "../../../server/proxy/upstream/upstream.ts";
 import type { UpstreamKv } from "../../../server/proxy/upstream/upstream-kv.ts";
 import { settled } from "../../support/manual-timing.ts";
 import { bytes, text } from "../../support/test-machine.ts";
-import { LeasedCluster, type Way } from "./leased-cluster.ts";
+import { LeasedCluster, type NetworkLink } from "./leased-cluster.ts";
 
 /** Two proxies of a cluster, whose sessions have begun. */
-export async function leasedWorld(ways: { readonly first?: Way; readonly second?: Way } = {}) {
+export async function startLeasingProxies(links: { readonly first?: NetworkLink; readonly second?: NetworkLink } = {}) {
   const cluster = new LeasedCluster();
-  const [first, second] = [cluster.proxy(ways.first), cluster.proxy(ways.second)];
+  const [first, second] = [cluster.proxy(links.first), cluster.proxy(links.second)];
   onTestFinished(async () => {
     void first.close();
     void second.close();
     await cluster.timing.advance(10_000);
   });
-  for (let turn = 0; turn < 4; turn++) await settled();
+  for (let iteration = 0; iteration < 4; iteration++) await settled();
   return { cluster, first, second };
 }
 
 /** Puts a key. */
-export const put = (kv: UpstreamKv, key: string, value: string, more: object = {}) =>
-  kv.put(create(PutRequestSchema, { key: bytes(key), value: bytes(value), ...more }), NO_ORIGIN);
+export const put = (kv: UpstreamKv, key: string, value: string, options: object = {}) =>
+  kv.put(create(PutRequestSchema, { key: bytes(key), value: bytes(value), ...options }), NO_ORIGIN);
 
 /** Reads a key. */
-export const read = async (kv: UpstreamKv, key: string, more: object = {}) =>
-  kv.range(create(RangeRequestSchema, { key: bytes(key), ...more }), NO_ORIGIN);
+export const read = async (kv: UpstreamKv, key: string, options: object = {}) =>
+  kv.range(create(RangeRequestSchema, { key: bytes(key), ...options }), NO_ORIGIN);
 
 /** The value of a key; empty: there is no such key. */
-export const valueOf = async (kv: UpstreamKv, key: string) => text((await read(kv, key)).kvs[0]?.value);
+export const readValue = async (kv: UpstreamKv, key: string) => text((await read(kv, key)).kvs[0]?.value);
 
 /** Deletes a key, or a range of them. */
 export const remove = (kv: UpstreamKv, key: string, rangeEnd = "") =>
   kv.deleteRange(create(DeleteRangeRequestSchema, { key: bytes(key), rangeEnd: bytes(rangeEnd) }), NO_ORIGIN);
 
 /** A put in a transaction. */
-export const putOp = (key: string, value: string, more: object = {}) =>
-  ({ request: { case: "requestPut", value: { key: bytes(key), value: bytes(value), ...more } } }) as const;
+export const putOp = (key: string, value: string, options: object = {}) =>
+  ({ request: { case: "requestPut", value: { key: bytes(key), value: bytes(value), ...options } } }) as const;
 
 /** A deletion in a transaction. */
 export const deleteOp = (key: string, rangeEnd = "") =>
   ({ request: { case: "requestDeleteRange", value: { key: bytes(key), rangeEnd: bytes(rangeEnd) } } }) as const;
 
 /** A read in a transaction. */
-export const readOp = (key: string, more: object = {}) =>
-  ({ request: { case: "requestRange", value: { key: bytes(key), ...more } } }) as const;
+export const readOp = (key: string, options: object = {}) =>
+  ({ request: { case: "requestRange", value: { key: bytes(key), ...options } } }) as const;
 
 /** Holds if the key has this value. */
 export const valueIs = (key: string, value: string) =>

@@ -6,7 +6,7 @@ import { RawNodeGroup } from "./raw-node-group.ts";
 
 const confState = { voters: [1n, 2n, 3n], votersOutgoing: [], learners: [4n], learnersNext: [], autoLeave: false };
 
-const anySingle = fc.record({
+const anySingleChange = fc.record({
   type: fc.constantFrom(ConfChangeType.AddNode, ConfChangeType.AddLearnerNode, ConfChangeType.RemoveNode),
   nodeId: fc.bigInt({ min: 0n, max: 6n }),
 });
@@ -14,11 +14,11 @@ const anySingle = fc.record({
 /** Entering a joint configuration, leaving it, and what does neither. */
 const anyChange = fc.record({
   transition: fc.constantFrom(...Object.values(ConfChangeTransition)),
-  changes: fc.array(anySingle, { maxLength: 3 }),
+  changes: fc.array(anySingleChange, { maxLength: 3 }),
   context: fc.constant(undefined),
 });
 
-function outcomeOf<T>(change: () => T): T | "refused" {
+function resultOrRefused<T>(change: () => T): T | "refused" {
   try {
     return change();
   } catch {
@@ -30,12 +30,12 @@ test("who knows the configuration alone comes to the same one as raft, change by
   fc.assert(
     fc.property(fc.array(anyChange, { maxLength: 8 }), (changes) => {
       const raft = new RawNodeGroup(confState).node(1n);
-      let own = confState as ReturnType<typeof confStateAfter>;
+      let current = confState as ReturnType<typeof confStateAfter>;
       for (const change of changes) {
-        const expected = outcomeOf(() => raft.applyConfChange(change));
-        const next = outcomeOf(() => confStateAfter(own, change));
+        const expected = resultOrRefused(() => raft.applyConfChange(change));
+        const next = resultOrRefused(() => confStateAfter(current, change));
         expect(next).toEqual(expected);
-        if (next !== "refused") own = next;
+        if (next !== "refused") current = next;
       }
     }),
   );

@@ -12,16 +12,19 @@ import type { Configuration } from "../../../server/raft/configuration.ts";
 const ids: readonly NodeId[] = [1n, 2n, 3n, 4n, 5n];
 const options = { lastIndex: 10, maxInflightMessages: 4, maxInflightBytes: Infinity };
 
-const single: fc.Arbitrary<ConfChangeSingle> = fc.record({
+const anySingleChange: fc.Arbitrary<ConfChangeSingle> = fc.record({
   type: fc.constantFrom(...Object.values(ConfChangeType)),
   nodeId: fc.constantFrom(...ids),
 });
-const step = fc.oneof(
-  fc.record({ kind: fc.constant("simple" as const), changes: fc.array(single, { minLength: 1, maxLength: 3 }) }),
-  fc.record({ kind: fc.constant("enter" as const), changes: fc.array(single, { maxLength: 4 }) }),
+const anyStep = fc.oneof(
+  fc.record({
+    kind: fc.constant("simple" as const),
+    changes: fc.array(anySingleChange, { minLength: 1, maxLength: 3 }),
+  }),
+  fc.record({ kind: fc.constant("enter" as const), changes: fc.array(anySingleChange, { maxLength: 4 }) }),
   fc.record({ kind: fc.constant("leave" as const), changes: fc.constant([]) }),
 );
-type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
+type Step = typeof anyStep extends fc.Arbitrary<infer T> ? T : never;
 
 const empty: Members = { configuration: emptyConfiguration, progress: new Map() };
 const bootstrapped = ["1", "2", "3"].reduce((members, id) => {
@@ -29,7 +32,7 @@ const bootstrapped = ["1", "2", "3"].reduce((members, id) => {
   return "members" in result ? result.members : members;
 }, empty);
 
-function take(members: Members, { kind, changes }: Step): ChangeResult {
+function applyStep(members: Members, { kind, changes }: Step): ChangeResult {
   if (kind === "simple") return simpleChange(members, changes, options);
   return kind === "enter"
     ? enterJoint(members, changes, { ...options, autoLeave: true })
@@ -49,20 +52,20 @@ function quorums({ incoming, outgoing }: Configuration): ReadonlySet<NodeId>[] {
   );
 }
 
-function snapshotOf({ configuration, progress }: Members): string {
+function serializeMembers({ configuration, progress }: Members): string {
   const followers = [...progress].map(([id, { isLearner, match, next }]) => `${id}:${isLearner}:${match}:${next}`);
-  return JSON.stringify([confStateOf(configuration), followers], (_, v: unknown) =>
-    typeof v === "bigint" ? `${v}` : v,
+  return JSON.stringify([confStateOf(configuration), followers], (_, value: unknown) =>
+    typeof value === "bigint" ? `${value}` : value,
   );
 }
 
 describe("a configuration change", () => {
   test("never lets two groups that can decide be without a common member, from one configuration to the next", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 8 }), (steps) => {
         let members = bootstrapped;
-        for (const each of steps) {
-          const result = take(members, each);
+        for (const step of steps) {
+          const result = applyStep(members, step);
           if ("refused" in result) continue;
           const after = quorums(result.members.configuration);
           for (const before of quorums(members.configuration)) {
@@ -77,10 +80,10 @@ describe("a configuration change", () => {
 
   test("keeps voters and learners apart, tracks everyone and nobody else", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 20 }), (steps) => {
         let members = bootstrapped;
-        for (const each of steps) {
-          const result = take(members, each);
+        for (const step of steps) {
+          const result = applyStep(members, step);
           if ("refused" in result) continue;
           members = result.members;
           const { incoming, outgoing, learners, learnersNext, autoLeave } = members.configuration;
@@ -97,12 +100,12 @@ describe("a configuration change", () => {
 
   test("leaves what it started from untouched, refused or not", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 10 }), (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;
-        for (const each of steps) {
-          const before = snapshotOf(members);
-          const result = take(members, each);
-          expect(snapshotOf(members)).toBe(before);
+        for (const step of steps) {
+          const before = serializeMembers(members);
+          const result = applyStep(members, step);
+          expect(serializeMembers(members)).toBe(before);
           if ("members" in result) members = result.members;
         }
       }),
@@ -111,10 +114,10 @@ describe("a configuration change", () => {
 
   test("can be restored from what a snapshot keeps of it", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 10 }), (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;
-        for (const each of steps) {
-          const result = take(members, each);
+        for (const step of steps) {
+          const result = applyStep(members, step);
           if ("members" in result) members = result.members;
           const state = confStateOf(members.configuration);
           expect(confStateOf(restoreMembers(state, options).configuration)).toEqual(state);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Inflights } from "../../../server/raft/inflights.ts";
 
 test("the window of messages in flight behaves like a plain list", () => {
-  const command = fc.oneof(
+  const anyCommand = fc.oneof(
     fc.record({ kind: fc.constant("add" as const), bytes: fc.nat(20) }),
     fc.record({ kind: fc.constant("free" as const), back: fc.nat(12) }),
   );
@@ -11,18 +11,18 @@ test("the window of messages in flight behaves like a plain list", () => {
     fc.property(
       fc.integer({ min: 1, max: 40 }),
       fc.nat(200),
-      fc.array(command, { maxLength: 100 }),
+      fc.array(anyCommand, { maxLength: 100 }),
       (max, maxBytes, commands) => {
         const inflights = new Inflights(max, maxBytes);
         let model: { index: number; bytes: number }[] = [];
         let last = 0;
-        for (const each of commands) {
-          if (each.kind === "free") {
-            inflights.freeUpTo(last - each.back);
-            model = model.filter(({ index }) => index > last - each.back);
+        for (const command of commands) {
+          if (command.kind === "free") {
+            inflights.freeUpTo(last - command.back);
+            model = model.filter(({ index }) => index > last - command.back);
           } else if (!inflights.isFull) {
-            inflights.add(++last, each.bytes);
-            model.push({ index: last, bytes: each.bytes });
+            inflights.add(++last, command.bytes);
+            model.push({ index: last, bytes: command.bytes });
           }
           const bytes = model.reduce((sum, message) => sum + message.bytes, 0);
           expect(inflights.count).toBe(model.length);

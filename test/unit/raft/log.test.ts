@@ -13,7 +13,7 @@ interface Write {
   readonly last: EntryId | undefined;
 }
 
-const command = fc.oneof(
+const anyCommand = fc.oneof(
   {
     weight: 5,
     arbitrary: fc.record({
@@ -32,9 +32,9 @@ const command = fc.oneof(
     arbitrary: fc.record({ kind: fc.constant("snapshot" as const), ahead: fc.integer({ min: 1, max: 5 }) }),
   },
 );
-type Command = typeof command extends fc.Arbitrary<infer T> ? T : never;
+type Command = typeof anyCommand extends fc.Arbitrary<infer T> ? T : never;
 
-const nobody = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+const emptyConfState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
 /** A log with a disk that is late, beside the plain array that it stands for. */
 class Harness {
@@ -53,23 +53,23 @@ class Harness {
     return this.model.base.index + this.model.entries.length;
   }
 
-  run(given: Command): void {
-    switch (given.kind) {
+  run(command: Command): void {
+    switch (command.kind) {
       case "append":
-        return this.#append(given.back, given.count);
+        return this.#append(command.back, command.count);
       case "hand-out":
-        return this.#handOut();
+        return this.#startWrite();
       case "written":
-        return this.#written();
+        return this.#completeWrite();
       case "commit":
-        this.model.committed = Math.min(this.lastIndex, this.model.committed + given.by);
+        this.model.committed = Math.min(this.lastIndex, this.model.committed + command.by);
         return this.log.commitTo(this.model.committed);
       case "apply":
         return this.#apply();
       case "compact":
-        return this.storage.compact(Math.min(this.log.applied, this.storage.lastIndex()) - given.keep);
+        return this.storage.compact(Math.min(this.log.applied, this.storage.lastIndex()) - command.keep);
       case "snapshot":
-        return this.#snapshot(given.ahead);
+        return this.#snapshot(command.ahead);
     }
   }
 
@@ -84,7 +84,7 @@ class Harness {
     this.model.entries = [...this.model.entries.slice(0, keep - this.model.base.index), ...entries];
   }
 
-  #handOut(): void {
+  #startWrite(): void {
     const entries = this.log.nextUnstableEntries();
     const snapshot = this.log.nextUnstableSnapshot();
     const last = this.log.hasUnstableEntries ? this.log.lastEntryId : undefined;
@@ -93,7 +93,7 @@ class Harness {
     expect(this.log.hasNextUnstableEntries).toBe(false);
   }
 
-  #written(): void {
+  #completeWrite(): void {
     const write = this.writes.shift();
     if (write === undefined) return;
     if (write.snapshot !== undefined) this.storage.applySnapshot(write.snapshot);
@@ -121,7 +121,7 @@ class Harness {
   }
 
   #snapshot(ahead: number): void {
-    const metadata = { index: this.lastIndex + ahead, term: ++this.term, confState: nobody };
+    const metadata = { index: this.lastIndex + ahead, term: ++this.term, confState: emptyConfState };
     this.log.restore({ data: undefined, metadata });
     this.model = { ...this.model, base: metadata, entries: [], committed: metadata.index };
   }
@@ -139,7 +139,7 @@ class Harness {
     expect(this.log.term(this.lastIndex + 1)).toBeUndefined();
     const visible = entries.filter(({ index }) => index >= firstIndex);
     for (const maxSize of [0, 10, 17, Infinity]) {
-      expect(this.log.slice(firstIndex, this.lastIndex + 1, maxSize)).toEqual(prefix(visible, maxSize));
+      expect(this.log.slice(firstIndex, this.lastIndex + 1, maxSize)).toEqual(limitBySize(visible, maxSize));
       expect(this.log.entriesFrom(this.lastIndex, maxSize) ?? []).toEqual(visible.slice(-1));
     }
     expect(this.log.slice(firstIndex - 1, firstIndex, Infinity)).toBeUndefined();
@@ -151,7 +151,7 @@ function emptyEntry(index: number, term: number): Entry {
 }
 
 /** The naive limit: as many entries as fit, at least one. */
-function prefix(entries: readonly Entry[], maxSize: number): readonly Entry[] {
+function limitBySize(entries: readonly Entry[], maxSize: number): readonly Entry[] {
   let size = 0;
   return entries.filter((entry, i) => (size += entrySize(entry)) <= maxSize || i === 0);
 }
@@ -159,10 +159,10 @@ function prefix(entries: readonly Entry[], maxSize: number): readonly Entry[] {
 describe("the log", () => {
   test("looks like one array while its entries are written late, replaced, compacted and restored", () => {
     fc.assert(
-      fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
+      fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
         const harness = new Harness();
-        for (const each of commands) {
-          harness.run(each);
+        for (const command of commands) {
+          harness.run(command);
           harness.check();
         }
       }),
@@ -173,14 +173,17 @@ describe("the log", () => {
   test("finds the last place where it may agree with another log", () => {
     const terms = fc
       .array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 10 })
-      .map((all) => all.toSorted((a, b) => a - b));
+      .map((entryTerms) => entryTerms.toSorted((a, b) => a - b));
     fc.assert(
-      fc.property(terms, fc.nat(10), fc.nat(6), (all, index, term) => {
+      fc.property(terms, fc.nat(10), fc.nat(6), (entryTerms, index, term) => {
         const log = new Log(new MemoryStorage(), Infinity);
-        log.append(all.map((each, i) => ({ type: 0, term: each, index: i + 1, data: undefined })));
-        const from = Math.min(index, all.length);
-        const naive = all.slice(0, from).findLastIndex((each) => each <= term) + 1;
-        expect(log.findConflictByTerm(from, term)).toEqual({ index: naive, term: naive === 0 ? 0 : all[naive - 1] });
+        log.append(entryTerms.map((entryTerm, i) => ({ type: 0, term: entryTerm, index: i + 1, data: undefined })));
+        const from = Math.min(index, entryTerms.length);
+        const expectedIndex = entryTerms.slice(0, from).findLastIndex((entryTerm) => entryTerm <= term) + 1;
+        expect(log.findConflictByTerm(from, term)).toEqual({
+          index: expectedIndex,
+          term: expectedIndex === 0 ? 0 : entryTerms[expectedIndex - 1],
+        });
       }),
     );
   });

@@ -7,19 +7,19 @@ import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
 /** A place between two indexes, as a part of the way. */
-const part = fc.double({ min: 0, max: 1, noNaN: true });
+const fraction = fc.double({ min: 0, max: 1, noNaN: true });
 const action = fc.record({
   kind: fc.constantFrom("append", "append", "replace", "pack", "pack", "compact", "snapshot", "read", "read"),
   count: fc.constantFrom(1, 3, 40, 700),
   bytes: fc.constantFrom(undefined, 0, 5, 300, 8192, 8193),
   type: fc.constantFrom(EntryType.Normal, EntryType.Normal, EntryType.ConfChange),
   maxSize: fc.constantFrom(0, 1000, 100_000, Infinity),
-  from: part,
-  to: part,
+  from: fraction,
+  to: fraction,
 });
 
-function between(low: number, high: number, at: number): number {
-  return low + Math.round((high - low) * at);
+function interpolate(low: number, high: number, ratio: number): number {
+  return low + Math.round((high - low) * ratio);
 }
 
 function isEqual({ type, term, index, data }: Entry, other: Entry): boolean {
@@ -27,8 +27,8 @@ function isEqual({ type, term, index, data }: Entry, other: Entry): boolean {
   return type === other.type && term === other.term && index === other.index && isSameData;
 }
 
-function areEqual(entries: readonly Entry[], wanted: readonly Entry[]): boolean {
-  return entries.length === wanted.length && entries.every((entry, at) => isEqual(entry, wanted[at]!));
+function areEqual(entries: readonly Entry[], expected: readonly Entry[]): boolean {
+  return entries.length === expected.length && entries.every((entry, position) => isEqual(entry, expected[position]!));
 }
 
 test("the log is the same however much of it is packed, and what was read stays as it was", () => {
@@ -42,22 +42,22 @@ test("the log is the same however much of it is packed, and what was read stays 
       for (const [term, { kind, count, bytes, type, maxSize, from, to }] of actions.entries()) {
         const last = model.length - 1;
         if (kind === "append" || kind === "replace") {
-          const first = (model.length = (kind === "append" ? last : between(applied, last, from)) + 1);
+          const first = (model.length = (kind === "append" ? last : interpolate(applied, last, from)) + 1);
           for (let index = first; index < first + count; index++) {
             model.push({ type, term, index, data: bytes === undefined ? bytes : new Uint8Array(bytes).fill(index) });
           }
           log.append(model.slice(first));
-        } else if (kind === "pack") log.pack((applied = between(applied, last, from)));
+        } else if (kind === "pack") log.pack((applied = interpolate(applied, last, from)));
         else if (kind === "compact") {
-          log.compact((base = between(base, last, from)));
+          log.compact((base = interpolate(base, last, from)));
           applied = Math.max(applied, base);
         } else if (kind === "snapshot") {
           model.push({ type, term, index: (base = applied = last + 1), data: undefined });
           log.applySnapshot({ data: undefined, metadata: { index: base, term, confState } });
         } else {
-          const lo = between(base, last, from) + 1;
-          const hi = between(lo, last + 1, to);
-          reads.push([log.entries(lo, hi, maxSize)!, limitEntries(model.slice(lo, hi), maxSize)]);
+          const low = interpolate(base, last, from) + 1;
+          const high = interpolate(low, last + 1, to);
+          reads.push([log.entries(low, high, maxSize)!, limitEntries(model.slice(low, high), maxSize)]);
         }
         expect([log.firstIndex(), log.lastIndex()]).toEqual([base + 1, model.length - 1]);
         expect([log.term(base - 1), log.term(model.length)]).toEqual([undefined, undefined]);
@@ -66,7 +66,7 @@ test("the log is the same however much of it is packed, and what was read stays 
           true,
         );
       }
-      expect(reads.findIndex(([entries, wanted]) => !areEqual(entries, wanted))).toBe(-1);
+      expect(reads.findIndex(([entries, expected]) => !areEqual(entries, expected))).toBe(-1);
     }),
   );
 });

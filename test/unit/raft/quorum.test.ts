@@ -32,10 +32,10 @@ function naiveCommitted(config: JointConfig, acked: ReadonlyMap<NodeId, number>)
 }
 
 /** The naive way: try every way in which the missing votes could turn out. */
-function naiveVote(config: JointConfig, given: ReadonlyMap<NodeId, boolean>): VoteResult {
-  const missing = [...jointVoters(config)].filter((id) => !given.has(id));
+function naiveVote(config: JointConfig, castVotes: ReadonlyMap<NodeId, boolean>): VoteResult {
+  const missing = [...jointVoters(config)].filter((id) => !castVotes.has(id));
   const outcomes = Array.from({ length: 2 ** missing.length }, (_, bits) => {
-    const granted = [...given].filter(([, isGranted]) => isGranted).map(([id]) => id);
+    const granted = [...castVotes].filter(([, isGranted]) => isGranted).map(([id]) => id);
     return isQuorum(config, new Set([...granted, ...missing.filter((_id, i) => (bits >> i) & 1)]));
   });
   if (outcomes.every(Boolean)) return "won";
@@ -54,8 +54,8 @@ describe("a majority", () => {
 
   test("decides a vote as soon as the missing answers cannot change it", () => {
     fc.assert(
-      fc.property(voters, votes, (incoming, given) => {
-        expect(majorityVoteResult(incoming, given)).toBe(naiveVote({ incoming, outgoing: new Set() }, given));
+      fc.property(voters, votes, (incoming, castVotes) => {
+        expect(majorityVoteResult(incoming, castVotes)).toBe(naiveVote({ incoming, outgoing: new Set() }, castVotes));
       }),
     );
   });
@@ -73,9 +73,9 @@ describe("a joint quorum", () => {
 
   test("decides a vote as soon as the missing answers cannot change it", () => {
     fc.assert(
-      fc.property(voters, voters, votes, (incoming, outgoing, given) => {
+      fc.property(voters, voters, votes, (incoming, outgoing, castVotes) => {
         const config = { incoming, outgoing };
-        expect(jointVoteResult(config, given)).toBe(naiveVote(config, given));
+        expect(jointVoteResult(config, castVotes)).toBe(naiveVote(config, castVotes));
       }),
     );
   });

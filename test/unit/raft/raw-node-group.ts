@@ -28,10 +28,10 @@ export class RawNodeGroup {
 
   constructor(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }, options: GroupOptions = {}) {
     this.#options = options;
-    const full = { learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false, ...confState };
-    for (const id of new Set([...full.voters, ...full.votersOutgoing, ...full.learners])) {
+    const fullConfState = { learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false, ...confState };
+    for (const id of new Set([...fullConfState.voters, ...fullConfState.votersOutgoing, ...fullConfState.learners])) {
       const storage = new MemoryStorage();
-      storage.applySnapshot({ data: undefined, metadata: { index: 1, term: 1, confState: full } });
+      storage.applySnapshot({ data: undefined, metadata: { index: 1, term: 1, confState: fullConfState } });
       storage.setHardState({ term: 1, vote: 0n, commit: 1 });
       this.storages.set(id, storage);
       this.restart(id);
@@ -63,7 +63,7 @@ export class RawNodeGroup {
     for (let isBusy = true; isBusy;) {
       isBusy = false;
       for (const [id, node] of this.nodes) {
-        for (; node.hasReady(); isBusy = true) this.#work(id, node);
+        for (; node.hasReady(); isBusy = true) this.#processReady(id, node);
       }
       const messages = this.#messages;
       this.#messages = [];
@@ -80,7 +80,7 @@ export class RawNodeGroup {
     for (let i = 0; i < times; i++) this.node(id).tick();
   }
 
-  #work(id: NodeId, node: RawNode): void {
+  #processReady(id: NodeId, node: RawNode): void {
     const ready = node.ready();
     const storage = this.storages.get(id)!;
     if (ready.hardState !== undefined) storage.setHardState(ready.hardState);

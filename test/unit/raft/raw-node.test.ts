@@ -8,11 +8,11 @@ import { RawNode } from "../../../server/raft/raw-node.ts";
 import { sortedIds } from "../../../server/raft/sorted-ids.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
-const three = { voters: [1n, 2n, 3n] };
+const threeVoters = { voters: [1n, 2n, 3n] };
 
 describe("after a standstill of its process", () => {
   test("a follower has time to hear its leader before it stands for election", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     const follower = group.node(2n);
     // The longest that an election may take to be due, less one tick.
@@ -25,7 +25,7 @@ describe("after a standstill of its process", () => {
   });
 
   test("a leader has time to hear its followers before it steps down", () => {
-    const group = new RawNodeGroup(three, { checkQuorum: true });
+    const group = new RawNodeGroup(threeVoters, { checkQuorum: true });
     const leader = group.elect(1n);
     // The first check is passed by what it heard when it was elected; the next one would not be.
     group.tick(1n, 19);
@@ -41,7 +41,7 @@ test.each([
   ["voter", 2n],
   ["learner", 4n],
 ])("a %s gives back the counter in a heartbeat of etcd 3.7 as it came, and no context for none", (_, id) => {
-  const group = new RawNodeGroup({ ...three, learners: [4n] });
+  const group = new RawNodeGroup({ ...threeVoters, learners: [4n] });
   const { term } = group.elect(1n).basicStatus();
   const counter = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
   const heartbeat = { type: MessageType.Heartbeat, from: 1n, to: id, term };
@@ -59,7 +59,7 @@ test.each([
 });
 
 test("a follower whose log is an older copy says so when its leader counts on what is missing", () => {
-  const group = new RawNodeGroup(three);
+  const group = new RawNodeGroup(threeVoters);
   const { term } = group.elect(1n).basicStatus();
   const heartbeat = makeMessage({ type: MessageType.Heartbeat, from: 1n, to: 2n, term, commit: 40 });
   expect(() => {
@@ -68,23 +68,23 @@ test("a follower whose log is an older copy says so when its leader counts on wh
 });
 
 test("a follower says so when its leader has another entry where it has a committed one", () => {
-  const group = new RawNodeGroup(three);
+  const group = new RawNodeGroup(threeVoters);
   const leader = group.elect(1n);
   leader.propose([bytes("acknowledged")]);
   group.settle();
   const { term, commit } = group.node(2n).basicStatus();
   const entry = { type: EntryType.Normal, term: term + 1, index: commit, data: bytes("another") };
   const append = { type: MessageType.App, from: 3n, to: 2n, term: term + 1 };
-  const onTop = makeMessage({ ...append, index: commit, logTerm: term + 1 });
-  const fromBefore = makeMessage({ ...append, index: commit - 1, logTerm: term, entries: [entry] });
-  for (const message of [onTop, fromBefore]) {
+  const appendAfterConflict = makeMessage({ ...append, index: commit, logTerm: term + 1 });
+  const appendWithConflict = makeMessage({ ...append, index: commit - 1, logTerm: term, entries: [entry] });
+  for (const message of [appendAfterConflict, appendWithConflict]) {
     expect(() => group.node(2n).step(message)).toThrow(/the other members have lost acknowledged writes/);
   }
 });
 
 describe("proposals", () => {
   test("of one call travel as one message to each follower and are applied by all in order", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.sent.length = 0;
     expect(leader.propose(["a", "b", "c"].map(bytes))).toBe("accepted");
@@ -95,23 +95,23 @@ describe("proposals", () => {
       [3n, 3],
     ]);
     expect(appends[0]!.entries).toBe(appends[1]!.entries); // one array for all, so that it can be encoded once
-    for (const id of three.voters) expect(group.applied.get(id)).toEqual(["a", "b", "c"]);
+    for (const id of threeVoters.voters) expect(group.applied.get(id)).toEqual(["a", "b", "c"]);
   });
 
   test("are forwarded by a follower, unless forwarding is off", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     expect(group.node(2n).propose([bytes("x"), bytes("y")])).toBe("accepted");
     group.settle();
     expect(group.applied.get(3n)).toEqual(["x", "y"]);
 
-    const strict = new RawNodeGroup(three, { disableProposalForwarding: true });
-    strict.elect(1n);
-    expect(strict.node(2n).propose([bytes("x")])).toBe("dropped");
+    const withoutForwarding = new RawNodeGroup(threeVoters, { disableProposalForwarding: true });
+    withoutForwarding.elect(1n);
+    expect(withoutForwarding.node(2n).propose([bytes("x")])).toBe("dropped");
   });
 
   test("are dropped without a leader and beyond the limit of uncommitted bytes", () => {
-    const group = new RawNodeGroup(three, { maxUncommittedEntriesSize: 10 });
+    const group = new RawNodeGroup(threeVoters, { maxUncommittedEntriesSize: 10 });
     expect(group.node(1n).propose([bytes("x")])).toBe("dropped");
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
@@ -134,7 +134,7 @@ describe("proposals", () => {
 
 describe("linearizable reads", () => {
   test("are confirmed by a quorum, at the leader and through a follower", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     leader.propose([bytes("x")]);
     group.settle();
@@ -147,7 +147,7 @@ describe("linearizable reads", () => {
   });
 
   test("are not confirmed without a quorum; a later heartbeat confirms all that wait", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
     leader.readIndex(bytes("one"));
@@ -161,7 +161,7 @@ describe("linearizable reads", () => {
   });
 
   test.each([
-    ["one of three voters", three, false],
+    ["one of three voters", threeVoters, false],
     ["one of five voters", { voters: [1n, 2n, 3n, 4n, 5n] }, true],
     ["a learner", { voters: [1n, 3n, 4n], learners: [2n] }, true],
     ["a voter of one half of a joint configuration", { voters: [1n, 2n, 3n], votersOutgoing: [1n, 3n, 4n] }, true],
@@ -176,7 +176,7 @@ describe("linearizable reads", () => {
   });
 
   test("are not confirmed by a deposed leader that a late request reaches", () => {
-    const group = new RawNodeGroup(three, { checkQuorum: false });
+    const group = new RawNodeGroup(threeVoters, { checkQuorum: false });
     const deposed = group.elect(1n);
     group.cutOff.add(1n);
     group.elect(3n).propose([bytes("x")]);
@@ -191,7 +191,7 @@ describe("linearizable reads", () => {
   });
 
   test("are each answered when a member asks twice with one id, as older etcds do", () => {
-    const group = new RawNodeGroup({ ...three, learners: [4n] });
+    const group = new RawNodeGroup({ ...threeVoters, learners: [4n] });
     group.elect(1n);
     group.sent.length = 0;
     group.node(4n).readIndex(bytes("same"));
@@ -206,18 +206,18 @@ describe("linearizable reads", () => {
   });
 
   test("are not confirmed by a late answer to the heartbeat for an id that has come again", () => {
-    const group = new RawNodeGroup({ ...three, learners: [4n] }, { checkQuorum: false });
+    const group = new RawNodeGroup({ ...threeVoters, learners: [4n] }, { checkQuorum: false });
     const deposed = group.elect(1n);
     group.node(4n).readIndex(bytes("again"));
     group.settle();
     const request = group.sent.find(({ type }) => type === MessageType.ReadIndex)!;
-    const answer = group.sent.findLast(({ type, from }) => type === MessageType.HeartbeatResp && from === 3n)!;
+    const response = group.sent.findLast(({ type, from }) => type === MessageType.HeartbeatResp && from === 3n)!;
     group.cutOff.add(1n);
     group.elect(3n).propose([bytes("x")]);
     group.settle();
     deposed.readIndex(bytes("stale"));
     deposed.step(request);
-    deposed.step(answer);
+    deposed.step(response);
     group.settle();
     expect(group.readStates.get(1n)).toEqual([]);
   });
@@ -225,7 +225,7 @@ describe("linearizable reads", () => {
   test.each([["0200000000000000"], ["0100000000000001"], ["01"], ["010000000000000000"]])(
     "are not confirmed by the context %s, which no heartbeat had",
     (hex) => {
-      const group = new RawNodeGroup(three);
+      const group = new RawNodeGroup(threeVoters);
       const leader = group.elect(1n);
       group.cutOff.add(2n).add(3n);
       leader.readIndex(bytes("x"));
@@ -253,7 +253,7 @@ describe("linearizable reads", () => {
   });
 
   test("need no messages with a lease", () => {
-    const group = new RawNodeGroup(three, { readOnly: "lease-based" });
+    const group = new RawNodeGroup(threeVoters, { readOnly: "lease-based" });
     const leader = group.elect(1n);
     group.sent.length = 0;
     leader.readIndex(bytes("x"));
@@ -265,7 +265,7 @@ describe("linearizable reads", () => {
 
 describe("leadership", () => {
   test("is made known before a tick to a member that has started again, by the leader alone", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     group.restart(2n);
     group.sent.length = 0;
@@ -277,7 +277,7 @@ describe("leadership", () => {
   });
 
   test("is handed over to a follower that has everything", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     group.elect(1n).transferLeader(3n);
     expect(group.node(1n).basicStatus().leadTransferee).toBe(3n);
     expect(group.node(1n).propose([bytes("x")])).toBe("dropped");
@@ -286,7 +286,7 @@ describe("leadership", () => {
   });
 
   test("is handed over to one that did not hear of it, or could not stand then, with the next heartbeat", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(3n);
     leader.transferLeader(3n);
@@ -299,7 +299,7 @@ describe("leadership", () => {
   });
 
   test("stays where it is when the transfer takes longer than an election timeout", () => {
-    const group = new RawNodeGroup(three, { checkQuorum: false });
+    const group = new RawNodeGroup(threeVoters, { checkQuorum: false });
     const leader = group.elect(1n);
     group.cutOff.add(3n);
     leader.transferLeader(3n);
@@ -310,7 +310,7 @@ describe("leadership", () => {
   });
 
   test("ends when no quorum is heard of", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
     group.tick(1n, 20);
@@ -318,7 +318,7 @@ describe("leadership", () => {
   });
 
   test("is not disturbed by a member that comes back with pre-vote", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const { term } = group.elect(1n).basicStatus();
     group.cutOff.add(3n);
     group.tick(3n, 100);
@@ -352,7 +352,7 @@ describe("membership", () => {
   });
 
   test("takes one change at a time: another one becomes an empty entry", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     for (const nodeId of [4n, 5n]) {
       leader.proposeConfChange({ id: 0n, type: ConfChangeType.AddLearnerNode, nodeId, context: undefined });
@@ -362,7 +362,7 @@ describe("membership", () => {
   });
 
   test("is the snapshot's once one is received, although changes from before it are still being applied", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const node = group.node(3n);
     const state = { voters: [1n, 3n, 5n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
     const snapshot = { data: undefined, metadata: { index: 9, term: 1, confState: state } };
@@ -409,17 +409,17 @@ describe("membership", () => {
 
 describe("messages", () => {
   test("of local kinds are not taken from other members, responses not from strangers", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const node = group.elect(1n);
     expect(node.step(makeMessage({ type: MessageType.Hup, to: 1n, from: 2n }))).toBe("local-message");
     expect(node.step(makeMessage({ type: MessageType.StorageAppendResp, to: 1n, from: 2n }))).toBe("local-message");
     expect(node.step(makeMessage({ type: MessageType.AppResp, to: 1n, from: 9n, term: 1 }))).toBe("unknown-peer");
-    const done = makeMessage({ type: MessageType.StorageAppendResp, to: 1n, from: LOCAL_APPEND_TARGET });
-    expect(node.step(done)).toBe("accepted");
+    const appendResponse = makeMessage({ type: MessageType.StorageAppendResp, to: 1n, from: LOCAL_APPEND_TARGET });
+    expect(node.step(appendResponse)).toBe("accepted");
   });
 
   test("to a follower that is unreachable turn into probes", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     leader.reportUnreachable(2n);
     expect(leader.status().progress.get(2n)?.state).toBe("probe");
@@ -429,7 +429,7 @@ describe("messages", () => {
   });
 
   test("carry a snapshot to a follower whose entries are compacted", () => {
-    const group = new RawNodeGroup(three);
+    const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(3n);
     leader.propose([bytes("x")]);
@@ -453,7 +453,7 @@ test.each([
   ["the leader itself has sent before it was elected again", 1n, 6, [1n, 6]],
 ])(
   "a snapshot from before an election is taken for the present leader: one that %s",
-  (_what, from, index, answered) => {
+  (_label, from, index, expectedResponse) => {
     const group = new RawNodeGroup({ voters: [1n, 2n, 3n] });
     const follower = group.node(3n);
     const append = { type: MessageType.App, to: 3n, from: 1n, term: 4, index: 1, logTerm: 1, commit: 5 };
@@ -462,9 +462,11 @@ test.each([
     const { confState } = group.storages.get(3n)!.initialState();
     const snapshot = { data: undefined, metadata: { index, term: 2, confState } };
     const message = makeMessage({ type: MessageType.Snap, to: 3n, from, term: 3, snapshot });
-    expect(follower.canAcceptSnapshot(message)).toBe(answered !== undefined);
+    expect(follower.canAcceptSnapshot(message)).toBe(expectedResponse !== undefined);
     follower.step(message);
     const { messages } = follower.ready();
-    expect(messages.map((answer) => [answer.to, answer.index])).toEqual(answered === undefined ? [] : [answered]);
+    expect(messages.map((response) => [response.to, response.index])).toEqual(
+      expectedResponse === undefined ? [] : [expectedResponse],
+    );
   },
 );

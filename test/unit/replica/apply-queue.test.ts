@@ -20,16 +20,16 @@ const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext
 
 /** Time passes with every look at it, and the next turn of the event loop comes when the test says so. */
 class SlowClock extends ManualClock {
-  msPerLook = 0;
-  readonly turns: (() => void)[] = [];
+  msPerRead = 0;
+  readonly pendingIterations: (() => void)[] = [];
 
   override monotonicMs(): number {
-    this.nowMs += this.msPerLook;
+    this.nowMs += this.msPerRead;
     return this.nowMs;
   }
 
   override nextIteration(run: () => void): void {
-    this.turns.push(run);
+    this.pendingIterations.push(run);
   }
 }
 
@@ -59,11 +59,11 @@ describe("the apply queue", () => {
   let source: TestMachine;
   let applied: AppliedIndex;
   let settled: [bigint, Outcome][];
-  let happened: string[];
+  let events: string[];
   let failures: unknown[];
   let flusher: { isOverfull: boolean; flush: () => Promise<void>; onApplied: () => void };
   let fetching: PromiseWithResolvers<undefined> | undefined;
-  let judged: PromiseWithResolvers<undefined> | undefined;
+  let failureCheck: PromiseWithResolvers<undefined> | undefined;
   let queue: ApplyQueue;
 
   beforeEach(() => {
@@ -76,13 +76,13 @@ describe("the apply queue", () => {
     source = machine;
     applied = new AppliedIndex(machine.machine.consistentIndex);
     settled = [];
-    happened = [];
+    events = [];
     fetching = undefined;
-    judged = undefined;
+    failureCheck = undefined;
     flusher = {
       isOverfull: false,
       flush: async () => {
-        happened.push("flushed");
+        events.push("flushed");
         flusher.isOverfull = false;
       },
       onApplied: () => undefined,
@@ -97,21 +97,21 @@ describe("the apply queue", () => {
       } as unknown as Proposals<Outcome>,
       reader: {
         fetch: async (revisions: Parameters<StoreReader["fetch"]>[0]) => {
-          happened.push(`fetch ${String(revisions.length)}`);
+          events.push(`fetch ${String(revisions.length)}`);
           await fetching?.promise;
           return revisions.map((revision) => machine.fetch(revision));
         },
       } as unknown as StoreReader,
       flusher: flusher as unknown as StoreFlusher,
       onConfOutcome: (outcome, change) => {
-        happened.push(`conf change at ${String(outcome.index)}, revision ${String(revision())}`);
+        events.push(`conf change at ${String(outcome.index)}, revision ${String(revision())}`);
         expect(change).toMatchObject({ nodeId: 2n });
       },
-      onFacts: (facts) => happened.push(...facts.map((fact) => fact.kind)),
-      onBatchApplied: () => happened.push("batch"),
+      onFacts: (facts) => events.push(...facts.map((fact) => fact.kind)),
+      onBatchApplied: () => events.push("batch"),
       onEntryFailed: async (index, cause) => {
-        happened.push(`failed at ${String(index)}: ${(cause as Error).message}`);
-        await judged?.promise;
+        events.push(`failed at ${String(index)}: ${(cause as Error).message}`);
+        await failureCheck?.promise;
       },
       onFailure: (error) => failures.push(error),
     });
@@ -120,11 +120,11 @@ describe("the apply queue", () => {
   const revision = (): number => source.machine.mvcc.currentRevision;
 
   test("applies what memory is enough for at once, and tells who waits and who asked for the batch", () => {
-    queue.push({ entries: [entry(1), put(2, "a"), put(3, "b", 7n)], done: () => happened.push("done") });
+    queue.push({ entries: [entry(1), put(2, "a"), put(3, "b", 7n)], done: () => events.push("done") });
     expect(revision()).toBe(3);
     expect(applied.value).toBe(3);
     expect(settled.map(([id, outcome]) => [id, outcome.index])).toEqual([[7n, 3]]);
-    expect(happened).toEqual(["done", "batch"]);
+    expect(events).toEqual(["done", "batch"]);
   });
 
   test("fetches a value that a compare needs before anything later is applied", async () => {
@@ -139,7 +139,7 @@ describe("the apply queue", () => {
     queue.push({ entries: [entry(2, { header: { ID: 7n }, txn: { compare: [compare], success } })], done: () => {} });
     queue.push({ entries: [put(3, "later")], done: () => {} });
     await settle();
-    expect(happened).toEqual(["fetch 1"]);
+    expect(events).toEqual(["fetch 1"]);
     expect([revision(), applied.value]).toEqual([2, 1]);
     fetching.resolve(undefined);
     await settle();
@@ -161,22 +161,22 @@ describe("the apply queue", () => {
       return entry(5 + at, { header: { ID: 7n }, txn: { compare, success } });
     });
     queue.push({ entries: swaps, done: () => {} });
-    expect(happened).toEqual(["fetch 1", "fetch 4"]);
+    expect(events).toEqual(["fetch 1", "fetch 4"]);
     fetching.resolve(undefined);
     await settle();
-    expect(happened).toEqual(["fetch 1", "fetch 4", "batch"]);
+    expect(events).toEqual(["fetch 1", "fetch 4", "batch"]);
     expect(settled.map(([, { changes }]) => changes.length)).toEqual([1, 1, 1, 1, 0]);
   });
 
   test("waits at an entry that cannot be worked out, and passes it over once that is agreed on", async () => {
-    judged = Promise.withResolvers();
+    failureCheck = Promise.withResolvers();
     const broken: Entry = { ...entry(2), data: Uint8Array.of(0xff) };
-    queue.push({ entries: [put(1, "a"), broken, put(3, "c")], done: () => happened.push("done") });
+    queue.push({ entries: [put(1, "a"), broken, put(3, "c")], done: () => events.push("done") });
     await settle();
-    expect(happened).toHaveLength(1);
-    expect(happened[0]).toContain("failed at 2: ");
+    expect(events).toHaveLength(1);
+    expect(events[0]).toContain("failed at 2: ");
     expect([revision(), applied.value, source.machine.consistentIndex]).toEqual([2, 1, 1]);
-    judged.resolve(undefined);
+    failureCheck.resolve(undefined);
     await settle();
     expect([revision(), applied.value]).toEqual([3, 3]);
     expect(source.machine.failedEntries.list).toEqual([2]);
@@ -185,10 +185,10 @@ describe("the apply queue", () => {
   });
 
   test("can be stopped while it waits there: the entry is there for the next start", async () => {
-    judged = Promise.withResolvers();
+    failureCheck = Promise.withResolvers();
     queue.push({ entries: [{ ...entry(1), data: Uint8Array.of(0xff) }], done: () => {} });
     const idle = queue.pauseWhenIdle();
-    judged.reject(new DomainError("stopped"));
+    failureCheck.reject(new DomainError("stopped"));
     await idle;
     expect([source.machine.consistentIndex, failures]).toEqual([0, []]);
   });
@@ -204,7 +204,7 @@ describe("the apply queue", () => {
     start(restartedWithAPut());
     applied = new AppliedIndex(0);
     const { machine } = source;
-    const ahead = new ApplyQueue({
+    const secondQueue = new ApplyQueue({
       clock,
       applied,
       replica: { machine, store: new MemoryStore(), storeFolder: "", confState },
@@ -217,7 +217,7 @@ describe("the apply queue", () => {
       onEntryFailed: () => Promise.resolve(),
       onFailure: (error) => failures.push(error),
     });
-    ahead.push({ entries: [put(1, "again"), put(2, "new")], done: () => {} });
+    secondQueue.push({ entries: [put(1, "again"), put(2, "new")], done: () => {} });
     expect(revision()).toBe(3);
     expect(applied.value).toBe(2);
   });
@@ -235,31 +235,35 @@ describe("the apply queue", () => {
     const conf: Entry = { type: EntryType.ConfChange, term: 2, index: 1, data: encodeConfChange(change) };
     queue.push({ entries: [conf, put(2, "after")], done: () => {} });
     queue.push({ entries: [conf], done: () => {} });
-    expect(happened).toEqual(["conf change at 1, revision 1", "batch", "batch"]);
+    expect(events).toEqual(["conf change at 1, revision 1", "batch", "batch"]);
     expect(revision()).toBe(2);
   });
 
   test("gives the event loop back in a long batch, and goes on where it was", async () => {
-    clock.msPerLook = 5;
+    clock.msPerRead = 5;
     const entries = Array.from({ length: 40 }, (_, i) => put(i + 1, String(i)));
-    queue.push({ entries, done: () => happened.push("done") });
-    const seen = [applied.value];
-    for (let turn = clock.turns.shift(); turn; turn = clock.turns.shift()) {
-      turn();
+    queue.push({ entries, done: () => events.push("done") });
+    const appliedIndexes = [applied.value];
+    for (
+      let runIteration = clock.pendingIterations.shift();
+      runIteration;
+      runIteration = clock.pendingIterations.shift()
+    ) {
+      runIteration();
       await settle();
-      seen.push(applied.value);
+      appliedIndexes.push(applied.value);
     }
-    expect(seen).toEqual([16, 32, 40]);
-    expect(happened).toEqual(["done", "batch"]);
+    expect(appliedIndexes).toEqual([16, 32, 40]);
+    expect(events).toEqual(["done", "batch"]);
   });
 
   test("waits for the store when too much is not written yet", async () => {
     flusher.isOverfull = true;
     const entries = Array.from({ length: 20 }, (_, i) => put(i + 1, String(i)));
-    queue.push({ entries, done: () => happened.push("done") });
+    queue.push({ entries, done: () => events.push("done") });
     expect(applied.value).toBe(1);
     await settle();
-    expect(happened).toEqual(["flushed", "done", "batch"]);
+    expect(events).toEqual(["flushed", "done", "batch"]);
   });
 
   test("applies nothing from the pause until it resumes, and what came before the pause", async () => {
@@ -270,7 +274,7 @@ describe("the apply queue", () => {
         { key: bytes("k"), target: CompareTarget.VALUE, targetUnion: { case: "value" as const, value: bytes("") } },
       ],
     };
-    queue.push({ entries: [entry(2, { txn })], done: () => happened.push("first") });
+    queue.push({ entries: [entry(2, { txn })], done: () => events.push("first") });
     let isPaused = false;
     const paused = queue.pauseWhenIdle().then(() => {
       isPaused = true;
@@ -279,7 +283,7 @@ describe("the apply queue", () => {
     expect(isPaused).toBe(false);
     fetching.resolve(undefined);
     await paused;
-    expect(happened).toEqual(["fetch 1", "first", "batch"]);
+    expect(events).toEqual(["fetch 1", "first", "batch"]);
     queue.push({ entries: [put(3, "later")], done: () => {} });
     await settle();
     expect(applied.value).toBe(2);
@@ -288,13 +292,13 @@ describe("the apply queue", () => {
   });
 
   test("an entry that only this member cannot read ends it: nothing after it is applied", async () => {
-    judged = Promise.withResolvers();
-    judged.reject(new Error("the others have applied it"));
+    failureCheck = Promise.withResolvers();
+    failureCheck.reject(new Error("the others have applied it"));
     const broken: Entry = { type: EntryType.Normal, term: 2, index: 1, data: Uint8Array.of(0xff) };
-    queue.push({ entries: [broken, put(2, "after")], done: () => happened.push("done") });
+    queue.push({ entries: [broken, put(2, "after")], done: () => events.push("done") });
     await settle();
     expect(failures).toMatchObject([{ message: "the others have applied it" }]);
     expect([revision(), applied.value, source.machine.consistentIndex]).toEqual([1, 0, 0]);
-    expect(happened).not.toContain("done");
+    expect(events).not.toContain("done");
   });
 });

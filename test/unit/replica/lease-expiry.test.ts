@@ -25,13 +25,13 @@ interface Setup {
   readonly proposed: Command[];
   /** On whose behalf. */
   readonly callers: (Caller | undefined)[];
-  readonly keeper: LeaseExpiry;
+  readonly expiry: LeaseExpiry;
 }
 
-function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseExpiryOptions> = {}): Setup {
+function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOptions> = {}): Setup {
   const clock = new ManualClock();
   const machine = new TestMachine();
-  const { leadership = new Leadership() } = more;
+  const { leadership = new Leadership() } = overrides;
   const proposed: Command[] = [];
   const callers: (Caller | undefined)[] = [];
   const member = { id: OTHER, peerUrls: ["http://other:2380"] };
@@ -41,7 +41,7 @@ function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseExpiryOptions>
       membership: { member: (id: bigint) => (id === OTHER ? member : undefined) },
     }),
   };
-  const keeper = new LeaseExpiry({
+  const expiry = new LeaseExpiry({
     replica: replica as never,
     leadership,
     clock,
@@ -57,12 +57,12 @@ function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseExpiryOptions>
       proposed.push(command);
       callers.push(caller);
     },
-    ...more,
+    ...overrides,
   });
-  return { clock, machine, leadership, proposed, callers, keeper };
+  return { clock, machine, leadership, proposed, callers, expiry };
 }
 
-function lead({ leadership, clock }: Setup, leader = SELF): void {
+function setLeader({ leadership, clock }: Setup, leader = SELF): void {
   leadership.update(leader, leader === SELF, clock.nowMs);
 }
 
@@ -74,7 +74,7 @@ function settle(): Promise<void> {
 test("the leader revokes what has expired, and nothing before", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup);
+  setLeader(setup);
   // A new leader gives every lease its full time again, and an election on top.
   setup.clock.advance(10_500);
   expect(setup.proposed).toEqual([]);
@@ -86,7 +86,7 @@ test("with auth on, leases expire on behalf of root", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setup.machine.apply({ leaseGrant: { ID: 8n, TTL: 20n } });
-  lead(setup);
+  setLeader(setup);
   setup.clock.advance(11_500);
   setup.machine.apply({ authUserAdd: { name: "root" } });
   setup.machine.apply({ authUserGrantRole: { user: "root", role: "root" } });
@@ -99,51 +99,51 @@ test("with auth on, leases expire on behalf of root", () => {
 
 test("nobody is told of a lease's keys while a large deletion has taken only some", async () => {
   const setup = setUp();
-  const { machine, keeper, clock } = setup;
+  const { machine, expiry, clock } = setup;
   machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   for (let i = 0; i < 3000; i++) machine.put(`k${String(i)}`, "", 7n);
-  lead(setup);
+  setLeader(setup);
   const finish = machine.applyHalf({ deleteRange: { key: Buffer.from("k"), rangeEnd: Buffer.from("l") } });
-  const told = keeper.timeToLiveAsLeader(7n, true);
-  for (let turn = 0; turn < 20; turn++) {
+  const timeToLive = expiry.timeToLiveAsLeader(7n, true);
+  for (let iteration = 0; iteration < 20; iteration++) {
     await settle();
-    if (turn === 10) finish();
+    if (iteration === 10) finish();
     clock.advance(1);
   }
-  expect((await told).keys).toHaveLength(0);
+  expect((await timeToLive).keys).toHaveLength(0);
 });
 
 test("a follower revokes nothing", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup, OTHER);
+  setLeader(setup, OTHER);
   setup.clock.advance(60_000);
   expect(setup.proposed).toEqual([]);
 });
 
 test("a follower asks the leader to renew", async () => {
-  const asked: unknown[] = [];
+  const requests: unknown[] = [];
   const setup = setUp({
     renewLease: async (urls, id) => {
-      asked.push([urls, id]);
+      requests.push([urls, id]);
       return 42;
     },
   });
-  lead(setup, OTHER);
-  expect(await setup.keeper.renew(7n, INTERNAL_CONTEXT)).toBe(42);
-  expect(asked).toEqual([[["http://other:2380"], 7n]]);
+  setLeader(setup, OTHER);
+  expect(await setup.expiry.renew(7n, INTERNAL_CONTEXT)).toBe(42);
+  expect(requests).toEqual([[["http://other:2380"], 7n]]);
 });
 
 test("a renewal that is cancelled on its way to the leader ends in the words of etcd 3.7", async () => {
-  const asker = { ...INTERNAL_CONTEXT, isCancelled: false };
+  const context = { ...INTERNAL_CONTEXT, isCancelled: false };
   const setup = setUp({
     renewLease: async () => {
-      asker.isCancelled = true;
+      context.isCancelled = true;
       throw new PeerCallError("connection refused");
     },
   });
-  lead(setup, OTHER);
-  const status = await setup.keeper.renew(7n, asker).catch(statusOf);
+  setLeader(setup, OTHER);
+  const status = await setup.expiry.renew(7n, context).catch(statusOf);
   expect(status).toEqual({ code: Code.CANCELED, message: "etcdserver: request canceled" });
 });
 
@@ -155,8 +155,8 @@ test("a leader that cannot be reached is asked again until the request times out
       throw new PeerCallError("connection refused");
     },
   });
-  lead(setup, OTHER);
-  const renewal = setup.keeper.renew(7n, INTERNAL_CONTEXT);
+  setLeader(setup, OTHER);
+  const renewal = setup.expiry.renew(7n, INTERNAL_CONTEXT);
   const outcome = expect(renewal).rejects.toMatchObject({ fault: "timeout" });
   for (let passedMs = 0; passedMs <= 5000; passedMs += 50) {
     await settle();
@@ -169,10 +169,10 @@ test("a leader that cannot be reached is asked again until the request times out
 test("a leader that does not answer is left for the next one", async () => {
   const setup = setUp({ renewLease: () => new Promise(() => undefined) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup, OTHER);
-  const renewal = setup.keeper.renew(7n, INTERNAL_CONTEXT);
+  setLeader(setup, OTHER);
+  const renewal = setup.expiry.renew(7n, INTERNAL_CONTEXT);
   await settle();
-  lead(setup);
+  setLeader(setup);
   await settle();
   setup.clock.advance(50);
   expect(await renewal).toBe(10);
@@ -184,8 +184,8 @@ test("a lease that the leader does not know is not asked for twice", async () =>
       throw new DomainError("lease-not-found");
     },
   });
-  lead(setup, OTHER);
-  await expect(setup.keeper.renew(7n, INTERNAL_CONTEXT)).rejects.toMatchObject({ fault: "lease-not-found" });
+  setLeader(setup, OTHER);
+  await expect(setup.expiry.renew(7n, INTERNAL_CONTEXT)).rejects.toMatchObject({ fault: "lease-not-found" });
 });
 
 test("a bug here is not mistaken for a leader that cannot be reached", async () => {
@@ -201,8 +201,8 @@ test("a bug here is not mistaken for a leader that cannot be reached", async () 
   );
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 1000n } });
   setup.machine.apply({ leaseCheckpoint: { checkpoints: [{ ID: 7n, remainingTTL: 500n }] } });
-  lead(setup);
-  await expect(setup.keeper.renew(7n, INTERNAL_CONTEXT)).rejects.toBe(bug);
+  setLeader(setup);
+  await expect(setup.expiry.renew(7n, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
 test("a bug in asking the leader ends the request too", async () => {
@@ -212,27 +212,27 @@ test("a bug in asking the leader ends the request too", async () => {
       throw bug;
     },
   });
-  lead(setup, OTHER);
-  await expect(setup.keeper.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
+  setLeader(setup, OTHER);
+  await expect(setup.expiry.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
 /** Whether the cluster has confirmed a leader. */
-function confirmation(): { isCurrent: boolean; readonly check: () => void } {
+function fakePauseDetector(): { isCurrent: boolean; readonly check: () => void } {
   return { isCurrent: true, check: () => undefined };
 }
 
 test("a leader that has not heard from the cluster revokes nothing, and what it could not hear does not count", () => {
-  const pauseDetector = confirmation();
+  const pauseDetector = fakePauseDetector();
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup);
+  setLeader(setup);
   setup.clock.advance(5000);
-  const stoodSinceMs = setup.clock.nowMs;
+  const pauseStartMs = setup.clock.nowMs;
   pauseDetector.isCurrent = false;
   setup.clock.advance(20_000);
   expect(setup.proposed).toEqual([]);
   pauseDetector.isCurrent = true;
-  setup.keeper.postpone(stoodSinceMs);
+  setup.expiry.postpone(pauseStartMs);
   setup.clock.advance(5000);
   expect(setup.proposed).toEqual([]);
   setup.clock.advance(1500);
@@ -240,74 +240,79 @@ test("a leader that has not heard from the cluster revokes nothing, and what it 
 });
 
 test("a revoke is for the leader that decided it: another one has given the lease its time anew", () => {
-  const askers: RequestContext[] = [];
-  const setup = setUp({}, { propose: async (_command, _caller, asker) => void askers.push(asker ?? INTERNAL_CONTEXT) });
+  const contexts: RequestContext[] = [];
+  const setup = setUp(
+    {},
+    { propose: async (_command, _caller, context) => void contexts.push(context ?? INTERNAL_CONTEXT) },
+  );
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup);
+  setLeader(setup);
   setup.clock.advance(11_500);
-  expect(askers.map(({ isCancelled }) => isCancelled)).toEqual([false]);
-  lead(setup, OTHER);
-  expect(askers.map(({ isCancelled }) => isCancelled)).toEqual([true]);
+  expect(contexts.map(({ isCancelled }) => isCancelled)).toEqual([false]);
+  setLeader(setup, OTHER);
+  expect(contexts.map(({ isCancelled }) => isCancelled)).toEqual([true]);
 });
 
 test("a leader answers for a lease when it has applied what is committed: the grant may be the last of it", async () => {
   const applied = new AppliedIndex(4);
   const setup = setUp({}, { applied, committed: () => 5 });
-  lead(setup);
-  const answer = setup.keeper.timeToLiveAsLeader(7n, false);
+  setLeader(setup);
+  const response = setup.expiry.timeToLiveAsLeader(7n, false);
   await settle();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   applied.advanceTo(5);
-  expect(await answer).toMatchObject({ grantedTtl: 10 });
+  expect(await response).toMatchObject({ grantedTtl: 10 });
 });
 
 test("a leader that is cut off does not say that there is no such lease: another one may lead by now, and have granted it", async () => {
-  const heard = Promise.withResolvers<undefined>();
-  const setup = setUp({}, { catchUp: () => heard.promise });
-  lead(setup);
-  const questions = [setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT), setup.keeper.timeToLiveAsLeader(7n, false)];
-  const outcomes = Promise.all(questions.map((question) => expect(question).rejects.toThrow("not-primary-lessor")));
+  const caughtUp = Promise.withResolvers<undefined>();
+  const setup = setUp({}, { catchUp: () => caughtUp.promise });
+  setLeader(setup);
+  const requests = [setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT), setup.expiry.timeToLiveAsLeader(7n, false)];
+  const outcomes = Promise.all(requests.map((request) => expect(request).rejects.toThrow("not-primary-lessor")));
   await settle();
-  lead(setup, OTHER);
+  setLeader(setup, OTHER);
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  heard.resolve(undefined);
+  caughtUp.resolve(undefined);
   await outcomes;
 });
 
 test("a leader that does not get on with applying says so", async () => {
   const setup = setUp({}, { committed: () => 5 });
-  lead(setup);
-  const outcome = expect(setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
+  setLeader(setup);
+  const outcome = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
   await settle();
   setup.clock.advance(1000);
   await outcome;
 });
 
 test("a renewal at a leader in doubt waits until it knows whether it leads", async () => {
-  const pauseDetector = confirmation();
+  const pauseDetector = fakePauseDetector();
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup);
+  setLeader(setup);
   pauseDetector.isCurrent = false;
-  const kept = setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT);
+  const confirmedRenewal = setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT);
   await settle();
   pauseDetector.isCurrent = true;
   setup.clock.advance(50);
-  expect(await kept).toBe(10);
+  expect(await confirmedRenewal).toBe(10);
   pauseDetector.isCurrent = false;
-  const lost = expect(setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("not-primary-lessor");
+  const rejectedRenewal = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow(
+    "not-primary-lessor",
+  );
   await settle();
-  lead(setup, OTHER);
+  setLeader(setup, OTHER);
   setup.clock.advance(50);
-  await lost;
+  await rejectedRenewal;
 });
 
 test("another member that renews an expired lease is told at once to ask again: it keeps no connection from others", async () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-  lead(setup);
+  setLeader(setup);
   setup.clock.advance(60_000);
-  await expect(setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
+  await expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
 });
 
 test.each([
@@ -319,15 +324,15 @@ test.each([
   async (hasFastKeepAlive, id, outcome) => {
     const setup = setUp({}, { hasFastKeepAlive, committed: () => 5 });
     setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
-    lead(setup);
-    expect(await Promise.race([setup.keeper.renew(id, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(outcome);
+    setLeader(setup);
+    expect(await Promise.race([setup.expiry.renew(id, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(outcome);
   },
 );
 
 test("a new leader schedules and checkpoints all of many leases", async () => {
   const setup = setUp({}, { hasCheckpoints: true, workQueue: { next: () => Promise.resolve() } as WorkQueue });
   for (let id = 1n; id <= 2500n; id++) setup.machine.machine.lessor.grant(id, 3600, 0);
-  lead(setup);
+  setLeader(setup);
   await settle();
   setup.clock.advance(302_000);
   expect(setup.proposed.map(({ leaseCheckpoint }) => leaseCheckpoint?.checkpoints?.length)).toEqual([1000, 1000, 500]);

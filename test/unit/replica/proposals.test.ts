@@ -23,14 +23,14 @@ describe("proposals", () => {
   let clock: ManualClock;
   let proposals: Proposals<Outcome>;
   let lag: number;
-  let woken: number;
-  let givenUp: number;
+  let wakeUpCount: number;
+  let abandonedCount: number;
 
   beforeEach(() => {
     clock = new ManualClock();
     lag = 0;
-    woken = 0;
-    givenUp = 0;
+    wakeUpCount = 0;
+    abandonedCount = 0;
     let id = 0n;
     proposals = new Proposals({
       clock,
@@ -39,35 +39,35 @@ describe("proposals", () => {
       timeoutMs: 1000,
       prefersRevocations: true,
       applyLag: () => lag,
-      onQueued: () => void woken++,
-      onAbandoned: () => void givenUp++,
+      onQueued: () => void wakeUpCount++,
+      onAbandoned: () => void abandonedCount++,
       timeoutFault: () => "timeout",
     });
   });
 
-  const put = (value = "v", asker?: RequestContext) =>
-    proposals.propose((id) => encodeCommand({ put: { key: bytes("k"), value: bytes(value) } }, id, undefined), asker);
+  const put = (value = "v", context?: RequestContext) =>
+    proposals.propose((id) => encodeCommand({ put: { key: bytes("k"), value: bytes(value) } }, id, undefined), context);
 
   /** What raft is offered now, by id. */
-  const offered = (answer: "accepted" | "dropped" = "accepted"): readonly bigint[] => {
+  const offerBatch = (result: "accepted" | "dropped" = "accepted"): readonly bigint[] => {
     const batch = proposals.nextBatch();
-    batch?.settle(answer);
+    batch?.settle(result);
     return idsOf(batch?.data ?? []);
   };
 
   test("of one turn leave together and in order, and wake the loop once", () => {
     void put();
     void put();
-    expect(woken).toBe(1);
-    expect(offered()).toEqual([1n, 2n]);
+    expect(wakeUpCount).toBe(1);
+    expect(offerBatch()).toEqual([1n, 2n]);
     expect(proposals.hasQueued).toBe(false);
   });
 
   test("that raft does not take go first the next time", () => {
     void put();
-    expect(offered("dropped")).toEqual([1n]);
+    expect(offerBatch("dropped")).toEqual([1n]);
     void put();
-    expect(offered()).toEqual([1n, 2n]);
+    expect(offerBatch()).toEqual([1n, 2n]);
   });
 
   test("are answered by the outcome with their id, once", async () => {
@@ -118,39 +118,39 @@ describe("proposals", () => {
     void put("new");
     clock.advance(700);
     await failed;
-    expect(offered()).toEqual([2n]);
+    expect(offerBatch()).toEqual([2n]);
   });
 
   test("whose time passed while the process stood still are not begun before they are told so", async () => {
     const failed = expect(put()).rejects.toThrow("timeout");
     // No timer has run.
     clock.nowMs += 1000;
-    expect(offered()).toEqual([]);
+    expect(offerBatch()).toEqual([]);
     await failed;
   });
 
   test("of a caller that is gone are not begun, and give back their room", async () => {
-    const asker = { isCancelled: false };
-    const failed = expect(put("old", asker)).rejects.toThrow("canceled");
+    const context = { isCancelled: false };
+    const failed = expect(put("old", context)).rejects.toThrow("canceled");
     void put("new");
-    asker.isCancelled = true;
-    expect(offered("dropped")).toEqual([2n]);
+    context.isCancelled = true;
+    expect(offerBatch("dropped")).toEqual([2n]);
     await failed;
     expect(proposals.pending).toBe(1);
   });
 
   test("that left and are wanted no more are made known, those that never left are not", async () => {
-    const asker = { isCancelled: false };
-    const queued = expect(put("v", asker)).rejects.toThrow("canceled");
-    asker.isCancelled = true;
+    const context = { isCancelled: false };
+    const queued = expect(put("v", context)).rejects.toThrow("canceled");
+    context.isCancelled = true;
     clock.advance(250);
     await queued;
-    expect(givenUp).toBe(0);
-    const left = expect(put()).rejects.toThrow("timeout");
-    offered();
+    expect(abandonedCount).toBe(0);
+    const submitted = expect(put()).rejects.toThrow("timeout");
+    offerBatch();
     clock.advance(1250);
-    await left;
-    expect(givenUp).toBe(1);
+    await submitted;
+    expect(abandonedCount).toBe(1);
   });
 
   test("that time out while they are on offer, and are dropped then, are not offered again", async () => {
@@ -160,22 +160,24 @@ describe("proposals", () => {
     await failed;
     void put("new");
     batch?.settle("dropped");
-    expect(offered()).toEqual([2n]);
+    expect(offerBatch()).toEqual([2n]);
   });
 
   test("that wait for a leader are bounded in bytes", async () => {
     const value = "v".repeat(1_000_000);
-    const taken = Math.ceil(MAX_QUEUED_BYTES / 1_000_000);
-    const waiting = Array.from({ length: taken + 10 }, () => put(value));
+    const capacity = Math.ceil(MAX_QUEUED_BYTES / 1_000_000);
+    const waiting = Array.from({ length: capacity + 10 }, () => put(value));
     const outcomes = Promise.allSettled(waiting);
-    expect(proposals.pending).toBe(taken);
-    expect(offered()).toHaveLength(17);
+    expect(proposals.pending).toBe(capacity);
+    expect(offerBatch()).toHaveLength(17);
     const later = expect(put(value)).rejects.toThrow("stopped");
-    expect(proposals.pending).toBe(taken + 1);
+    expect(proposals.pending).toBe(capacity + 1);
     proposals.fail("stopped");
     await later;
-    const faults = (await outcomes).map((each) => each.status === "rejected" && (each.reason as DomainError).fault);
-    expect(faults.slice(taken - 1)).toEqual(["stopped", ...Array.from({ length: 10 }, () => "too-many-requests")]);
+    const faults = (await outcomes).map(
+      (outcome) => outcome.status === "rejected" && (outcome.reason as DomainError).fault,
+    );
+    expect(faults.slice(capacity - 1)).toEqual(["stopped", ...Array.from({ length: 10 }, () => "too-many-requests")]);
   });
 
   test("that wait for a leader are bounded in number", async () => {

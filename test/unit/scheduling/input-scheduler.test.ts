@@ -4,7 +4,7 @@ import { ALL_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { SteppedLoop } from "../../support/stepped-loop.ts";
 
 /** A scheduler whose current iteration has no time left. */
-function exhausted() {
+function exhaustedScheduler() {
   const loop = new SteppedLoop();
   const scheduler = new InputScheduler(loop);
   scheduler.hasTime(loop.nowMs);
@@ -21,7 +21,7 @@ function exhausted() {
 }
 
 test("each iteration has a new time budget", async () => {
-  const { loop, scheduler } = exhausted();
+  const { loop, scheduler } = exhaustedScheduler();
   expect(scheduler.hasTime(loop.nowMs - 1)).toBe(true);
   expect(scheduler.hasTime(loop.nowMs)).toBe(false);
   await loop.iterate();
@@ -30,7 +30,7 @@ test("each iteration has a new time budget", async () => {
 });
 
 test("cheap connections read first, but one expensive connection reads in every iteration", async () => {
-  const { wait, drain } = exhausted();
+  const { wait, drain } = exhaustedScheduler();
   for (const name of ["x", "y", "z"]) wait(name, true, ALL_INPUT_MS);
   for (const name of ["a", "b", "c"]) wait(name, false, ALL_INPUT_MS / 2);
   expect(await drain()).toEqual([["a", "b", "x"], ["c", "y"], ["z"], []]);

@@ -4,7 +4,7 @@ import { Semaphore } from "../../../server/scheduling/semaphore.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /** A semaphore whose only slot is taken. */
-function taken(): Semaphore {
+function fullSemaphore(): Semaphore {
   const semaphore = new Semaphore(1);
   expect(semaphore.tryAcquire()).toBe(true);
   return semaphore;
@@ -34,7 +34,7 @@ test("operations start in order of arrival, up to the limit, and a failed one fr
 });
 
 test("a waiter leaves at its deadline, and the slot goes to the next one", async () => {
-  const [semaphore, clock] = [taken(), new ManualClock()];
+  const [semaphore, clock] = [fullSemaphore(), new ManualClock()];
   const [early, late] = [10, 20].map((ms) => semaphore.acquireBy(clock.nowMs + ms, clock));
   clock.advance(10);
   expect([await early, semaphore.waiting]).toEqual([false, 1]);
@@ -44,7 +44,7 @@ test("a waiter leaves at its deadline, and the slot goes to the next one", async
 });
 
 test("a waiter leaves when its signal aborts, and takes no slot", async () => {
-  const [semaphore, controller] = [taken(), new AbortController()];
+  const [semaphore, controller] = [fullSemaphore(), new AbortController()];
   const waiting = semaphore.acquireUnless(controller.signal);
   controller.abort();
   expect([await waiting, semaphore.waiting]).toEqual([false, 0]);
@@ -54,7 +54,7 @@ test("a waiter leaves when its signal aborts, and takes no slot", async () => {
 });
 
 test("a waiter that gets its slot stops listening to its signal", async () => {
-  const [semaphore, { signal }] = [taken(), new AbortController()];
+  const [semaphore, { signal }] = [fullSemaphore(), new AbortController()];
   const waiting = semaphore.acquireUnless(signal);
   semaphore.release();
   expect([await waiting, getEventListeners(signal, "abort")]).toEqual([true, []]);

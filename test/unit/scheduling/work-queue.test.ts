@@ -41,7 +41,7 @@ test("sliced work runs one slice an iteration, in order of arrival, and returns 
 
 test("cheap steps share an iteration up to the count limit, and keep their order", async () => {
   const { enter, drain } = queueWith(SHORT_WORK);
-  const names = Array.from({ length: 40 }, (_, at) => String(at));
+  const names = Array.from({ length: 40 }, (_, index) => String(index));
   for (const name of names) enter(name);
   const iterations = await drain();
   // The first waiter schedules its step before the others arrive.
@@ -54,7 +54,7 @@ test.each([
   [0.5, [1, 2, 2]],
 ])("steps of %d ms stop at the time limit", async (costMs, counts) => {
   const { enter, drain } = queueWith(SHORT_WORK);
-  for (let at = 0; at < 5; at++) enter("step", { costMs });
+  for (let index = 0; index < 5; index++) enter("step", { costMs });
   expect((await drain()).map(({ length }) => length)).toEqual(counts);
 });
 
@@ -79,7 +79,7 @@ test.each([
 
 test("one iteration removes a limited number of cancelled waiters", async () => {
   const { enter, drain } = queueWith(SLICED_WORK);
-  for (let at = 0; at < MAX_CANCELLED_WAITERS + 5; at++) enter("cancelled", { owner: { isCancelled: true } });
+  for (let index = 0; index < MAX_CANCELLED_WAITERS + 5; index++) enter("cancelled", { owner: { isCancelled: true } });
   expect((await drain()).map(({ length }) => length)).toEqual([MAX_CANCELLED_WAITERS, 5]);
 });
 

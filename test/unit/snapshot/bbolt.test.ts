@@ -16,10 +16,10 @@ import { SimulatedDisk } from "../../support/simulated-disk.ts";
 
 type Row = readonly [Uint8Array, Uint8Array];
 
-async function written(buckets: ReadonlyMap<string, readonly Row[]>): Promise<DiskFile> {
+async function writeBuckets(buckets: ReadonlyMap<string, readonly Row[]>): Promise<DiskFile> {
   const pages: Uint8Array[] = [];
-  const write = (room?: PageAllocator): DatabaseLayout => {
-    const writer = new BboltWriter(room);
+  const write = (allocator?: PageAllocator): DatabaseLayout => {
+    const writer = new BboltWriter(allocator);
     for (const [name, rows] of buckets) {
       writer.beginBucket(name);
       for (const [key, value] of rows) writer.add(key, value);
@@ -61,7 +61,7 @@ test("any rows in any buckets are read as they were written", async () => {
       fc.array(anyRows, { minLength: 6, maxLength: 6 }),
       async (names, rows) => {
         const buckets = new Map(names.toSorted().map((name, i) => [name, rows[i]!] as const));
-        const reader = await BboltReader.open(await written(buckets));
+        const reader = await BboltReader.open(await writeBuckets(buckets));
         expect(await reader.buckets()).toEqual([...buckets.keys()]);
         for (const [name, expected] of buckets) expect(await gather(reader.rows(name))).toEqual(expected);
         expect(await gather(reader.rows("no such bucket"))).toEqual([]);
@@ -74,10 +74,10 @@ test("any rows in any buckets are read as they were written", async () => {
 test("a tree of any number of rows is sound: no branch has less than two children", async () => {
   for (let count = 1; count <= 4 * 7 * 7 + 40; count++) {
     const rows = largeRows(count);
-    const file = await written(new Map([["b", rows]]));
+    const file = await writeBuckets(new Map([["b", rows]]));
     expect(Math.min(2, ...(await branchSizes(file))), `${count} rows`).toBe(2);
-    const read = await gather((await BboltReader.open(file)).rows("b"));
-    expect(read.map(([key]) => new DataView(key.buffer, key.byteOffset).getUint32(0))).toEqual([...rows.keys()]);
+    const readRows = await gather((await BboltReader.open(file)).rows("b"));
+    expect(readRows.map(([key]) => new DataView(key.buffer, key.byteOffset).getUint32(0))).toEqual([...rows.keys()]);
   }
 });
 
@@ -87,7 +87,7 @@ test.each([2, 3, 4, 5, 6, 7, 8, 9, 17, 33])("%d keys too long for a page still m
     key[4999] = i;
     return [key, new Uint8Array(3)];
   });
-  const file = await written(new Map([["b", rows]]));
+  const file = await writeBuckets(new Map([["b", rows]]));
   expect(Math.min(2, ...(await branchSizes(file)))).toBe(2);
   expect(await gather((await BboltReader.open(file)).rows("b"))).toEqual(rows);
 });
@@ -97,12 +97,12 @@ async function branchSizes(file: DiskFile): Promise<number[]> {
   const bytes = await file.read(0, await file.size());
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const sizes: number[] = [];
-  for (let at = 2 * 4096; at < bytes.length; at += (1 + view.getUint32(at + 12, true)) * 4096)
-    if (view.getUint16(at + 8, true) === 1) sizes.push(view.getUint16(at + 10, true));
+  for (let offset = 2 * 4096; offset < bytes.length; offset += (1 + view.getUint32(offset + 12, true)) * 4096)
+    if (view.getUint16(offset + 8, true) === 1) sizes.push(view.getUint16(offset + 10, true));
   return sizes;
 }
 
 test("keys that do not ascend are found when reading", async () => {
-  const file = await written(new Map([["b", largeRows(10).toReversed()]]));
+  const file = await writeBuckets(new Map([["b", largeRows(10).toReversed()]]));
   await expect(gather((await BboltReader.open(file)).rows("b"))).rejects.toThrow("keys are out of order");
 });

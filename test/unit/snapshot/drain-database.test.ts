@@ -8,7 +8,7 @@ import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/
 import { tempFolder } from "../../support/temp-folder.ts";
 import { writeDatabase } from "../../support/write-database.ts";
 
-function inOrder(rows: readonly SnapshotRow[]): readonly SnapshotRow[] {
+function sortRows(rows: readonly SnapshotRow[]): readonly SnapshotRow[] {
   return rows.toSorted((a, b) => a.bucket.localeCompare(b.bucket) || Buffer.compare(a.key, b.key));
 }
 
@@ -20,14 +20,14 @@ test("a database that we wrote gives every row, and shrinks as it does", async (
   const rows = [...puts, ...metaRows()];
   const { databaseBytes } = await writeDatabase(nodeDisk, path, ETCD_BUCKETS, () => slicesOf(rows));
   const file = await nodeDisk.open(path, "existing");
-  const found: SnapshotRow[] = [];
+  const drainedRows: SnapshotRow[] = [];
   let bytes = 0;
   for await (const slice of drainDatabase(file)) {
-    found.push(...slice);
+    drainedRows.push(...slice);
     for (const { value } of slice) bytes += value.length;
     expect(bytes + (await file.size())).toBeLessThan(databaseBytes + 2 * 1024 * 1024);
   }
-  expect(inOrder(found)).toEqual(inOrder(rows));
+  expect(sortRows(drainedRows)).toEqual(sortRows(rows));
   expect(await file.size()).toBeLessThan(2 * 1024 * 1024);
   await file.close();
 });
@@ -37,6 +37,6 @@ test.each(["keys100", "compacted", "auth", "tree3"])("etcd's database %s gives e
   const file = await nodeDisk.open(path, "create");
   await file.write([goldenFile(`snapshots/${name}.db`)], 0);
   const expected = await gather(readDatabase(file));
-  expect(inOrder(await gather(drainDatabase(file)))).toEqual(inOrder(expected));
+  expect(sortRows(await gather(drainDatabase(file)))).toEqual(sortRows(expected));
   await file.close();
 });

@@ -7,21 +7,21 @@ const KEY = new Uint8Array(18);
 const VALUES = new Uint8Array(2_000_000);
 
 /** The pages before the root, for records of these lengths between other buckets with one row each. */
-function pagesOf(lengths: readonly number[], others: readonly number[], minLeafBytes?: number) {
+function countPages(lengths: readonly number[], otherLengths: readonly number[], minLeafBytes?: number) {
   const writer = new BboltWriter();
-  for (const [at, other] of others.entries()) {
-    writer.beginBucket(`bucket${String(at)}`, at === 5 ? minLeafBytes : 0);
-    for (const length of at === 5 ? lengths : [other]) writer.add(KEY, VALUES.subarray(0, length));
+  for (const [index, otherLength] of otherLengths.entries()) {
+    writer.beginBucket(`bucket${String(index)}`, index === 5 ? minLeafBytes : 0);
+    for (const length of index === 5 ? lengths : [otherLength]) writer.add(KEY, VALUES.subarray(0, length));
   }
   writer.endBuckets();
   return writer.nextPage;
 }
 
-function expectCloseFit(lengths: readonly number[], others: readonly number[]) {
-  const root = pagesOf([], others, 0);
+function expectCloseFit(lengths: readonly number[], otherLengths: readonly number[]) {
+  const root = countPages([], otherLengths, 0);
   const bytes = lengths.reduce((sum, length) => sum + KEY.length + length, 0);
   const layout = reservedLayout({ root, pages: root + 1 }, { rows: lengths.length, bytes });
-  const needed = pagesOf(lengths, others, layout.minRecordLeafBytes);
+  const needed = countPages(lengths, otherLengths, layout.minRecordLeafBytes);
   expect(layout.root).toBeGreaterThanOrEqual(needed);
   expect(layout.root).toBeLessThan(needed * 1.033 + 20);
 }
@@ -29,10 +29,10 @@ function expectCloseFit(lengths: readonly number[], others: readonly number[]) {
 test("the reserved pages hold records of any lengths, and few are left over", () => {
   const run = fc.tuple(fc.nat(1000), fc.oneof(fc.nat(100), fc.nat(5000), fc.nat(140_000), fc.nat(VALUES.length)));
   fc.assert(
-    fc.property(fc.array(run), fc.array(fc.nat(1100), { minLength: 10, maxLength: 10 }), (runs, others) => {
+    fc.property(fc.array(run), fc.array(fc.nat(1100), { minLength: 10, maxLength: 10 }), (runs, otherLengths) => {
       expectCloseFit(
         runs.flatMap(([count, length]) => Array.from({ length: count }, () => length)),
-        others,
+        otherLengths,
       );
     }),
     { seed: 1 },

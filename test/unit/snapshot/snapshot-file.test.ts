@@ -62,9 +62,9 @@ test.each([
   const path = join(tempFolder(), "bad.db");
   const file = await nodeDisk.open(path, "create");
   await file.write([bytes], 0);
-  const refusal = await snapshotStatus(file).catch((error: unknown) => error);
-  expect(refusal).toBeInstanceOf(SnapshotError);
-  expect(refusal).toMatchObject({ file: path });
+  const rejection = await snapshotStatus(file).catch((error: unknown) => error);
+  expect(rejection).toBeInstanceOf(SnapshotError);
+  expect(rejection).toMatchObject({ file: path });
   await file.close();
 });
 

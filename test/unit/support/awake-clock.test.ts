@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { AwakeClock } from "../../support/awake-clock.ts";
 
-function started() {
+function startClock() {
   const time = { ms: 1000 };
   const clock = new AwakeClock(() => time.ms);
   clock.start();
@@ -14,14 +14,14 @@ function started() {
 }
 
 test("while the process runs, it goes like any clock", () => {
-  const { clock, after } = started();
+  const { clock, after } = startClock();
   const fromMs = clock.nowMs();
-  for (let look = 0; look < 100; look++) after(50);
+  for (let poll = 0; poll < 100; poll++) after(50);
   expect(clock.nowMs() - fromMs).toBe(5000);
 });
 
 test("a standstill does not count, what is before and after it does", () => {
-  const { clock, after } = started();
+  const { clock, after } = startClock();
   const fromMs = clock.nowMs();
   after(10);
   after(2010);

@@ -11,7 +11,7 @@ test.each<[string, (run: () => void) => unknown]>([
   ["a period", (run) => every(3 * MONTH_MS, run)],
   ["a pause", (run) => pause(3 * MONTH_MS).then(run)],
   ["a client's sleep", (run) => realTiming.sleep(3 * MONTH_MS).then(run)],
-])("%s of three months is three months", async (_what, wait) => {
+])("%s of three months is three months", async (_label, wait) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const run = vi.fn<() => void>();

@@ -9,14 +9,15 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 const FOLDER = join(repositoryRoot, "server/proto/gen");
 
 /** All that descriptors say but for the protos that they are made of. What was seen before becomes its number. */
-function outline(value: unknown, seen = new Map<unknown, number>()): unknown {
-  if (typeof value === "function") return value.length === 0 ? outline(Reflect.apply(value, {}, []), seen) : "function";
+function outline(value: unknown, visited = new Map<unknown, number>()): unknown {
+  if (typeof value === "function")
+    return value.length === 0 ? outline(Reflect.apply(value, {}, []), visited) : "function";
   if (typeof value !== "object" || value === null) return value;
-  if (seen.has(value)) return seen.get(value);
-  seen.set(value, seen.size);
-  const shown = Object.entries(value).filter(([key]) => key !== "proto" && key !== "toString");
+  if (visited.has(value)) return visited.get(value);
+  visited.set(value, visited.size);
+  const entries = Object.entries(value).filter(([key]) => key !== "proto" && key !== "toString");
   return Object.fromEntries(
-    shown.toSorted(([a], [b]) => a.localeCompare(b)).map(([key, inner]) => [key, outline(inner, seen)]),
+    entries.toSorted(([a], [b]) => a.localeCompare(b)).map(([key, inner]) => [key, outline(inner, visited)]),
   );
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { chooseHost, type HostChoiceInputs } from "../../../tools/demo/choose-host.ts";
 
-const BOTH: HostChoiceInputs = {
+const ALL_AVAILABLE: HostChoiceInputs = {
   requested: undefined,
   kindUnavailableReason: undefined,
   isRootOnLinux: true,
@@ -15,14 +15,14 @@ test.each([
   [{ kindUnavailableReason: "no kind" }, "machine"],
   [{ requested: "kind" }, "kind"],
   [{ requested: "machine" }, "machine"],
-])("with kind, root and a terminal, but for %j, the choice is %s", (others, choice) => {
-  expect(chooseHost({ ...BOTH, ...others })).toBe(choice);
+])("with kind, root and a terminal, but for %j, the choice is %s", (overrides, choice) => {
+  expect(chooseHost({ ...ALL_AVAILABLE, ...overrides })).toBe(choice);
 });
 
 test.each([
   [{ kindUnavailableReason: "no kind", isRootOnLinux: false }, "Docker and kind (no kind), or Linux and root"],
   [{ requested: "machine", isRootOnLinux: false }, "needs Linux and root"],
   [{ requested: "cloud" }, "takes kind or machine"],
-])("%j is refused", (others, words) => {
-  expect(() => chooseHost({ ...BOTH, ...others })).toThrow(words);
+])("%j is refused", (overrides, message) => {
+  expect(() => chooseHost({ ...ALL_AVAILABLE, ...overrides })).toThrow(message);
 });

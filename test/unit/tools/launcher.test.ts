@@ -22,11 +22,11 @@ test("the demo's image runs as the released one does", () => {
 });
 
 test.each([[NODE_FLAGS], [OPERATOR_NODE_FLAGS]])("an old kernel starts Node with all of %j", (flags) => {
-  const [first = ""] = directLauncher("lib/etcd.js", flags).split("\n");
-  expect(first.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
-  const given = [...first.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
+  const [firstLine = ""] = directLauncher("lib/etcd.js", flags).split("\n");
+  expect(firstLine.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
+  const passedFlags = [...firstLine.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
   // NODE_NO_WARNINGS stands for this one.
-  expect(flags.filter((flag) => !given.includes(flag))).toEqual(["--no-warnings"]);
+  expect(flags.filter((flag) => !passedFlags.includes(flag))).toEqual(["--no-warnings"]);
 });
 
 test("Linux and macOS have one Node version, and an installed package checks the lock file's checksums", () => {

@@ -8,8 +8,8 @@ import { OLDEST_KUBERNETES } from "../../support/oldest-kubernetes.ts";
 test.each(["README.md", "charts/kvorum/README.md", "docs/operator/install.md"])(
   "%s claims the oldest Kubernetes that the chart claims, which CI checks",
   (page) => {
-    const claims = readFileSync(join(repositoryRoot, page), "utf8").matchAll(/Kubernetes\s(1\.\d+)\sor\snewer/g);
-    expect(new Set(Array.from(claims, ([, minor]) => minor))).toEqual(new Set([OLDEST_KUBERNETES]));
+    const matches = readFileSync(join(repositoryRoot, page), "utf8").matchAll(/Kubernetes\s(1\.\d+)\sor\snewer/g);
+    expect(new Set(Array.from(matches, ([, minor]) => minor))).toEqual(new Set([OLDEST_KUBERNETES]));
   },
 );
 

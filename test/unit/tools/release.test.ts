@@ -28,7 +28,7 @@ const CHANGELOG = `# Changelog
 
 - earlier
 `;
-const notesOf = (version: string, isTagged: boolean): string =>
+const notesFor = (version: string, isTagged: boolean): string =>
   releaseNotes(validateRelease(REQUEST, { version }), CHANGELOG, { isTagged });
 
 test("this checkout states one version everywhere, and the changelog has it", () => {
@@ -44,8 +44,8 @@ test.each([
   [{ image: "registry.example/kvorum:1" }, "without a tag"],
   [{ tag: "v1.2.4" }, "this checkout is v1.2.3"],
   [{ architectures: "amd64,s390x" }, "--architectures takes"],
-])("a release with %j is refused", (others, words) => {
-  expect(() => validateRelease({ ...REQUEST, ...others }, { chart: "1.2.3" })).toThrow(words);
+])("a release with %j is refused", (overrides, message) => {
+  expect(() => validateRelease({ ...REQUEST, ...overrides }, { chart: "1.2.3" })).toThrow(message);
 });
 
 test("versions that differ are named", () => {
@@ -55,7 +55,7 @@ test("versions that differ are named", () => {
 });
 
 test("the notes have the version's own section, in whole lines and with links that work from a release's page", () => {
-  const [install, changes] = notesOf("1.2.3", true).split("## Changes\n\n");
+  const [install, changes] = notesFor("1.2.3", true).split("## Changes\n\n");
   expect(install).toContain("https://github.com/owner/name/releases/download/v1.2.3/kvorum-1.2.3.tgz");
   expect(changes).toBe(
     "- see [this](https://github.com/owner/name/blob/v1.2.3/docs/a.md) and [that](https://etcd.io)\n  - below\n",
@@ -63,9 +63,9 @@ test("the notes have the version's own section, in whole lines and with links th
 });
 
 test("a version needs a section, and a tagged one a finished section", () => {
-  expect(() => notesOf("1.2.4", false)).toThrow("says nothing");
-  expect(() => notesOf("1.2.30", true)).toThrow("unreleased");
-  expect(notesOf("1.2.30", false)).toContain("later");
+  expect(() => notesFor("1.2.4", false)).toThrow("says nothing");
+  expect(() => notesFor("1.2.30", true)).toThrow("unreleased");
+  expect(notesFor("1.2.30", false)).toContain("later");
 });
 
 test("the SBOM has Node.js and every dependency, also those that development tools share, and none of these tools", () => {

@@ -7,14 +7,14 @@ const settle = (): Promise<unknown> => new Promise(setImmediate);
 test("any number of calls is answered over a bounded number of connections", async () => {
   const clock = new ManualClock();
   const limiter = new CallLimiter(clock);
-  let [open, most] = [0, 0];
+  let [open, maxOpen] = [0, 0];
   const call = async (): Promise<number> => {
-    most = Math.max(most, ++open);
+    maxOpen = Math.max(maxOpen, ++open);
     await settle();
     return open--;
   };
   await Promise.all(Array.from({ length: 1500 }, () => limiter.run(clock.nowMs + 1000, call)));
-  expect(most).toBe(MAX_CALLS);
+  expect(maxOpen).toBe(MAX_CALLS);
 });
 
 test("a call that waits too long gives up its place, and beyond the limit none waits", async () => {

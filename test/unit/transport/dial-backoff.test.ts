@@ -5,38 +5,38 @@ import { ManualClock } from "../../support/manual-clock.ts";
 describe("the gate before a peer", () => {
   let clock: ManualClock;
   let events: string[];
-  let gate: DialBackoff;
+  let backoff: DialBackoff;
 
   beforeEach(() => {
     clock = new ManualClock();
     events = [];
-    gate = new DialBackoff({
+    backoff = new DialBackoff({
       clock,
       onReachable: () => void events.push("opened"),
       onFailed: () => void events.push("failed"),
     });
   });
 
-  const enter = (name: string): (() => void) => gate.enqueue(() => void events.push(name));
+  const enqueue = (name: string): (() => void) => backoff.enqueue(() => void events.push(name));
 
   test("lets one attempt at a time through until the peer has answered, then everybody", () => {
-    for (const name of ["a", "b", "c"]) enter(name);
+    for (const name of ["a", "b", "c"]) enqueue(name);
     expect(events).toEqual(["a"]);
-    gate.onResponse();
+    backoff.onResponse();
     expect(events).toEqual(["a", "opened", "b", "c"]);
-    enter("d");
+    enqueue("d");
     expect(events.at(-1)).toBe("d");
   });
 
   test("gives those who wait their turns in the order in which they came", () => {
-    enter("a");
-    const leave = enter("b");
-    enter("c");
-    leave();
-    gate.onFailure();
-    enter("a");
+    enqueue("a");
+    const cancel = enqueue("b");
+    enqueue("c");
+    cancel();
+    backoff.onFailure();
+    enqueue("a");
     clock.advance(100);
-    gate.onFailure();
+    backoff.onFailure();
     clock.advance(200);
     expect(events).toEqual(["a", "failed", "c", "failed", "a"]);
   });
@@ -45,29 +45,29 @@ describe("the gate before a peer", () => {
     ["a second", false, [0, 100, 200, 400, 800, 1000, 1000]],
     ["200 ms at a closed port", true, [0, 100, ...Array.from({ length: 19 }, () => 200)]],
   ])("doubles the time between the begins of attempts that fail from 100 ms to %s", (_, isRefused, waitsMs) => {
-    const beganMs: number[] = [];
+    const startTimesMs: number[] = [];
     const dial = (): void => {
-      beganMs.push(clock.monotonicMs());
-      gate.onFailure(isRefused);
-      gate.enqueue(dial);
+      startTimesMs.push(clock.monotonicMs());
+      backoff.onFailure(isRefused);
+      backoff.enqueue(dial);
     };
-    gate.enqueue(dial);
+    backoff.enqueue(dial);
     for (let ms = 0; ms < 4000; ms++) clock.advance(1);
-    expect(beganMs.map((ms, i) => ms - (beganMs[i - 1] ?? ms))).toEqual(waitsMs);
+    expect(startTimesMs.map((ms, i) => ms - (startTimesMs[i - 1] ?? ms))).toEqual(waitsMs);
   });
 
   test("begins anew with short times once the peer has answered", () => {
     for (const waitMs of [0, 100, 200]) {
-      enter("a");
+      enqueue("a");
       clock.advance(waitMs);
-      gate.onFailure();
+      backoff.onFailure();
     }
-    enter("a");
+    enqueue("a");
     clock.advance(400);
-    gate.onResponse();
-    enter("b");
-    gate.onFailure();
-    enter("c");
+    backoff.onResponse();
+    enqueue("b");
+    backoff.onFailure();
+    enqueue("c");
     clock.advance(99);
     expect(events.at(-1)).toBe("failed");
     clock.advance(1);
@@ -75,57 +75,57 @@ describe("the gate before a peer", () => {
   });
 
   test("does not wait any longer for an attempt that took longer than the time between two", () => {
-    enter("a");
+    enqueue("a");
     clock.advance(3000);
-    enter("b");
-    gate.onFailure();
+    enqueue("b");
+    backoff.onFailure();
     expect(events).toEqual(["a", "failed", "b"]);
   });
 
   test("stays open while a stream is up, whatever else fails, and closes with the last", () => {
-    for (const name of ["a", "b"]) enter(name);
-    gate.onResponse();
-    gate.onStreamOpened();
-    gate.onFailure();
-    expect(gate.isReachable).toBe(true);
+    for (const name of ["a", "b"]) enqueue(name);
+    backoff.onResponse();
+    backoff.onStreamOpened();
+    backoff.onFailure();
+    expect(backoff.isReachable).toBe(true);
     expect(events).not.toContain("failed");
-    gate.onStreamClosed();
-    expect(gate.isReachable).toBe(false);
-    for (const name of ["c", "d"]) enter(name);
+    backoff.onStreamClosed();
+    expect(backoff.isReachable).toBe(false);
+    for (const name of ["c", "d"]) enqueue(name);
     clock.advance(100);
     expect(events).toEqual(["a", "opened", "b", "c"]);
   });
 
   test("lets the next attempt pass the wait when the peer seems to be back", () => {
-    enter("a");
-    gate.onFailure();
-    enter("b");
-    gate.retryNow();
+    enqueue("a");
+    backoff.onFailure();
+    enqueue("b");
+    backoff.retryNow();
     expect(events).toEqual(["a", "failed", "b"]);
     // The time begins anew.
-    gate.onFailure();
-    enter("c");
+    backoff.onFailure();
+    enqueue("c");
     clock.advance(100);
     expect(events.at(-1)).toBe("c");
   });
 
   test("lets one attempt, not more, overtake one that hangs when the peer seems to be back", () => {
-    for (const name of ["a", "b", "c"]) enter(name);
-    gate.retryNow();
+    for (const name of ["a", "b", "c"]) enqueue(name);
+    backoff.retryNow();
     expect(events).toEqual(["a", "b"]);
-    gate.onResponse();
+    backoff.onResponse();
     expect(events).toEqual(["a", "b", "opened", "c"]);
     // The one that hung is no news.
-    gate.onStreamOpened();
-    gate.onFailure();
-    expect(gate.isReachable).toBe(true);
+    backoff.onStreamOpened();
+    backoff.onFailure();
+    expect(backoff.isReachable).toBe(true);
   });
 
   test("lets nobody through after it has been closed", () => {
-    enter("a");
-    gate.onFailure();
-    enter("b");
-    gate.close();
+    enqueue("a");
+    backoff.onFailure();
+    enqueue("b");
+    backoff.close();
     clock.advance(10_000);
     expect(events).toEqual(["a", "failed"]);
   });

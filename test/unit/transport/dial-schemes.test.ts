@@ -4,7 +4,7 @@ import { clientTls, ServerTls } from "../../../server/host/tls/tls-files.ts";
 import { PeerPort } from "../../../server/main/listeners/peer-port.ts";
 import type { PeerSecurity } from "../../../server/transport/dial-schemes.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
-import { TestAuthority } from "../../support/certificates.ts";
+import { TestCA } from "../../support/certificates.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
@@ -14,8 +14,8 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const SCHEMES = { plain: ["http"], both: ["http", "https"], secured: ["https"] } as const;
 
 /** A peer port that takes connections with these schemes, and says how it was called. */
-async function peerPort(takes: keyof typeof SCHEMES, address: string, tls: ServerTls): Promise<PeerPort> {
-  const urls = parseServerUrls(SCHEMES[takes].map((scheme) => `${scheme}://${address}`).join(","));
+async function startPeerPort(mode: keyof typeof SCHEMES, address: string, tls: ServerTls): Promise<PeerPort> {
+  const urls = parseServerUrls(SCHEMES[mode].map((scheme) => `${scheme}://${address}`).join(","));
   if (!urls.ok) throw new Error(urls.reason);
   const port = new PeerPort({ listenPeerUrls: urls.value }, silentLogger, strictGuard);
   await port.listen(tls);
@@ -33,8 +33,8 @@ test.each([
 ] as const satisfies readonly [PeerSecurity, readonly string[]][])(
   "a peer that goes over to TLS, and half of the way back, is called %s",
   async (security, expected) => {
-    const authority = await TestAuthority.make(tempFolder(), "authority");
-    const files = { ...(await authority.issue("member", ["127.0.0.1"])), trustedCaFile: authority.caFile };
+    const ca = await TestCA.make(tempFolder(), "authority");
+    const files = { ...(await ca.issue("member", ["127.0.0.1"])), trustedCaFile: ca.caFile };
     const tls = clientTls(files, silentLogger);
     const client = new PeerClient({ tls, security, clock: new ManualClock(), dialTimeoutMs: 1000 });
     onTestFinished(() => {
@@ -50,10 +50,10 @@ test.each([
       timeoutMs: 1000,
       isIdempotent: true,
     } as const;
-    const seen: string[] = [];
-    for (const takes of ["plain", "both", "secured", "both"] as const) {
-      const served = await peerPort(takes, address, new ServerTls(files, silentLogger));
-      seen.push(
+    const results: string[] = [];
+    for (const mode of ["plain", "both", "secured", "both"] as const) {
+      const served = await startPeerPort(mode, address, new ServerTls(files, silentLogger));
+      results.push(
         await client.call(call).then(
           ({ body }) => body.toString(),
           () => "fails",
@@ -63,20 +63,20 @@ test.each([
       // As long as nobody is there, nobody is understood either.
       await expect(client.call(call)).rejects.toThrow();
     }
-    expect(seen).toEqual(expected);
+    expect(results).toEqual(expected);
   },
 );
 
 test("certificates that are refused keep members apart where TLS is wanted, not where it is possible", async () => {
-  const [ours, theirs] = [await TestAuthority.make(tempFolder(), "a"), await TestAuthority.make(tempFolder(), "b")];
-  const files = { ...(await ours.issue("member", ["127.0.0.1"])), trustedCaFile: ours.caFile };
-  const foreign = { ...(await theirs.issue("member", ["127.0.0.1"])), trustedCaFile: theirs.caFile };
-  const untrusted = { ...(await theirs.issue("other", ["127.0.0.1"])), trustedCaFile: ours.caFile };
+  const [trustedCA, otherCA] = [await TestCA.make(tempFolder(), "a"), await TestCA.make(tempFolder(), "b")];
+  const files = { ...(await trustedCA.issue("member", ["127.0.0.1"])), trustedCaFile: trustedCA.caFile };
+  const foreign = { ...(await otherCA.issue("member", ["127.0.0.1"])), trustedCaFile: otherCA.caFile };
+  const untrusted = { ...(await otherCA.issue("other", ["127.0.0.1"])), trustedCaFile: trustedCA.caFile };
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${String(port)}`;
-  await peerPort("both", address, new ServerTls(files, silentLogger));
+  await startPeerPort("both", address, new ServerTls(files, silentLogger));
   for (const caller of [foreign, untrusted]) {
-    const answers = (["where-possible", "always"] as const).map(async (security) => {
+    const results = (["where-possible", "always"] as const).map(async (security) => {
       const tls = clientTls(caller, silentLogger);
       const client = new PeerClient({ tls, security, clock: new ManualClock(), dialTimeoutMs: 1000 });
       onTestFinished(() => {
@@ -95,6 +95,6 @@ test("certificates that are refused keep members apart where TLS is wanted, not 
         () => "fails",
       );
     });
-    expect(await Promise.all(answers)).toEqual(["plain", "fails"]);
+    expect(await Promise.all(results)).toEqual(["plain", "fails"]);
   }
 });

@@ -25,7 +25,7 @@ const recorded = readdirSync(goldenPath("peer")).filter(
 );
 const empty = makeMessage({ type: MessageType.App, to: n2, from: n1 });
 
-function frameOf(encoder: MsgAppEncoder, message: Message): Uint8Array {
+function encodeFrame(encoder: MsgAppEncoder, message: Message): Uint8Array {
   return concatBytes(encoder.encode(message, new EncodedEntries()));
 }
 
@@ -69,7 +69,7 @@ test("etcd's recorded append stream is read and written back byte for byte", () 
     },
   ]);
   const encoder = new MsgAppEncoder();
-  expect(messages.map((message) => frameOf(encoder, message))).toEqual([first, commit]);
+  expect(messages.map((message) => encodeFrame(encoder, message))).toEqual([first, commit]);
 });
 
 test.each([
@@ -79,7 +79,7 @@ test.each([
   const before = { ...empty, term: 2, logTerm: 1, index };
   const frame = goldenHex(name);
   const encoder = new MsgAppEncoder();
-  const stream = [frameOf(encoder, before), frame];
+  const stream = [encodeFrame(encoder, before), frame];
   const [, append] = new MsgAppDecoder({ local: n2, remote: n1 }).push(concatBytes(stream));
   expect(append).toMatchObject({
     term: 2,
@@ -88,7 +88,7 @@ test.each([
     commit: index,
     entries: [{ term: 2, index: index + 1 }],
   });
-  expect(frameOf(encoder, append!)).toEqual(frame);
+  expect(encodeFrame(encoder, append!)).toEqual(frame);
 });
 
 /** A leader's way through its log: mostly consecutive appends of one term, with jumps. */
@@ -127,23 +127,23 @@ const appends = fc
 
 test("any stream of appends cut into any chunks arrives whole", () => {
   fc.assert(
-    fc.property(appends, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, cuts) => {
+    fc.property(appends, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
       const encoder = new MsgAppEncoder();
       const decoder = new MsgAppDecoder({ local: n2, remote: n1 });
-      const frames = messages.flatMap((message) => [frameOf(encoder, message), MSGAPP_LINK_HEARTBEAT]);
-      expect(inChunks(concatBytes(frames), cuts).flatMap((chunk) => decoder.push(chunk))).toEqual(messages);
+      const frames = messages.flatMap((message) => [encodeFrame(encoder, message), MSGAPP_LINK_HEARTBEAT]);
+      expect(inChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(messages);
     }),
   );
 });
 
 test("any stream of messages cut into any chunks arrives whole", () => {
-  const few = fc.array(anyMessage, { maxLength: 4 });
+  const messageLists = fc.array(anyMessage, { maxLength: 4 });
   fc.assert(
-    fc.property(few, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, cuts) => {
+    fc.property(messageLists, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
       const decoder = new MessageDecoder();
       const frames = messages.flatMap((message) => [encodeMessageFrame(message), encodeLinkHeartbeat(0)]);
       const sent = messages.filter(({ type, to, from }) => type !== MessageType.Heartbeat || to !== 0n || from !== 0n);
-      expect(inChunks(concatBytes(frames), cuts).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
+      expect(inChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
     }),
   );
 });
@@ -155,10 +155,10 @@ test("an unknown frame kind and an overlong frame are refused", () => {
   expect(() => new MessageDecoder().push(prefix)).toThrow("exceeds");
 });
 
-function inChunks(bytes: Uint8Array, cuts: Iterator<number>): Uint8Array[] {
+function inChunks(bytes: Uint8Array, chunkSizes: Iterator<number>): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   for (let position = 0; position < bytes.length;) {
-    const length = Number(cuts.next().value);
+    const length = Number(chunkSizes.next().value);
     chunks.push(bytes.subarray(position, position + length));
     position += length;
   }

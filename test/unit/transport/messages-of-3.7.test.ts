@@ -8,7 +8,7 @@ import { text } from "../../support/test-machine.ts";
 
 const [LEADER, FOLLOWER] = [0x50b750077bf907ebn, 0x148f5c4ef6513c91n];
 
-function recordedOn(channel: string): readonly { readonly bytes: Uint8Array; readonly fields: string }[] {
+function recordedFrames(channel: string): readonly { readonly bytes: Uint8Array; readonly fields: string }[] {
   const rows = text(goldenFile("peer-3.7.txt"))
     .split("\n")
     .map((line) => line.split(" | "));
@@ -19,36 +19,38 @@ function recordedOn(channel: string): readonly { readonly bytes: Uint8Array; rea
 
 const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString("hex");
 
-function present(fields: Readonly<Record<string, string | number | undefined>>): string {
+function formatFields(fields: Readonly<Record<string, string | number | undefined>>): string {
   return Object.entries(fields)
     .flatMap(([name, value]) => (value ? [`${name}=${String(value)}`] : []))
     .join(" ");
 }
 
 /** As the recording has them. */
-function fieldsOf({ type, to, from, term, logTerm, index, entries, commit, context }: Message): string {
+function formatMessage({ type, to, from, term, logTerm, index, entries, commit, context }: Message): string {
   const name = Object.entries(MessageType).find(([, value]) => value === type)?.[0];
-  const entry = entries.map((each) => `{${present({ Term: each.term, Index: each.index, Data: hex(each.data) })}}`);
+  const entry = entries.map(
+    (logEntry) => `{${formatFields({ Term: logEntry.term, Index: logEntry.index, Data: hex(logEntry.data) })}}`,
+  );
   const ids = { to: hexId(to), from: hexId(from) };
-  return present({ type: name, ...ids, term, logTerm, index, entry: entry.join(), commit, context: hex(context) });
+  return formatFields({ type: name, ...ids, term, logTerm, index, entry: entry.join(), commit, context: hex(context) });
 }
 
 test("frames of etcd 3.7, which leaves zero fields out, are read, and its link heartbeat is passed over", () => {
-  const frames = recordedOn("message");
+  const frames = recordedFrames("message");
   const decoder = new MessageDecoder();
-  const read = frames.flatMap(({ bytes }) => decoder.push(bytes)).map(fieldsOf);
-  expect(read).toEqual(frames.slice(1).map(({ fields }) => fields));
-  expect(read).toHaveLength(12);
+  const decoded = frames.flatMap(({ bytes }) => decoder.push(bytes)).map(formatMessage);
+  expect(decoded).toEqual(frames.slice(1).map(({ fields }) => fields));
+  expect(decoded).toHaveLength(12);
 });
 
-test.each(recordedOn("pipeline"))("so is what it posts (%#)", ({ bytes, fields }) => {
-  expect(fieldsOf(decodeMessage(bytes))).toBe(fields);
+test.each(recordedFrames("pipeline"))("so is what it posts (%#)", ({ bytes, fields }) => {
+  expect(formatMessage(decodeMessage(bytes))).toBe(fields);
 });
 
 test("and its stream of appends", () => {
   const decoder = new MsgAppDecoder({ local: FOLLOWER, remote: LEADER });
   const append = { type: MessageType.App, to: FOLLOWER, from: LEADER, term: 2 };
-  expect(recordedOn("msgapp").flatMap(({ bytes }) => decoder.push(bytes))).toMatchObject([
+  expect(recordedFrames("msgapp").flatMap(({ bytes }) => decoder.push(bytes))).toMatchObject([
     { ...append, logTerm: 1, index: 2, commit: 2, entries: [{ type: EntryType.Normal, term: 2, index: 3 }] },
     { ...append, logTerm: 2, index: 3, commit: 3, entries: [{ type: EntryType.Normal, term: 2, index: 4 }] },
     { ...append, logTerm: 2, index: 4, commit: 5, entries: [] },

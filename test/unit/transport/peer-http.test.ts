@@ -11,25 +11,25 @@ import { RawNodeGroup } from "../raft/raw-node-group.ts";
 import { goldenHex } from "../../support/golden.ts";
 import { CLUSTER, connectedPair, heartbeat, message, N1, N2, N3, TestMember } from "../../support/peer-member.ts";
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: string;
   readonly bytes: string;
 }
 
-const compatible = {
+const COMPATIBLE_HEADERS = {
   "X-Server-Version": "3.6.16",
   "X-Min-Cluster-Version": "3.0.0",
   "X-Etcd-Cluster-ID": "ddf4329fc855aa38",
 };
 
-function ask(
+function send(
   member: TestMember,
   method: string,
   path: string,
   options: { readonly headers?: Record<string, string>; readonly body?: Uint8Array | string } = {},
-): Promise<Answer> {
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const { body } = options;
     // Node would send the body of a GET without its length.
@@ -37,25 +37,30 @@ function ask(
       ...options.headers,
       ...(body !== undefined && { "Content-Length": String(Buffer.byteLength(body)) }),
     };
-    const sent = request(`${member.url}${path}`, { method, headers, agent: false }, (response) => {
+    const clientRequest = request(`${member.url}${path}`, { method, headers, agent: false }, (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
       response.on("end", () => {
-        const whole = Buffer.concat(chunks);
-        const { statusCode: status = 0, headers: answered } = response;
-        resolve({ status, headers: answered, body: whole.toString(), bytes: whole.toString("hex") });
+        const responseBody = Buffer.concat(chunks);
+        const { statusCode: status = 0, headers: responseHeaders } = response;
+        resolve({
+          status,
+          headers: responseHeaders,
+          body: responseBody.toString(),
+          bytes: responseBody.toString("hex"),
+        });
       });
     });
-    sent.on("error", reject);
-    sent.end(body);
+    clientRequest.on("error", reject);
+    clientRequest.end(body);
   });
 }
 
 /** What no call takes that is answered, on however slow a machine. */
-const CALL_MS = 30_000;
+const CALL_TIMEOUT_MS = 30_000;
 
-function callsTo(options: { readonly clusterId?: bigint } = {}) {
-  const client = new PeerClient({ clock: nodeClock, dialTimeoutMs: CALL_MS });
+function createPeerCalls(options: { readonly clusterId?: bigint } = {}) {
+  const client = new PeerClient({ clock: nodeClock, dialTimeoutMs: CALL_TIMEOUT_MS });
   return peerCalls({ client, clock: nodeClock, ...options });
 }
 
@@ -76,9 +81,9 @@ test.each([
   ["POST", "/members/promote/x", 404, "member x not found in cluster\n"],
   ["GET", "/leases", 405, "Method Not Allowed\n"],
 ])("%s %s without more is answered with %d", async (method, path, status, body) => {
-  const answer = await ask(await TestMember.start(N2), method, path);
-  expect([answer.status, answer.body]).toEqual([status, body]);
-  if (status === 405 && path !== "/leases") expect(answer.headers["allow"]).toBe(method === "GET" ? "POST" : "GET");
+  const response = await send(await TestMember.start(N2), method, path);
+  expect([response.status, response.body]).toEqual([status, body]);
+  if (status === 405 && path !== "/leases") expect(response.headers["allow"]).toBe(method === "GET" ? "POST" : "GET");
 });
 
 test.each([
@@ -89,14 +94,14 @@ test.each([
   [{ "X-Etcd-Cluster-ID": "1" }, "cluster ID mismatch\n"],
   [{ "X-Etcd-Cluster-ID": "" }, "cluster ID mismatch\n"],
 ])("a POST to /raft with %j is checked as etcd does", async (headers, body) => {
-  const two = await TestMember.start(N2);
-  const answer = await ask(two, "POST", "/raft", {
-    headers: { ...compatible, ...headers },
+  const member2 = await TestMember.start(N2);
+  const response = await send(member2, "POST", "/raft", {
+    headers: { ...COMPATIBLE_HEADERS, ...headers },
     body: encodeMessage(heartbeat(1)),
   });
-  if (body === undefined) expect(answer.status).toBe(204);
-  else expect([answer.status, answer.body]).toEqual([412, body]);
-  expect(answer.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
+  if (body === undefined) expect(response.status).toBe(204);
+  else expect([response.status, response.body]).toEqual([412, body]);
+  expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
 });
 
 test.each([
@@ -107,61 +112,61 @@ test.each([
   ["/raft/stream/message/9ee4bcfe6709567f", { "X-Raft-To": "1" }, 412, "to field mismatch\n"],
   ["/raft/stream/message/9ee4bcfe6709567f", {}, 412, "to field mismatch\n"],
 ])("a stream %s with %j is refused with %d", async (path, headers, status, body) => {
-  const two = await TestMember.start(N2);
-  two.handlers.removedIds.add(N3);
-  two.handlers.unknownIds.add(0x77n);
-  const answer = await ask(two, "GET", path, { headers: { ...compatible, ...headers } });
-  expect([answer.status, answer.body]).toEqual([status, body]);
-  expect(answer.headers["x-server-version"]).toBe("3.6.16");
-  expect(answer.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
+  const member2 = await TestMember.start(N2);
+  member2.handlers.removedIds.add(N3);
+  member2.handlers.unknownIds.add(0x77n);
+  const response = await send(member2, "GET", path, { headers: { ...COMPATIBLE_HEADERS, ...headers } });
+  expect([response.status, response.body]).toEqual([status, body]);
+  expect(response.headers["x-server-version"]).toBe("3.6.16");
+  expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
 });
 
 test("a connection is known to be a member's once it has carried raft's messages or a stream", async () => {
-  const [one, two] = await connectedPair();
-  expect([one.members.size, two.members.size]).toEqual([2, 2]);
+  const [member1, member2] = await connectedPair();
+  expect([member1.members.size, member2.members.size]).toEqual([2, 2]);
   const alone = await TestMember.start(N2);
   alone.handlers.unknownIds.add(N3);
-  await ask(alone, "GET", "/members");
+  await send(alone, "GET", "/members");
   for (const [from, members] of [
     [N3, 0],
     [N1, 1],
   ] as const) {
     const body = encodeMessage(heartbeat(1, N2, from));
-    expect((await ask(alone, "POST", "/raft", { headers: compatible, body })).status).toBe(204);
+    expect((await send(alone, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body })).status).toBe(204);
     expect(alone.members.size).toBe(members);
   }
 });
 
 test("a recorded append is taken from the pipeline and answered with 204 and nothing", async () => {
-  const three = await TestMember.start(N3);
-  const answer = await ask(three, "POST", "/raft", {
-    headers: compatible,
+  const member3 = await TestMember.start(N3);
+  const response = await send(member3, "POST", "/raft", {
+    headers: COMPATIBLE_HEADERS,
     body: goldenHex("peer/pipeline-msgapp-1-entry.hex"),
   });
-  expect([answer.status, answer.body]).toEqual([204, ""]);
-  expect(three.handlers.received).toMatchObject([{ type: MessageType.App, to: N3, from: N2, term: 5, index: 85 }]);
+  expect([response.status, response.body]).toEqual([204, ""]);
+  expect(member3.handlers.received).toMatchObject([{ type: MessageType.App, to: N3, from: N2, term: 5, index: 85 }]);
 });
 
 test.each([
   ["follower", { voters: [N1, N2] }],
   ["learner", { voters: [N1], learners: [N2] }],
 ])("etcd 3.7's counter of reads, posted in a heartbeat, comes back from a %s unchanged", async (_, members) => {
-  const [one, two] = [await TestMember.start(N1), await TestMember.start(N2)];
+  const [member1, member2] = [await TestMember.start(N1), await TestMember.start(N2)];
   const context = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
   const body = encodeMessage(message({ type: MessageType.Heartbeat, from: N1, to: N2, term: 2, context }));
-  await ask(two, "POST", "/raft", { headers: compatible, body });
+  await send(member2, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body });
   const raft = new RawNodeGroup(members).node(N2);
-  for (const received of two.handlers.received) raft.step(received);
-  for (const answer of raft.ready().messages)
-    await ask(one, "POST", "/raft", { headers: compatible, body: encodeMessage(answer) });
-  expect(one.handlers.received.map(({ type, context: echo }) => [type, [...(echo ?? [])]])).toEqual([
+  for (const received of member2.handlers.received) raft.step(received);
+  for (const response of raft.ready().messages)
+    await send(member1, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body: encodeMessage(response) });
+  expect(member1.handlers.received.map(({ type, context: echo }) => [type, [...(echo ?? [])]])).toEqual([
     [MessageType.HeartbeatResp, [...context]],
   ]);
 });
 
 test("a POST to /raft that is no message, or not for us, is refused", async () => {
-  const two = await TestMember.start(N2);
-  const post = (body: Uint8Array) => ask(two, "POST", "/raft", { headers: compatible, body });
+  const member2 = await TestMember.start(N2);
+  const post = (body: Uint8Array) => send(member2, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body });
   expect(await post(Uint8Array.of(0xff, 0xff))).toMatchObject({
     status: 400,
     body: "error unmarshalling raft message\n",
@@ -174,12 +179,12 @@ test("a POST to /raft that is no message, or not for us, is refused", async () =
     const proposal = { ...heartbeat(0, N2), type: MessageType.Prop, entries };
     expect(await post(encodeMessage(proposal))).toMatchObject({ status: 500 });
   }
-  expect(two.handlers.received).toEqual([]);
+  expect(member2.handlers.received).toEqual([]);
 });
 
 test("a snapshot with a bad envelope is refused", async () => {
-  const two = await TestMember.start(N2);
-  const post = (body: Uint8Array) => ask(two, "POST", "/raft/snapshot", { headers: compatible, body });
+  const member2 = await TestMember.start(N2);
+  const post = (body: Uint8Array) => send(member2, "POST", "/raft/snapshot", { headers: COMPATIBLE_HEADERS, body });
   expect(await post(Uint8Array.of(1, 2))).toMatchObject({
     status: 400,
     body: "failed to decode raft message (unexpected EOF)\n",
@@ -192,14 +197,14 @@ test("a snapshot with a bad envelope is refused", async () => {
 });
 
 test("a recorded snapshot's envelope is taken apart from its database", async () => {
-  const three = await TestMember.start(N3);
+  const member3 = await TestMember.start(N3);
   let database = "";
-  three.handlers.onSnapshot = async ({ snapshot, from }, body) => {
+  member3.handlers.onSnapshot = async ({ snapshot, from }, body) => {
     expect([from, snapshot?.metadata.index]).toEqual([N1, 79]);
     for await (const chunk of body) database += Buffer.from(chunk).toString();
   };
   const body = Buffer.concat([goldenHex("peer/snapshot-envelope-full.hex"), Buffer.from("the database")]);
-  expect(await ask(three, "POST", "/raft/snapshot", { headers: compatible, body })).toMatchObject({
+  expect(await send(member3, "POST", "/raft/snapshot", { headers: COMPATIBLE_HEADERS, body })).toMatchObject({
     status: 204,
     body: "",
   });
@@ -217,102 +222,107 @@ test.each([
   [false, "ends one that is still coming in", "once that is of no use any more", ["cut", "whole 8"]],
   [true, "waits for one that is still coming in", "as long as that is useful", ["whole 7", "whole 8"]],
 ])("a newer snapshot (%s) %s %s", async (isUseful, _does, _when, outcomes) => {
-  const two = await TestMember.start(N2);
-  const seen: string[] = [];
-  const begun = Promise.withResolvers<undefined>();
-  const asked = Promise.withResolvers<undefined>();
-  two.handlers.onSnapshot = async ({ snapshot }, body) => {
-    begun.resolve(undefined);
+  const member2 = await TestMember.start(N2);
+  const events: string[] = [];
+  const receiveStarted = Promise.withResolvers<undefined>();
+  const usefulnessChecked = Promise.withResolvers<undefined>();
+  member2.handlers.onSnapshot = async ({ snapshot }, body) => {
+    receiveStarted.resolve(undefined);
     try {
       for await (const _ of body);
-      seen.push(`whole ${String(snapshot?.metadata.index)}`);
+      events.push(`whole ${String(snapshot?.metadata.index)}`);
     } catch (error) {
-      seen.push("cut");
+      events.push("cut");
       throw error;
     }
   };
-  two.handlers.isSnapshotStillUseful = () => {
-    asked.resolve(undefined);
+  member2.handlers.isSnapshotStillUseful = () => {
+    usefulnessChecked.resolve(undefined);
     return isUseful;
   };
-  const first = request(`${two.url}/raft/snapshot`, { method: "POST", headers: compatible, agent: false });
+  const first = request(`${member2.url}/raft/snapshot`, { method: "POST", headers: COMPATIBLE_HEADERS, agent: false });
   const ended = new Promise((resolve) => first.once("error", resolve).once("response", resolve));
   first.write(Buffer.concat([snapshotFrame(7), Buffer.from("a part")]));
-  await begun.promise;
-  const second = ask(two, "POST", "/raft/snapshot", { headers: compatible, body: snapshotFrame(8) });
-  await asked.promise;
+  await receiveStarted.promise;
+  const second = send(member2, "POST", "/raft/snapshot", { headers: COMPATIBLE_HEADERS, body: snapshotFrame(8) });
+  await usefulnessChecked.promise;
   if (isUseful) first.end("the rest");
   expect((await second).status).toBe(204);
   await ended;
-  expect(seen).toEqual(outcomes);
+  expect(events).toEqual(outcomes);
 });
 
 test("probing tells the time as etcd's prober reads it", async () => {
-  const answer = await ask(await TestMember.start(N2), "GET", "/raft/probing");
-  expect(answer.body).toMatch(/^\{"OK":true,"Now":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z"\}\n$/);
+  const response = await send(await TestMember.start(N2), "GET", "/raft/probing");
+  expect(response.body).toMatch(/^\{"OK":true,"Now":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z"\}\n$/);
 });
 
 test("members are listed by id as etcd lists them, with ids beyond 2^53", async () => {
-  const two = await TestMember.start(N2);
+  const member2 = await TestMember.start(N2);
   const members = [
     { id: N2, name: "n2", peerUrls: ["http://b"], clientUrls: ["http://c"], isLearner: false },
     { id: N3, name: "", peerUrls: ["http://a"], clientUrls: [], isLearner: true },
   ];
-  two.handlers.members = () => Promise.resolve(members);
-  const answer = await ask(two, "GET", "/members");
-  expect(answer.body).toBe(
+  member2.handlers.members = () => Promise.resolve(members);
+  const response = await send(member2, "GET", "/members");
+  expect(response.body).toBe(
     `[{"id":7613951092972809482,"peerURLs":["http://a"],"isLearner":true},` +
       `{"id":13969507398361258426,"peerURLs":["http://b"],"name":"n2","clientURLs":["http://c"]}]\n`,
   );
-  expect(answer.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
-  expect(answer.headers["content-type"]).toBe("application/json");
-  expect(await callsTo().members([two.url], CALL_MS)).toEqual({ clusterId: CLUSTER, members: members.toReversed() });
+  expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
+  expect(response.headers["content-type"]).toBe("application/json");
+  expect(await createPeerCalls().members([member2.url], CALL_TIMEOUT_MS)).toEqual({
+    clusterId: CLUSTER,
+    members: members.toReversed(),
+  });
 });
 
 test("the version says last that this is Kvorum, and is read back", async () => {
-  const two = await TestMember.start(N2);
+  const member2 = await TestMember.start(N2);
   const version = { etcdserver: "3.6.16", etcdcluster: "not_decided", storage: "3.6.0", kvorum: "0.1.0" };
-  two.handlers.version = () => Promise.resolve(version);
-  expect((await ask(two, "GET", "/version")).body).toBe(
+  member2.handlers.version = () => Promise.resolve(version);
+  expect((await send(member2, "GET", "/version")).body).toBe(
     `{"etcdserver":"3.6.16","etcdcluster":"not_decided","storage":"3.6.0","kvorum":"0.1.0"}`,
   );
-  expect(await callsTo().version([two.url], CALL_MS)).toEqual(version);
+  expect(await createPeerCalls().version([member2.url], CALL_TIMEOUT_MS)).toEqual(version);
 });
 
 test("a hash goes there and back as etcd writes it", async () => {
-  const two = await TestMember.start(N2);
-  two.handlers.hashKv = (revision) =>
+  const member2 = await TestMember.start(N2);
+  member2.handlers.hashKv = (revision) =>
     revision === 9
       ? Promise.reject(new DomainError("compacted"))
       : Promise.resolve({ revision: 7, hash: 2386039210, compactRevision: 3, hashRevision: revision || 7 });
-  const answer = await ask(two, "GET", "/members/hashkv", { body: `{"revision":7}` });
-  expect(answer.body).toBe(`{"header":{"revision":7},"hash":2386039210,"compact_revision":3,"hash_revision":7}`);
-  const calls = callsTo({ clusterId: CLUSTER });
-  expect(await calls.hashKv([two.url], 0, CALL_MS)).toMatchObject({ hash: 2386039210, hashRevision: 7 });
-  await expect(calls.hashKv([two.url], 9, CALL_MS)).rejects.toMatchObject({ fault: "compacted" });
-  await expect(callsTo({ clusterId: 5n }).hashKv([two.url], 7, CALL_MS)).rejects.toMatchObject({
+  const response = await send(member2, "GET", "/members/hashkv", { body: `{"revision":7}` });
+  expect(response.body).toBe(`{"header":{"revision":7},"hash":2386039210,"compact_revision":3,"hash_revision":7}`);
+  const calls = createPeerCalls({ clusterId: CLUSTER });
+  expect(await calls.hashKv([member2.url], 0, CALL_TIMEOUT_MS)).toMatchObject({ hash: 2386039210, hashRevision: 7 });
+  await expect(calls.hashKv([member2.url], 9, CALL_TIMEOUT_MS)).rejects.toMatchObject({ fault: "compacted" });
+  await expect(createPeerCalls({ clusterId: 5n }).hashKv([member2.url], 7, CALL_TIMEOUT_MS)).rejects.toMatchObject({
     fault: "cluster-id-mismatch",
   });
-  expect(await ask(two, "GET", "/members/hashkv", { body: "x" })).toMatchObject({
+  expect(await send(member2, "GET", "/members/hashkv", { body: "x" })).toMatchObject({
     status: 400,
     body: "error unmarshalling request\n",
   });
 });
 
 test("leases are renewed and asked about with etcd's bytes", async () => {
-  const two = await TestMember.start(N2);
+  const member2 = await TestMember.start(N2);
   const id = 0x14d5fa3f0973f4d8n >> 0n;
-  two.handlers.renewLease = () => Promise.resolve(60);
-  two.handlers.leaseTimeToLive = (lease, keys) =>
+  member2.handlers.renewLease = () => Promise.resolve(60);
+  member2.handlers.leaseTimeToLive = (lease, keys) =>
     Promise.resolve({ id: lease, ttl: 59, grantedTtl: 60, keys: keys ? [Buffer.from("lk")] : [] });
-  const renewed = await ask(two, "POST", "/leases", { body: Buffer.from("08839abcffc2bfa8dd19", "hex") });
+  const renewed = await send(member2, "POST", "/leases", { body: Buffer.from("08839abcffc2bfa8dd19", "hex") });
   expect([renewed.status, renewed.bytes]).toEqual([200, "10839abcffc2bfa8dd19183c"]);
-  const told = await ask(two, "POST", "/leases/internal", { body: Buffer.from("0a0c08839abcffc2bfa8dd191001", "hex") });
-  expect(told.bytes).toBe("0a140a0010839abcffc2bfa8dd19183b203c2a026c6b");
-  const calls = callsTo();
-  expect(await calls.renewLease([two.url], id, CALL_MS)).toBe(60);
-  const answer = await calls.leaseTimeToLive([two.url], -5n, true, CALL_MS);
-  expect({ ...answer, keys: answer.keys.map((key) => Buffer.from(key).toString()) }).toEqual({
+  const timeToLive = await send(member2, "POST", "/leases/internal", {
+    body: Buffer.from("0a0c08839abcffc2bfa8dd191001", "hex"),
+  });
+  expect(timeToLive.bytes).toBe("0a140a0010839abcffc2bfa8dd19183b203c2a026c6b");
+  const calls = createPeerCalls();
+  expect(await calls.renewLease([member2.url], id, CALL_TIMEOUT_MS)).toBe(60);
+  const response = await calls.leaseTimeToLive([member2.url], -5n, true, CALL_TIMEOUT_MS);
+  expect({ ...response, keys: response.keys.map((key) => Buffer.from(key).toString()) }).toEqual({
     id: -5n,
     ttl: 59,
     grantedTtl: 60,
@@ -330,24 +340,24 @@ test.each<[Fault, number, string, number, string]>([
     408,
     "waiting for node to catch up its applied index has timed out\n",
   ],
-])("%s about a lease is answered as etcd does", async (fault, renewStatus, renewBody, askStatus, askBody) => {
-  const two = await TestMember.start(N2);
-  two.handlers.renewLease = () => Promise.reject(new DomainError(fault));
-  two.handlers.leaseTimeToLive = () => Promise.reject(new DomainError(fault));
-  const renewed = await ask(two, "POST", "/leases", { body: Buffer.from("0805", "hex") });
+])("%s about a lease is answered as etcd does", async (fault, renewStatus, renewBody, ttlStatus, ttlBody) => {
+  const member2 = await TestMember.start(N2);
+  member2.handlers.renewLease = () => Promise.reject(new DomainError(fault));
+  member2.handlers.leaseTimeToLive = () => Promise.reject(new DomainError(fault));
+  const renewed = await send(member2, "POST", "/leases", { body: Buffer.from("0805", "hex") });
   expect([renewed.status, renewed.body]).toEqual([renewStatus, renewBody]);
-  const told = await ask(two, "POST", "/leases/internal", { body: Buffer.from("0a020805", "hex") });
-  expect([told.status, told.body]).toEqual([askStatus, askBody]);
+  const timeToLive = await send(member2, "POST", "/leases/internal", { body: Buffer.from("0a020805", "hex") });
+  expect([timeToLive.status, timeToLive.body]).toEqual([ttlStatus, ttlBody]);
   const isFault = fault !== "not-primary-lessor";
-  await expect(callsTo().renewLease([two.url], 5n, CALL_MS)).rejects.toMatchObject(
-    isFault ? { fault } : { message: expect.stringContaining(two.url) },
+  await expect(createPeerCalls().renewLease([member2.url], 5n, CALL_TIMEOUT_MS)).rejects.toMatchObject(
+    isFault ? { fault } : { message: expect.stringContaining(member2.url) },
   );
 });
 
 test("a body about leases that is too long or no message is refused", async () => {
-  const two = await TestMember.start(N2);
-  expect(await ask(two, "POST", "/leases", { body: new Uint8Array(65_537) })).toMatchObject({ status: 413 });
-  expect(await ask(two, "POST", "/leases/internal", { body: "zz" })).toMatchObject({
+  const member2 = await TestMember.start(N2);
+  expect(await send(member2, "POST", "/leases", { body: new Uint8Array(65_537) })).toMatchObject({ status: 413 });
+  expect(await send(member2, "POST", "/leases/internal", { body: "zz" })).toMatchObject({
     status: 400,
     body: "error unmarshalling request\n",
   });
@@ -360,52 +370,56 @@ test.each<[Fault, number, string]>([
   ["timeout", 408, "etcdserver: request timed out\n"],
   ["not-leader", 500, `{"message":"Internal Server Error"}`],
 ])("a promotion that ends in %s says so in etcd's way", async (fault, status, body) => {
-  const two = await TestMember.start(N2);
-  two.handlers.promote = () => Promise.reject(new DomainError(fault));
-  const answer = await ask(two, "POST", `/members/promote/${String(N3)}`);
-  expect([answer.status, answer.body]).toEqual([status, body]);
-  const failure = callsTo().promote([two.url], N3, CALL_MS);
+  const member2 = await TestMember.start(N2);
+  member2.handlers.promote = () => Promise.reject(new DomainError(fault));
+  const response = await send(member2, "POST", `/members/promote/${String(N3)}`);
+  expect([response.status, response.body]).toEqual([status, body]);
+  const failure = createPeerCalls().promote([member2.url], N3, CALL_TIMEOUT_MS);
   await expect(failure).rejects.toMatchObject(status === 500 ? { message: expect.stringContaining("500") } : { fault });
 });
 
 test("a promotion that succeeds lists the members", async () => {
-  const two = await TestMember.start(N2);
+  const member2 = await TestMember.start(N2);
   const member = { id: N2, name: "n2", peerUrls: ["http://b"], clientUrls: [], isLearner: false };
-  two.handlers.promote = (id) => Promise.resolve([{ ...member, id }]);
-  expect(await callsTo().promote([two.url], N3, CALL_MS)).toEqual([{ ...member, id: N3 }]);
+  member2.handlers.promote = (id) => Promise.resolve([{ ...member, id }]);
+  expect(await createPeerCalls().promote([member2.url], N3, CALL_TIMEOUT_MS)).toEqual([{ ...member, id: N3 }]);
 });
 
 test("whether a downgrade goes on is told as text", async () => {
-  const two = await TestMember.start(N2);
-  expect((await ask(two, "GET", "/downgrade/enabled")).body).toBe("false");
-  expect(await callsTo().downgradeEnabled([two.url], CALL_MS)).toBe(false);
-  two.handlers.downgradeEnabled = () => Promise.reject(new DomainError("timeout"));
-  expect(await ask(two, "GET", "/downgrade/enabled")).toMatchObject({
+  const member2 = await TestMember.start(N2);
+  expect((await send(member2, "GET", "/downgrade/enabled")).body).toBe("false");
+  expect(await createPeerCalls().downgradeEnabled([member2.url], CALL_TIMEOUT_MS)).toBe(false);
+  member2.handlers.downgradeEnabled = () => Promise.reject(new DomainError("timeout"));
+  expect(await send(member2, "GET", "/downgrade/enabled")).toMatchObject({
     status: 500,
     body: "failed linearized read: etcdserver: request timed out\n",
   });
 });
 
 test("a call goes to the next URL when one does not answer, and names what failed", async () => {
-  const two = await TestMember.start(N2);
-  expect((await callsTo().version(["http://127.0.0.1:1", two.url], CALL_MS)).etcdserver).toBe("3.6.16");
-  await expect(callsTo().version(["http://127.0.0.1:1"], CALL_MS)).rejects.toThrow("GET http://127.0.0.1:1/version: ");
+  const member2 = await TestMember.start(N2);
+  expect((await createPeerCalls().version(["http://127.0.0.1:1", member2.url], CALL_TIMEOUT_MS)).etcdserver).toBe(
+    "3.6.16",
+  );
+  await expect(createPeerCalls().version(["http://127.0.0.1:1"], CALL_TIMEOUT_MS)).rejects.toThrow(
+    "GET http://127.0.0.1:1/version: ",
+  );
 });
 
 test("what is no outcome is a bug, and ends the request alone", async () => {
-  const two = await TestMember.start(N2);
+  const member2 = await TestMember.start(N2);
   const bug = new Error("broken");
-  two.handlers.promote = () => Promise.reject(bug);
-  expect((await ask(two, "POST", "/members/promote/1")).status).toBe(500);
-  expect(two.bugs).toEqual([bug]);
-  expect((await ask(two, "GET", "/version")).status).toBe(200);
+  member2.handlers.promote = () => Promise.reject(bug);
+  expect((await send(member2, "POST", "/members/promote/1")).status).toBe(500);
+  expect(member2.bugs).toEqual([bug]);
+  expect((await send(member2, "GET", "/version")).status).toBe(200);
 });
 
 test("calls over a kept connection leave no listeners on it", async () => {
-  const warned = vi.spyOn(process, "emitWarning");
-  onTestFinished(() => warned.mockRestore());
-  const two = await TestMember.start(N2);
-  const calls = callsTo();
-  for (let call = 0; call < 30; call++) await calls.version([two.url], CALL_MS);
-  expect(warned).not.toHaveBeenCalled();
+  const emitWarning = vi.spyOn(process, "emitWarning");
+  onTestFinished(() => emitWarning.mockRestore());
+  const member2 = await TestMember.start(N2);
+  const calls = createPeerCalls();
+  for (let call = 0; call < 30; call++) await calls.version([member2.url], CALL_TIMEOUT_MS);
+  expect(emitWarning).not.toHaveBeenCalled();
 });

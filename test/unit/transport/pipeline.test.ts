@@ -18,9 +18,9 @@ test.each<[string, boolean, { readonly status?: number; readonly cluster?: strin
   ["by another cluster", false, { cluster: "c2" }],
   ["for another reason", false, { status: 412 }],
 ])("a refusal %s is this member's removal: %s", (_, expected, { status = 403, cluster = "c1", from = SELF }) => {
-  const answer = { status, headers: { "x-etcd-cluster-id": cluster }, body: Buffer.from("") };
+  const response = { status, headers: { "x-etcd-cluster-id": cluster }, body: Buffer.from("") };
   const message = makeMessage({ type: MessageType.Prop, from, to: 3n });
-  expect(isRemovalReport(answer, message, identity)).toBe(expected);
+  expect(isRemovalReport(response, message, identity)).toBe(expected);
 });
 
 test.each(["Prop", "ReadIndex"] as const)(
@@ -38,7 +38,7 @@ test.each(["Prop", "ReadIndex"] as const)(
       peer.close();
     });
     const url = `http://127.0.0.1:${String((peer.address() as AddressInfo).port)}`;
-    let onOver: (() => void) | undefined;
+    let onFinished: (() => void) | undefined;
     const pipeline = new Pipeline({
       identity,
       client,
@@ -46,13 +46,13 @@ test.each(["Prop", "ReadIndex"] as const)(
       urls: { pick: () => url, markUnreachable: () => {} },
       status: { up: () => {}, down: () => {} },
       mayPost: () => true,
-      onSent: () => setImmediate(() => onOver?.()),
-      onLost: () => onOver?.(),
+      onSent: () => setImmediate(() => onFinished?.()),
+      onLost: () => onFinished?.(),
     } as unknown as PipelineOptions);
-    for (const each of [MessageType.Heartbeat, MessageType[name]]) {
+    for (const type of [MessageType.Heartbeat, MessageType[name]]) {
       await new Promise<void>((resolve) => {
-        onOver = resolve;
-        pipeline.push(makeMessage({ type: each, from: SELF, to: OTHER }));
+        onFinished = resolve;
+        pipeline.push(makeMessage({ type, from: SELF, to: OTHER }));
       });
     }
     expect(posts).toBe(2);

@@ -10,9 +10,9 @@ const confState = { voters: [N2], learners: [], votersOutgoing: [], learnersNext
 
 test("a sender waits as long as the import makes progress, and ten minutes after that", async () => {
   const clock = new ManualClock();
-  const [one, two] = await connectedPair({ clock });
+  const [sender, receiver] = await connectedPair({ clock });
   const importing = Promise.withResolvers<(() => void) | undefined>();
-  two.handlers.onSnapshot = async (_message, body, onProgress?: () => void) => {
+  receiver.handlers.onSnapshot = async (_message, body, onProgress?: () => void) => {
     for await (const _ of body);
     importing.resolve(onProgress);
     await new Promise(() => {});
@@ -20,7 +20,7 @@ test("a sender waits as long as the import makes progress, and ten minutes after
   const open = vi.spyOn(PeerClient.prototype, "open");
   onTestFinished(() => open.mockRestore());
   const snapshot = { data: undefined, metadata: { index: 7, term: 2, confState } };
-  one.network.sendSnapshot(message({ type: MessageType.Snap, to: N2, term: 2, snapshot }), {
+  sender.network.sendSnapshot(message({ type: MessageType.Snap, to: N2, term: 2, snapshot }), {
     sizeBytes: 0,
     read: async function* () {},
     release: async () => {},

@@ -15,7 +15,7 @@ function goldenJson(name: string): GoContents {
   return JSON.parse(new TextDecoder().decode(goldenFile(name)));
 }
 
-function copyOf(name: string): string {
+function copyGoldenFolder(name: string): string {
   const folder = join(tempFolder(), "wal");
   cpSync(goldenPath(name), folder, { recursive: true });
   return folder;
@@ -26,7 +26,7 @@ test.each([
   ["segments", "segments", 0, 0],
   ["segments", "segments-from-19", 19, 1],
 ])("etcd's log %s says the same to us as to etcd: %s", async (name, expected, index, term) => {
-  const { wal, ...contents } = await Wal.open(nodeDisk, copyOf(`wal/${name}`), { from: { index, term } });
+  const { wal, ...contents } = await Wal.open(nodeDisk, copyGoldenFolder(`wal/${name}`), { from: { index, term } });
   const { snapshots, ...golden } = goldenJson(`wal/${expected}.json`);
   expect(asGoContents(contents)).toEqual(golden);
   expect(snapshots.length).toBeGreaterThan(0);
@@ -36,7 +36,7 @@ test.each([
 // Written by etcd 3.7.4 alone, which was given a and b.
 test("a log of etcd 3.7 is read, whose normal entries have no type", async () => {
   const from = { index: 0, term: 0 };
-  const { wal, entries, hardState } = await Wal.open(nodeDisk, copyOf("wal/member-3.7"), { from });
+  const { wal, entries, hardState } = await Wal.open(nodeDisk, copyGoldenFolder("wal/member-3.7"), { from });
   await wal.close();
   expect(hardState).toEqual({ term: 2, vote: 0x8e9e05c52164694dn, commit: 6 });
   expect(entries.map(({ type, term, index }) => [type, term, index])).toEqual([
@@ -48,7 +48,7 @@ test("a log of etcd 3.7 is read, whose normal entries have no type", async () =>
 });
 
 test("a record without a type, which etcd 3.7 refuses to write, is not taken for an entry", async () => {
-  const folder = copyOf("wal/member-3.7");
+  const folder = copyGoldenFolder("wal/member-3.7");
   const file = join(
     folder,
     readdirSync(folder).find((name) => name.endsWith(".wal"))!,
@@ -89,15 +89,15 @@ test("a log can be read without changing it, item by item", async () => {
 });
 
 test("appending goes on where etcd has stopped", async () => {
-  const folder = copyOf("wal/segments");
+  const folder = copyGoldenFolder("wal/segments");
   const from = { index: 19, term: 1 };
   const { wal, ...before } = await Wal.open(nodeDisk, folder, { from, segmentBytes: 8192 });
   const entry = { type: 0 as const, term: 2, index: 41, data: new Uint8Array(9000) };
   await wal.append({ entries: [entry], sync: true });
   await wal.append({ entries: [{ ...entry, index: 42 }], sync: true });
   await wal.close();
-  const { wal: again, ...after } = await Wal.open(nodeDisk, folder, { from, segmentBytes: 8192 });
+  const { wal: reopened, ...after } = await Wal.open(nodeDisk, folder, { from, segmentBytes: 8192 });
   expect(after.entries).toEqual([...before.entries, entry, { ...entry, index: 42 }]);
   expect(after.hardState).toEqual(before.hardState);
-  await again.close();
+  await reopened.close();
 });

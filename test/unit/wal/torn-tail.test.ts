@@ -51,10 +51,10 @@ async function appendUntilPowerCut(
   sizes: readonly (readonly number[])[],
   operations: number,
 ): Promise<number> {
-  let left = operations;
+  let remaining = operations;
   let acknowledged = entries.length;
   disk.hook = () => {
-    if (left-- <= 0) throw new Error("power cut");
+    if (remaining-- <= 0) throw new Error("power cut");
   };
   for (const batch of sizes) {
     const appended = batch.map((size, i) => entry(entries.length + 1 + i, size));
@@ -89,9 +89,9 @@ test("a last write that was torn after any sector and left zeros is cut to whole
     expect(entries.length).toBeGreaterThanOrEqual(1);
     await opened.append({ entries: [entry(entries.length + 1, 5)], sync: true });
     await opened.close();
-    const again = await Wal.open(disk, folder, { from, segmentBytes });
-    expect(again.entries).toEqual([...entries, entry(entries.length + 1, 5)]);
-    await again.wal.close();
+    const reopened = await Wal.open(disk, folder, { from, segmentBytes });
+    expect(reopened.entries).toEqual([...entries, entry(entries.length + 1, 5)]);
+    await reopened.wal.close();
   }
 });
 
@@ -118,20 +118,20 @@ test("a log whose file ends anywhere is read up to the last whole record", async
   await wal.append({ entries: [entry(1, 100), entry(2, 50), entry(3, 9)], sync: true });
   await wal.close();
   const path = `${folder}/${(await disk.list(folder))[0]}`;
-  const whole = await (await disk.open(path, "read")).read(0, segmentBytes);
-  const end = Math.ceil((whole.findLastIndex((byte) => byte !== 0) + 1) / 8) * 8;
-  const head = 16 + 24 + 24;
-  let mostEntries = 0;
-  for (let length = end; length >= head; length--) {
+  const original = await (await disk.open(path, "read")).read(0, segmentBytes);
+  const end = Math.ceil((original.findLastIndex((byte) => byte !== 0) + 1) / 8) * 8;
+  const headerBytes = 16 + 24 + 24;
+  let maxEntries = 0;
+  for (let length = end; length >= headerBytes; length--) {
     const file = await disk.open(path, "existing");
     await file.truncate(0);
-    await file.write([whole.subarray(0, length)], 0);
+    await file.write([original.subarray(0, length)], 0);
     const { wal: opened, entries } = await Wal.open(disk, folder, { from, segmentBytes });
     expect(entries).toEqual([entry(1, 100), entry(2, 50), entry(3, 9)].slice(0, entries.length));
-    mostEntries = Math.max(mostEntries, entries.length);
+    maxEntries = Math.max(maxEntries, entries.length);
     await opened.close();
   }
-  expect(mostEntries).toBe(3);
+  expect(maxEntries).toBe(3);
 });
 
 test("any flipped bit is found: reading fails, or only the tail is missing", async () => {
@@ -140,11 +140,11 @@ test("any flipped bit is found: reading fails, or only the tail is missing", asy
   await wal.append({ entries, sync: true });
   await wal.close();
   const path = `${folder}/${(await disk.list(folder))[0]}`;
-  const whole = await (await disk.open(path, "read")).read(0, segmentBytes);
-  const end = whole.findLastIndex((byte) => byte !== 0) + 1;
+  const original = await (await disk.open(path, "read")).read(0, segmentBytes);
+  const end = original.findLastIndex((byte) => byte !== 0) + 1;
   await fc.assert(
     fc.asyncProperty(fc.nat(end - 1), fc.nat(7), async (position, bit) => {
-      const flipped = whole.slice();
+      const flipped = original.slice();
       flipped[position]! ^= 1 << bit;
       await (await disk.open(path, "existing")).write([flipped], 0);
       try {

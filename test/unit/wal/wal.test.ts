@@ -17,7 +17,7 @@ function entry(index: number, size = 10): Entry {
   return { type: 0, term: 1, index, data: new Uint8Array(size).fill(index) };
 }
 
-function state(commit: number): HardState {
+function hardStateAt(commit: number): HardState {
   return { term: 1, vote: 7n, commit };
 }
 
@@ -35,7 +35,7 @@ async function newWal(segmentBytes = 4096): Promise<{ disk: SimulatedDisk; wal: 
 }
 
 /** Counts the operations on the disk from now on. */
-function counted(disk: SimulatedDisk): Map<string, number> {
+function countOperations(disk: SimulatedDisk): Map<string, number> {
   const counts = new Map<string, number>();
   disk.hook = (operation) => void counts.set(operation, (counts.get(operation) ?? 0) + 1);
   return counts;
@@ -53,20 +53,20 @@ test("a new log is empty and is not made twice", async () => {
 test("a power cut while a log is made leaves none or a whole one", async () => {
   for (let operations = 0; ; operations++) {
     const disk = await newDisk();
-    let left = operations;
+    let remaining = operations;
     disk.hook = (operation, path) => {
-      if (left-- === 0) throw new Error(`power cut at ${operation} ${path}`);
+      if (remaining-- === 0) throw new Error(`power cut at ${operation} ${path}`);
     };
-    const isMade = await Wal.create(disk, folder, { metadata, segmentBytes: 4096 }).then(
+    const isCreated = await Wal.create(disk, folder, { metadata, segmentBytes: 4096 }).then(
       () => true,
       () => false,
     );
     const after = disk.cutPower();
-    const isThere = await walExists(after, folder);
-    if (isThere) await Wal.open(after, folder, { from });
+    const exists = await walExists(after, folder);
+    if (exists) await Wal.open(after, folder, { from });
     else await Wal.create(after, folder, { metadata, segmentBytes: 4096 });
-    if (isMade) {
-      expect(isThere).toBe(true);
+    if (isCreated) {
+      expect(exists).toBe(true);
       break;
     }
   }
@@ -74,12 +74,12 @@ test("a power cut while a log is made leaves none or a whole one", async () => {
 
 test("what was appended is read back, the last hard state wins", async () => {
   const { disk, wal } = await newWal();
-  await wal.append({ entries: [entry(1), entry(2)], hardState: state(1), sync: true });
-  await wal.append({ entries: [entry(3)], hardState: state(2), sync: true });
+  await wal.append({ entries: [entry(1), entry(2)], hardState: hardStateAt(1), sync: true });
+  await wal.append({ entries: [entry(3)], hardState: hardStateAt(2), sync: true });
   await wal.close();
   const opened = await Wal.open(disk, folder, { from });
   expect(opened.entries).toEqual([entry(1), entry(2), entry(3)]);
-  expect(opened.hardState).toEqual(state(2));
+  expect(opened.hardState).toEqual(hardStateAt(2));
 });
 
 test("an entry replaces all from its index on", async () => {
@@ -93,10 +93,10 @@ test("an entry replaces all from its index on", async () => {
 
 test("a lone append that wants a sync costs one write and one sync", async () => {
   const { disk, wal } = await newWal();
-  const counts = counted(disk);
-  await wal.append({ entries: [entry(1)], hardState: state(0), sync: true });
+  const counts = countOperations(disk);
+  await wal.append({ entries: [entry(1)], hardState: hardStateAt(0), sync: true });
   expect(Object.fromEntries(counts)).toEqual({ write: 1, datasync: 1, fillHole: 1 });
-  await wal.append({ entries: [], hardState: state(1), sync: false });
+  await wal.append({ entries: [], hardState: hardStateAt(1), sync: false });
   expect(Object.fromEntries(counts)).toEqual({ write: 2, datasync: 1, fillHole: 1 });
 });
 
@@ -106,7 +106,7 @@ test.each([
 ])("100 syncs of $entryBytes bytes allocate blocks at most $maxFills times", async ({ entryBytes, maxFills }) => {
   const disk = await newDisk();
   const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 12_000_000 });
-  const counts = counted(disk);
+  const counts = countOperations(disk);
   for (let index = 1; index <= 100; index++) await wal.append({ entries: [entry(index, entryBytes)], sync: true });
   expect(counts.get("fillHole")).toBeLessThanOrEqual(maxFills);
 });
@@ -114,14 +114,14 @@ test.each([
 test("the next segment is preallocated under large batches too", async () => {
   const disk = await newDisk();
   const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 2_000_000 });
-  const counts = counted(disk);
+  const counts = countOperations(disk);
   for (let index = 1; index <= 25; index++) await wal.append({ entries: [entry(index, 100_000)], sync: true });
   expect(counts.get("allocate")).toBe(1);
 });
 
 test("all that arrives during a sync shares the next one, in order", async () => {
   const { disk, wal } = await newWal(1_000_000);
-  const counts = counted(disk);
+  const counts = countOperations(disk);
   const resolved: number[] = [];
   const appends = Array.from({ length: 100 }, async (_, i) => {
     if (i >= 50) await Promise.resolve();
@@ -138,10 +138,10 @@ test("an append is not answered before its sync is done", async () => {
   const { disk, wal } = await newWal();
   const synced = Promise.withResolvers<void>();
   disk.hook = (operation) => (operation === "datasync" ? synced.promise : undefined);
-  let isAnswered = false;
-  const append = wal.append({ entries: [entry(1)], sync: true }).then(() => (isAnswered = true));
+  let isResolved = false;
+  const append = wal.append({ entries: [entry(1)], sync: true }).then(() => (isResolved = true));
   await new Promise((resolve) => setImmediate(resolve));
-  expect(isAnswered).toBe(false);
+  expect(isResolved).toBe(false);
   synced.resolve();
   await append;
 });
@@ -149,19 +149,20 @@ test("an append is not answered before its sync is done", async () => {
 test("segments are cut at their size and read back as one log", async () => {
   const { disk, wal } = await newWal(1024);
   const entries = Array.from({ length: 40 }, (_, i) => entry(i + 1, 100));
-  for (const one of entries) await wal.append({ entries: [one], hardState: state(one.index - 1), sync: true });
+  for (const logEntry of entries)
+    await wal.append({ entries: [logEntry], hardState: hardStateAt(logEntry.index - 1), sync: true });
   await wal.close();
   const files = await disk.list(folder);
   expect(files.length).toBeGreaterThan(4);
   expect(files[1]).toMatch(/^0000000000000001-000000000000000[0-9a-f]\.wal$/);
   const opened = await Wal.open(disk, folder, { from, segmentBytes: 1024 });
   expect(opened.entries).toEqual(entries);
-  expect(opened.hardState).toEqual(state(39));
+  expect(opened.hardState).toEqual(hardStateAt(39));
 });
 
 test("released segments are gone, and reading from the snapshot still works", async () => {
   const { disk, wal } = await newWal(1024);
-  for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], hardState: state(i), sync: true });
+  for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], hardState: hardStateAt(i), sync: true });
   await wal.append({ entries: [], snapshot: { index: 15, term: 1, confState }, sync: true });
   const before = await disk.list(folder);
   await wal.releaseBelow(15);
@@ -190,7 +191,7 @@ test("a snapshot that replaces the log may be far ahead of it", async () => {
   await wal.append({
     snapshot: { index: 100, term: 1, confState },
     entries: [entry(101)],
-    hardState: state(100),
+    hardState: hardStateAt(100),
     sync: true,
   });
   await wal.close();
@@ -213,8 +214,8 @@ test.each(["write", "datasync", "rename", "syncFolder"])(
   "a failed %s is final: everything that waits and comes later rejects with it",
   async (operation) => {
     const { disk, wal } = await newWal(100);
-    disk.hook = (now) => {
-      if (now === operation) throw new Error("no more");
+    disk.hook = (currentOperation) => {
+      if (currentOperation === operation) throw new Error("no more");
     };
     const appends = [1, 2, 3].map((index) => wal.append({ entries: [entry(index)], sync: true }));
     await Promise.allSettled(appends);
@@ -234,22 +235,22 @@ test("a closed log takes nothing more", async () => {
 
 test("damage before the end is refused with file and offset, and nothing is changed", async () => {
   const { disk, wal } = await newWal(1024);
-  for (let i = 1; i <= 10; i++) await wal.append({ entries: [entry(i, 200)], hardState: state(i), sync: true });
+  for (let i = 1; i <= 10; i++) await wal.append({ entries: [entry(i, 200)], hardState: hardStateAt(i), sync: true });
   await wal.close();
   const [first = ""] = await disk.list(folder);
   const file = await disk.open(`${folder}/${first}`, "existing");
   await file.write([Uint8Array.of(0xff)], 300);
   const damaged = await file.read(0, 1e6);
-  const refusal = await Wal.open(disk, folder, { from }).catch((error: unknown) => error);
-  expect(refusal).toBeInstanceOf(WalError);
-  expect(refusal).toMatchObject({ file: `${folder}/${first}`, message: expect.stringMatching(/at offset [1-9]/) });
+  const rejection = await Wal.open(disk, folder, { from }).catch((error: unknown) => error);
+  expect(rejection).toBeInstanceOf(WalError);
+  expect(rejection).toMatchObject({ file: `${folder}/${first}`, message: expect.stringMatching(/at offset [1-9]/) });
   expect(await file.read(0, 1e6)).toEqual(damaged);
 });
 
 test("a missing segment and a lost commit are refused", async () => {
   const { disk, wal } = await newWal(1024);
   for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], sync: true });
-  await wal.append({ entries: [], hardState: state(21), sync: true });
+  await wal.append({ entries: [], hardState: hardStateAt(21), sync: true });
   await wal.close();
   await expect(Wal.open(disk, folder, { from })).rejects.toThrow("entries 21 to 21 were committed but are lost");
   const names = await disk.list(folder);
@@ -262,15 +263,15 @@ test.each(["write", "datasync"])(
   async (operation) => {
     const { disk, wal } = await newWal();
     await wal.append({ entries: [entry(1)], sync: true });
-    disk.hook = (at, path) => {
-      if (at === operation)
-        throw new DiskError(at, path, Object.assign(new Error("no space left"), { code: "ENOSPC" }));
+    disk.hook = (currentOperation, path) => {
+      if (currentOperation === operation)
+        throw new DiskError(currentOperation, path, Object.assign(new Error("no space left"), { code: "ENOSPC" }));
     };
     const failed = wal.append({ entries: [entry(2)], sync: true });
-    const behind = wal.append({ entries: [entry(3)], sync: true });
+    const queued = wal.append({ entries: [entry(3)], sync: true });
     await expect(failed).rejects.toThrow("the disk is full: free up disk space and restart this member");
     await expect(failed).rejects.toThrow("/data/member/wal/");
-    await expect(behind).rejects.toBeInstanceOf(DiskError);
+    await expect(queued).rejects.toBeInstanceOf(DiskError);
     disk.hook = undefined;
     await expect(wal.append({ entries: [entry(4)], sync: true })).rejects.toBeInstanceOf(DiskError);
     const { entries } = await Wal.open(disk.cutPower(), folder, { from });
@@ -310,35 +311,35 @@ test("a disk that is too full for that only for a moment ends nothing, and loses
 
 test("a deferred hard state costs no write, and is written with whatever comes next", async () => {
   const { disk, wal } = await newWal();
-  await wal.append({ entries: [entry(1)], hardState: state(0), sync: true });
-  const counts = counted(disk);
-  await wal.append({ entries: [], hardState: state(1), sync: false, isDeferred: true });
+  await wal.append({ entries: [entry(1)], hardState: hardStateAt(0), sync: true });
+  const counts = countOperations(disk);
+  await wal.append({ entries: [], hardState: hardStateAt(1), sync: false, isDeferred: true });
   expect(counts.size).toBe(0);
   await wal.append({ entries: [], snapshot: { index: 1, term: 1, confState }, sync: true });
   await wal.close();
-  expect((await Wal.open(disk, folder, { from })).hardState).toEqual(state(1));
+  expect((await Wal.open(disk, folder, { from })).hardState).toEqual(hardStateAt(1));
 });
 
 test("a synced append also brings to the disk what was written before it without a sync", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], sync: true });
   await wal.append({ entries: [entry(2)], sync: true });
-  await wal.append({ entries: [], hardState: state(2), sync: false });
+  await wal.append({ entries: [], hardState: hardStateAt(2), sync: false });
   await wal.append({ entries: [], sync: false });
   await wal.append({ entries: [entry(3)], sync: true });
   await wal.append({ entries: [entry(4)], sync: true });
   const opened = await Wal.open(disk.cutPower(), folder, { from });
-  expect(opened).toMatchObject({ entries: [1, 2, 3, 4].map((index) => entry(index)), hardState: state(2) });
+  expect(opened).toMatchObject({ entries: [1, 2, 3, 4].map((index) => entry(index)), hardState: hardStateAt(2) });
 });
 
 test("on a real disk, the zeros ahead of the log never cover a record", async () => {
-  const real = join(tempFolder(), "wal");
-  const wal = await Wal.create(nodeDisk, real, { metadata, segmentBytes: 1_500_000 });
+  const realFolder = join(tempFolder(), "wal");
+  const wal = await Wal.create(nodeDisk, realFolder, { metadata, segmentBytes: 1_500_000 });
   // Some are larger than what is filled at a time.
   const entries = Array.from({ length: 200 }, (_, i) => entry(i + 1, i % 50 === 20 ? 300_000 : 9000));
-  for (const each of entries) await wal.append({ entries: [each], sync: true });
+  for (const logEntry of entries) await wal.append({ entries: [logEntry], sync: true });
   await wal.close();
-  const opened = await Wal.open(nodeDisk, real, { from });
+  const opened = await Wal.open(nodeDisk, realFolder, { from });
   await opened.wal.close();
   expect(opened.entries.map(({ index, data }) => [index, data?.length])).toEqual(
     entries.map(({ index, data }) => [index, data?.length]),

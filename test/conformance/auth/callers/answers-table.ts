@@ -4,7 +4,7 @@ import { must } from "../../../../server/base/assert.ts";
 export const REFUSED = "the connection is closed";
 
 /** Outcomes and their short forms. A mark tells one message with several codes apart. */
-const WORDS: Readonly<Record<string, string>> = {
+const ABBREVIATIONS: Readonly<Record<string, string>> = {
   [REFUSED]: "-",
   "7 etcdserver: permission denied": "denied",
   "2 etcdserver: permission denied": "denied'",
@@ -27,14 +27,14 @@ const WORDS: Readonly<Record<string, string>> = {
 };
 
 /** What came of the same requests, one row each, asked by the same callers, one column each. */
-export interface Answers {
+export interface OutcomeTable {
   readonly title: string;
   readonly callers: readonly string[];
   readonly rows: readonly { readonly request: string; readonly outcomes: readonly string[] }[];
 }
 
 /** Where our answer is another on purpose. */
-export interface Deliberate {
+export interface DeliberateDifference {
   readonly request: RegExp;
   /** All callers, if none is named. */
   readonly caller?: string;
@@ -42,54 +42,56 @@ export interface Deliberate {
 }
 
 /** Where our answers are not etcd's and no reason is given; and reasons that nothing has needed. */
-export function differences(
-  theirs: readonly Answers[],
-  ours: readonly Answers[],
-  deliberate: readonly Deliberate[],
+export function findDifferences(
+  theirs: readonly OutcomeTable[],
+  ours: readonly OutcomeTable[],
+  deliberate: readonly DeliberateDifference[],
 ): readonly string[] {
   const unused = new Set(deliberate);
-  const found = ours.flatMap(({ callers, rows }, section) =>
+  const unexplained = ours.flatMap(({ callers, rows }, section) =>
     rows.flatMap(({ request, outcomes }, row) =>
       outcomes.flatMap((outcome, column) => {
         const expected = theirs[section]?.rows[row]?.outcomes[column];
         if (outcome === expected) return [];
         const caller = callers[column] ?? "";
-        const known = deliberate.find((one) => one.request.test(request) && (one.caller ?? caller) === caller);
+        const known = deliberate.find(
+          (difference) => difference.request.test(request) && (difference.caller ?? caller) === caller,
+        );
         if (known) unused.delete(known);
         return known ? [] : [`${request}, asked by ${caller}: ${outcome}, at etcd ${String(expected)}`];
       }),
     ),
   );
-  return [...found, ...[...unused].map(({ reason }) => `there is no such difference any more: ${reason}`)];
+  return [...unexplained, ...[...unused].map(({ reason }) => `there is no such difference any more: ${reason}`)];
 }
 
 /** The answers as text, with the words that are used in it explained first. */
-export function answersText(all: readonly Answers[]): string {
-  const outcomes = new Set(all.flatMap(({ rows }) => rows.flatMap((row) => row.outcomes)));
-  const words = Object.entries(WORDS).filter(([outcome]) => outcomes.has(outcome));
-  const legend = words.map(([outcome, word]) => `  ${word.padEnd(11)}${outcome}`);
-  return [legend.join("\n"), ...all.map(tableText)].join("\n\n");
+export function formatTables(tables: readonly OutcomeTable[]): string {
+  const outcomes = new Set(tables.flatMap(({ rows }) => rows.flatMap((row) => row.outcomes)));
+  const abbreviations = Object.entries(ABBREVIATIONS).filter(([outcome]) => outcomes.has(outcome));
+  const legend = abbreviations.map(([outcome, abbreviation]) => `  ${abbreviation.padEnd(11)}${outcome}`);
+  return [legend.join("\n"), ...tables.map(formatTable)].join("\n\n");
 }
 
 /** Names of callers stand over their columns, one word a line. */
-function tableText({ title, callers, rows }: Answers): string {
-  const heads = callers.map((name) => name.split(" "));
-  const height = Math.max(...heads.map((words) => words.length));
-  const headLines = Array.from({ length: height }, (_, line) => [
+function formatTable({ title, callers, rows }: OutcomeTable): string {
+  const headerWords = callers.map((name) => name.split(" "));
+  const height = Math.max(...headerWords.map((words) => words.length));
+  const headerLines = Array.from({ length: height }, (_, line) => [
     line === height - 1 ? title : "",
-    ...heads.map((words) => words[line - height + words.length] ?? ""),
+    ...headerWords.map((words) => words[line - height + words.length] ?? ""),
   ]);
   const lines = [
-    ...headLines,
-    ...rows.map(({ request, outcomes }) => [request, ...outcomes.map((outcome) => WORDS[outcome] ?? outcome)]),
+    ...headerLines,
+    ...rows.map(({ request, outcomes }) => [request, ...outcomes.map((outcome) => ABBREVIATIONS[outcome] ?? outcome)]),
   ];
-  const widths = must(lines[0], "a table has a head").map((_, at) =>
-    Math.max(...lines.map((cells) => cells[at]?.length ?? 0)),
+  const widths = must(lines[0], "a table has a head").map((_, column) =>
+    Math.max(...lines.map((cells) => cells[column]?.length ?? 0)),
   );
   return lines
     .map((cells) =>
       cells
-        .map((cell, at) => cell.padEnd(widths[at] ?? 0))
+        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
         .join("  ")
         .trimEnd(),
     )

@@ -1,17 +1,19 @@
 import { GATEWAY_ROUTES } from "../../../../server/gateway/gateway-routes.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
-import type { Answers } from "./answers-table.ts";
-import type { AskedServer } from "./asked-server.ts";
+import type { OutcomeTable } from "./answers-table.ts";
+import type { ServerFixture } from "./asked-server.ts";
 import type { Caller } from "./callers.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 import { HttpConnection } from "./http-connection.ts";
 import { METHOD_REQUESTS, type MethodRequest } from "./method-requests.ts";
 
 /** Pages of the client port; those for probes are on the ports for metrics, too. */
-const PAGES = "health livez readyz metrics version debug/vars v3/kv/range".split(" ").map((page) => `GET /${page}`);
+const CLIENT_HTTP_REQUESTS = "health livez readyz metrics version debug/vars v3/kv/range"
+  .split(" ")
+  .map((page) => `GET /${page}`);
 
 /** All that members ask each other, and as they ask it. */
-const PEER_PAGES = [
+const PEER_HTTP_REQUESTS = [
   "POST /raft",
   "GET /raft/probing",
   "POST /raft/snapshot",
@@ -29,68 +31,73 @@ const PEER_PAGES = [
 ] as const;
 
 /** Each method, asked over gRPC. */
-export async function askMethods(server: AskedServer, callers: readonly Caller[]): Promise<Answers> {
+export async function collectGrpcOutcomes(server: ServerFixture, callers: readonly Caller[]): Promise<OutcomeTable> {
   const connections = callers.map((caller) => new GrpcConnection(caller, server));
   const rows = [];
   for (const request of METHOD_REQUESTS) {
-    const outcomes = await askEach(server, request, connections, (connection) => connection.ask(request));
-    rows.push({ request: `${pathOf(request.method)} ${request.words}`.trimEnd(), outcomes });
+    const outcomes = await sendOnEachConnection(server, request, connections, (connection) => connection.send(request));
+    rows.push({ request: `${pathOf(request.method)} ${request.label}`.trimEnd(), outcomes });
   }
   for (const connection of connections) connection.close();
   return { title: "gRPC, client port", callers: callers.map(({ name }) => name), rows };
 }
 
 /** Each method that the JSON gateway has. */
-export async function askGateway(server: AskedServer, callers: readonly Caller[]): Promise<Answers> {
+export async function collectGatewayOutcomes(server: ServerFixture, callers: readonly Caller[]): Promise<OutcomeTable> {
   const connections = callers.map((caller) => new HttpConnection(caller, server));
   const routes = new Map([...GATEWAY_ROUTES].map(([route, path]) => [path, route]));
   const rows = [];
   for (const request of METHOD_REQUESTS) {
     const route = routes.get(pathOf(request.method));
     if (route === undefined) continue;
-    const outcomes = await askEach(server, request, connections, (connection) => connection.askGateway(route, request));
-    rows.push({ request: `POST ${route} ${request.words}`.trimEnd(), outcomes });
+    const outcomes = await sendOnEachConnection(server, request, connections, (connection) =>
+      connection.sendToGateway(route, request),
+    );
+    rows.push({ request: `POST ${route} ${request.label}`.trimEnd(), outcomes });
   }
   for (const connection of connections) connection.close();
   return { title: "JSON, client port", callers: callers.map(({ name }) => name), rows };
 }
 
-async function askEach<C>(
-  server: AskedServer,
-  { isInTurn, tidy }: MethodRequest,
+async function sendOnEachConnection<C>(
+  server: ServerFixture,
+  { isSequential, cleanUp }: MethodRequest,
   connections: readonly C[],
-  ask: (connection: C) => Promise<string>,
+  send: (connection: C) => Promise<string>,
 ): Promise<readonly string[]> {
   let outcomes: string[] = [];
-  if (isInTurn) for (const connection of connections) outcomes.push(await ask(connection));
-  else outcomes = await Promise.all(connections.map(ask));
-  await tidy?.(server);
+  if (isSequential) for (const connection of connections) outcomes.push(await send(connection));
+  else outcomes = await Promise.all(connections.map(send));
+  await cleanUp?.(server);
   return outcomes;
 }
 
 /** What else there is over HTTP on each port. */
-export async function askPages(server: AskedServer, callers: readonly Caller[]): Promise<readonly Answers[]> {
+export async function collectHttpOutcomes(
+  server: ServerFixture,
+  callers: readonly Caller[],
+): Promise<readonly OutcomeTable[]> {
   const { clientUrl, metricsUrl, peerUrl } = server;
   return [
-    await askUrl("HTTP, client port", clientUrl, PAGES, server, callers),
-    await askUrl("HTTP, metrics port", metricsUrl, PAGES, server, [{ name: "anybody" }]),
-    await askUrl("HTTP, peer port", peerUrl, PEER_PAGES, server, callers),
+    await collectUrlOutcomes("HTTP, client port", clientUrl, CLIENT_HTTP_REQUESTS, server, callers),
+    await collectUrlOutcomes("HTTP, metrics port", metricsUrl, CLIENT_HTTP_REQUESTS, server, [{ name: "anybody" }]),
+    await collectUrlOutcomes("HTTP, peer port", peerUrl, PEER_HTTP_REQUESTS, server, callers),
   ];
 }
 
-async function askUrl(
+async function collectUrlOutcomes(
   title: string,
   url: string,
   requests: readonly string[],
-  server: AskedServer,
+  server: ServerFixture,
   callers: readonly Caller[],
-): Promise<Answers> {
+): Promise<OutcomeTable> {
   const connections = callers.map((caller) => new HttpConnection(caller, server));
   const rows = [];
   for (const request of requests) {
     const [method = "", path = ""] = request.split(" ");
-    const asked = { url: `${url}${path}`, method, body: method === "POST" ? "no message" : "" };
-    rows.push({ request, outcomes: await Promise.all(connections.map((connection) => connection.ask(asked))) });
+    const httpRequest = { url: `${url}${path}`, method, body: method === "POST" ? "no message" : "" };
+    rows.push({ request, outcomes: await Promise.all(connections.map((connection) => connection.send(httpRequest))) });
   }
   for (const connection of connections) connection.close();
   return { title, callers: callers.map(({ name }) => name), rows };

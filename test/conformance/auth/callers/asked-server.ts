@@ -13,7 +13,7 @@ export type User = (typeof USERS)[number];
 const passwordOf = (user: string): string => `${user}'s password`;
 
 /** Where a server listens, and who vouches for it. */
-export interface Ports {
+export interface ServerEndpoints {
   readonly clientUrl: string;
   readonly peerUrl: string;
   /** Without TLS. */
@@ -22,7 +22,7 @@ export interface Ports {
 }
 
 /** A server of one member with users, as root sees it: makes what a request needs, and undoes what one has done. */
-export class AskedServer implements Ports {
+export class ServerFixture implements ServerEndpoints {
   readonly clientUrl: string;
   readonly peerUrl: string;
   readonly metricsUrl: string;
@@ -31,7 +31,7 @@ export class AskedServer implements Ports {
   readonly #tokens = new Map<string, string>();
   #count = 0;
 
-  constructor({ clientUrl, peerUrl, metricsUrl, caFile }: Ports, root: CertificateFiles) {
+  constructor({ clientUrl, peerUrl, metricsUrl, caFile }: ServerEndpoints, root: CertificateFiles) {
     this.clientUrl = clientUrl;
     this.peerUrl = peerUrl;
     this.metricsUrl = metricsUrl;
@@ -51,7 +51,7 @@ export class AskedServer implements Ports {
     await auth.roleGrantPermission({ name: "reader", perm: { permType: Type.READ, ...keys } });
     await auth.roleGrantPermission({ name: "writer", perm: { permType: Type.WRITE, ...keys } });
     await this.reEnableAuth();
-    await this.#makeOldToken();
+    await this.#createInvalidatedToken();
   }
 
   /** Every token is forgotten when auth goes off. */
@@ -68,48 +68,51 @@ export class AskedServer implements Ports {
     return this.#tokens.get(user) ?? "";
   }
 
-  login(user: User) {
+  credentials(user: User) {
     return { name: user, password: passwordOf(user) };
   }
 
   /** A name that no request has had, for a key in the range of reader and writer, a user or a role. */
-  fresh(): string {
+  uniqueName(): string {
     return `${PREFIX}${String(++this.#count)}`;
   }
 
-  async key(): Promise<Uint8Array> {
-    const key = bytes(this.fresh());
+  async createKey(): Promise<Uint8Array> {
+    const key = bytes(this.uniqueName());
     await this.root.kv.put({ key });
     return key;
   }
 
   /** With a key. */
-  async lease(): Promise<bigint> {
+  async createLease(): Promise<bigint> {
     const { ID } = await this.root.lease.leaseGrant({ TTL: 10_000n });
-    await this.root.kv.put({ key: bytes(this.fresh()), lease: ID });
+    await this.root.kv.put({ key: bytes(this.uniqueName()), lease: ID });
     return ID;
   }
 
-  async user(): Promise<string> {
-    const name = this.fresh();
+  async createUser(): Promise<string> {
+    const name = this.uniqueName();
     await this.root.auth.userAdd({ name, password: "x" });
     return name;
   }
 
-  async role(): Promise<string> {
-    const name = this.fresh();
+  async createRole(): Promise<string> {
+    const name = this.uniqueName();
     await this.root.auth.roleAdd({ name });
     return name;
   }
 
   /** A campaign that was won. */
-  async office() {
-    const { leader } = await this.root.election.campaign({ name: bytes(this.fresh()), lease: await this.lease() });
+  async winElection() {
+    const { leader } = await this.root.election.campaign({
+      name: bytes(this.uniqueName()),
+      lease: await this.createLease(),
+    });
     if (!leader) throw new Error("root has won no election");
     return leader;
   }
 
-  async self() {
+  async localMember() {
     const { members, header } = await this.root.cluster.memberList({});
     const self = members.find(({ ID }) => ID === header?.memberId);
     if (!self) throw new Error("the member does not list itself");
@@ -123,7 +126,7 @@ export class AskedServer implements Ports {
     return { isLearner: true, peerURLs: [`https://127.1.${String(count >> 8)}.${String(count & 255)}:1`] };
   }
 
-  async learner(): Promise<bigint> {
+  async ensureLearner(): Promise<bigint> {
     const { members } = await this.root.cluster.memberList({});
     const learner = members.find(({ isLearner }) => isLearner);
     const { member } = learner ? { member: learner } : await this.root.cluster.memberAdd(await this.learnerRequest());
@@ -137,8 +140,8 @@ export class AskedServer implements Ports {
   }
 
   /** A new password ends the tokens of a user. */
-  async #makeOldToken(): Promise<void> {
-    const name = await this.user();
+  async #createInvalidatedToken(): Promise<void> {
+    const name = await this.createUser();
     await this.root.auth.userGrantRole({ user: name, role: "root" });
     this.#tokens.set("old", (await this.root.auth.authenticate({ name, password: "x" })).token);
     await this.root.auth.userChangePassword({ name, password: "y" });

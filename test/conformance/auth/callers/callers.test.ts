@@ -2,28 +2,28 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { must } from "../../../../server/base/assert.ts";
-import { TestAuthority, type CertificateFiles } from "../../../support/certificates.ts";
+import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
 import { Cluster } from "../../../support/cluster.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { serverBinary } from "../../../support/server-binary.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
-import { answersText, differences, type Answers, type Deliberate } from "./answers-table.ts";
-import { askGateway, askMethods, askPages } from "./ask-all.ts";
-import { AskedServer } from "./asked-server.ts";
+import { formatTables, findDifferences, type OutcomeTable, type DeliberateDifference } from "./answers-table.ts";
+import { collectGatewayOutcomes, collectGrpcOutcomes, collectHttpOutcomes } from "./ask-all.ts";
+import { ServerFixture } from "./asked-server.ts";
 import { certificateHolders, tokenHolders, type Caller } from "./callers.ts";
 import { METHOD_REQUESTS } from "./method-requests.ts";
 import { serviceMethods } from "./service-methods.ts";
 
 /** RECORD=1 writes it anew. */
-const TABLE = join(import.meta.dirname, "callers.txt");
+const TABLE_FILE = join(import.meta.dirname, "callers.txt");
 
-const NEW_IN_3_7: Deliberate = {
+const NEW_IN_3_7: DeliberateDifference = {
   request: /^\/etcdserverpb\.KV\/RangeStream/,
   reason: "RangeStream came with etcd 3.7.",
 };
 
-const DELIBERATE: readonly Deliberate[] = [
+const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
   {
     request: /^\/kvorum\.|^GET \/kvorum\//,
     reason: "What begins with /kvorum is our own.",
@@ -40,7 +40,7 @@ const DELIBERATE: readonly Deliberate[] = [
   },
 ];
 
-const HEAD = `Who gets which answer from Kvorum, made by callers.test.ts, which compares each with etcd's.
+const TABLE_HEADER = `Who gets which answer from Kvorum, made by callers.test.ts, which compares each with etcd's.
 Both ports have TLS, ask for a certificate and trust the same authority; users and roles are on. The peer port takes those that name a
 member or root, as the operator has it.
 
@@ -55,18 +55,18 @@ member or root, as the operator has it.
   old, bad   tokens: one from before a new password, and one that nobody was given
 
 Answers that are not etcd's:
-${DELIBERATE.map(({ reason }) => `  ${reason}`).join("\n")}
+${DELIBERATE_DIFFERENCES.map(({ reason }) => `  ${reason}`).join("\n")}
 
 Answers:`;
 
 test("there is a request for each method of each service", async () => {
-  const asked = new Set(METHOD_REQUESTS.map(({ method }) => pathOf(method)));
-  const missing = (await serviceMethods()).map(pathOf).filter((path) => !asked.has(path));
+  const coveredPaths = new Set(METHOD_REQUESTS.map(({ method }) => pathOf(method)));
+  const missing = (await serviceMethods()).map(pathOf).filter((path) => !coveredPaths.has(path));
   expect(missing).toEqual([]);
-  expect(asked.size).toBeGreaterThan(50);
+  expect(coveredPaths.size).toBeGreaterThan(50);
 });
 
-async function startAsked(binary: string, caFile: string, member: CertificateFiles, root: CertificateFiles) {
+async function startFixture(binary: string, caFile: string, member: CertificateFiles, root: CertificateFiles) {
   const [port] = await freePorts(1);
   const metricsUrl = `http://127.0.0.1:${String(port)}`;
   const cluster = await Cluster.create({
@@ -83,48 +83,55 @@ async function startAsked(binary: string, caFile: string, member: CertificateFil
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const { clientUrl, peerUrl } = cluster.member(0);
-  const server = new AskedServer({ clientUrl, peerUrl, metricsUrl, caFile }, root);
+  const server = new ServerFixture({ clientUrl, peerUrl, metricsUrl, caFile }, root);
   onTestFinished(() => server.root.close());
   await server.enableAuth();
   return server;
 }
 
 /** What each of these servers answers to the same callers. */
-async function answersOfEach(...binaries: readonly string[]): Promise<(readonly Answers[])[]> {
+async function collectFromServers(...binaries: readonly string[]): Promise<(readonly OutcomeTable[])[]> {
   const folder = tempFolder();
-  const authority = await TestAuthority.make(folder, "own");
-  const stranger = await TestAuthority.make(folder, "stranger");
-  const member = await authority.issue("member", ["localhost", "127.0.0.1"]);
-  const holders = await certificateHolders(authority, stranger, member);
+  const ca = await TestCA.make(folder, "own");
+  const untrustedCA = await TestCA.make(folder, "stranger");
+  const member = await ca.issue("member", ["localhost", "127.0.0.1"]);
+  const certificateCallers = await certificateHolders(ca, untrustedCA, member);
   const certificateOf = (name: string): CertificateFiles =>
-    must(holders.find((caller) => caller.name === name)?.certificate, `${name} has a certificate`);
-  const tokens = tokenHolders(certificateOf("unnamed"));
-  const some = (...names: readonly string[]): readonly Caller[] =>
-    [...holders, ...tokens].filter(({ name }) => names.includes(name));
-  const silent: Caller = { name: "silent", certificate: certificateOf("unnamed"), isSilent: true };
-  const overJson = [...some("unnamed", "root", "root's token", "reader's token", "bad token"), silent];
+    must(certificateCallers.find((caller) => caller.name === name)?.certificate, `${name} has a certificate`);
+  const tokenCallers = tokenHolders(certificateOf("unnamed"));
+  const selectCallers = (...names: readonly string[]): readonly Caller[] =>
+    [...certificateCallers, ...tokenCallers].filter(({ name }) => names.includes(name));
+  const withoutAcceptHeader: Caller = {
+    name: "silent",
+    certificate: certificateOf("unnamed"),
+    omitsAcceptHeader: true,
+  };
+  const gatewayCallers = [
+    ...selectCallers("unnamed", "root", "root's token", "reader's token", "bad token"),
+    withoutAcceptHeader,
+  ];
 
-  const answersOf = async (binary: string): Promise<readonly Answers[]> => {
-    const server = await startAsked(binary, authority.caFile, member, certificateOf("root"));
+  const collectFromServer = async (binary: string): Promise<readonly OutcomeTable[]> => {
+    const server = await startFixture(binary, ca.caFile, member, certificateOf("root"));
     return [
-      await askMethods(server, [...holders, ...tokens]),
-      await askGateway(server, overJson),
-      ...(await askPages(server, some("nobody", "foreign", "member", "unnamed", "reader", "root"))),
+      await collectGrpcOutcomes(server, [...certificateCallers, ...tokenCallers]),
+      await collectGatewayOutcomes(server, gatewayCallers),
+      ...(await collectHttpOutcomes(server, selectCallers("nobody", "foreign", "member", "unnamed", "reader", "root"))),
     ];
   };
-  return Promise.all(binaries.map(answersOf));
+  return Promise.all(binaries.map(collectFromServer));
 }
 
 test("every caller gets etcd's answer from every method and page, and the table says which", async () => {
-  const [theirs = [], ours = []] = await answersOfEach("etcd", "source");
-  expect(differences(theirs, ours, DELIBERATE)).toEqual([]);
-  const text = `${HEAD}\n${answersText(ours)}\n`;
-  if (process.env["RECORD"] === "1") writeFileSync(TABLE, text);
-  expect(text).toBe(readFileSync(TABLE, "utf8"));
+  const [theirs = [], ours = []] = await collectFromServers("etcd", "source");
+  expect(findDifferences(theirs, ours, DELIBERATE_DIFFERENCES)).toEqual([]);
+  const text = `${TABLE_HEADER}\n${formatTables(ours)}\n`;
+  if (process.env["RECORD"] === "1") writeFileSync(TABLE_FILE, text);
+  expect(text).toBe(readFileSync(TABLE_FILE, "utf8"));
 });
 
 test("so it is beside etcd 3.7, with RangeStream too", async () => {
-  const [theirs = [], ours = []] = await answersOfEach("etcd-3.7", "source-3.7");
-  const deliberate = DELIBERATE.filter((each) => each !== NEW_IN_3_7);
-  expect(differences(theirs, ours, deliberate)).toEqual([]);
+  const [theirs = [], ours = []] = await collectFromServers("etcd-3.7", "source-3.7");
+  const deliberate = DELIBERATE_DIFFERENCES.filter((difference) => difference !== NEW_IN_3_7);
+  expect(findDifferences(theirs, ours, deliberate)).toEqual([]);
 });

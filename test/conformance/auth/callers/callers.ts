@@ -1,28 +1,28 @@
-import type { CertificateFiles, TestAuthority } from "../../../support/certificates.ts";
-import { USERS, type AskedServer, type User } from "./asked-server.ts";
+import type { CertificateFiles, TestCA } from "../../../support/certificates.ts";
+import { USERS, type ServerFixture, type User } from "./asked-server.ts";
 
 /** Who asks: what it shows of itself. */
 export interface Caller {
   readonly name: string;
   readonly certificate?: CertificateFiles;
-  readonly token?: (server: AskedServer) => string;
+  readonly token?: (server: ServerFixture) => string;
   /** Sends no Accept header over HTTP. */
-  readonly isSilent?: true;
+  readonly omitsAcceptHeader?: true;
 }
 
 /** Those who show a certificate, or none, and nothing else. `member` is what the members show each other. */
 export async function certificateHolders(
-  authority: TestAuthority,
-  stranger: TestAuthority,
+  ca: TestCA,
+  untrustedCA: TestCA,
   member: CertificateFiles,
 ): Promise<readonly Caller[]> {
-  const named = async (name: string): Promise<Caller> => ({ name, certificate: await authority.issue(name, [], name) });
+  const createCaller = async (name: string): Promise<Caller> => ({ name, certificate: await ca.issue(name, [], name) });
   return [
     { name: "nobody" },
-    { name: "foreign", certificate: await stranger.issue("foreign", [], "root") },
+    { name: "foreign", certificate: await untrustedCA.issue("foreign", [], "root") },
     { name: "member", certificate: member },
-    { name: "unnamed", certificate: await authority.issue("unnamed", [], "") },
-    ...(await Promise.all(["unknown", ...USERS].map(named))),
+    { name: "unnamed", certificate: await ca.issue("unnamed", [], "") },
+    ...(await Promise.all(["unknown", ...USERS].map(createCaller))),
   ];
 }
 

@@ -3,20 +3,20 @@ import { fromBinary, toBinary, type DescMethod } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { Watch } from "../../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../../server/rpc/status.ts";
-import { rawExchange, type RawAnswer } from "../../../support/raw-exchange.ts";
+import { rawExchange, type RawResult } from "../../../support/raw-exchange.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
 import { REFUSED } from "./answers-table.ts";
-import type { AskedServer } from "./asked-server.ts";
+import type { ServerFixture } from "./asked-server.ts";
 import type { Caller } from "./callers.ts";
 import type { MethodRequest } from "./method-requests.ts";
 
 /** A caller's gRPC connection to one server. */
 export class GrpcConnection {
   readonly #caller: Caller;
-  readonly #server: AskedServer;
+  readonly #server: ServerFixture;
   readonly #client: Client;
 
-  constructor(caller: Caller, server: AskedServer) {
+  constructor(caller: Caller, server: ServerFixture) {
     this.#caller = caller;
     this.#server = server;
     const { certificate } = caller;
@@ -33,7 +33,7 @@ export class GrpcConnection {
   }
 
   /** What comes of a request; a stream's first answer decides. */
-  async ask({ method, make }: MethodRequest): Promise<string> {
+  async send({ method, make }: MethodRequest): Promise<string> {
     const requests = [toBinary(method.input, await make(this.#server))];
     const metadata = new Metadata();
     const token = this.#caller.token?.(this.#server);
@@ -48,7 +48,7 @@ export class GrpcConnection {
   }
 }
 
-function outcomeOf(method: DescMethod, { code, details, messages: [first] }: RawAnswer): string {
+function outcomeOf(method: DescMethod, { code, details, messages: [first] }: RawResult): string {
   if (code > 0) {
     const isFromServer = code !== Code.UNAVAILABLE || details.startsWith("etcdserver");
     return isFromServer ? `${String(code)} ${details}` : REFUSED;

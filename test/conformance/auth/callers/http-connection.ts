@@ -2,12 +2,12 @@ import { readFileSync } from "node:fs";
 import { request as plainRequest, type IncomingMessage } from "node:http";
 import { Agent, request as tlsRequest } from "node:https";
 import { toJsonString } from "@bufbuild/protobuf";
-import type { AskedServer } from "./asked-server.ts";
+import type { ServerFixture } from "./asked-server.ts";
 import type { Caller } from "./callers.ts";
 import type { MethodRequest } from "./method-requests.ts";
 import { REFUSED } from "./answers-table.ts";
 
-export interface HttpQuestion {
+export interface HttpRequest {
   readonly url: string;
   readonly method?: string;
   readonly body?: string;
@@ -18,10 +18,10 @@ export interface HttpQuestion {
 /** A caller's HTTP/1.1 connections to one server. */
 export class HttpConnection {
   readonly #caller: Caller;
-  readonly #server: AskedServer;
+  readonly #server: ServerFixture;
   readonly #agent: Agent;
 
-  constructor(caller: Caller, server: AskedServer) {
+  constructor(caller: Caller, server: ServerFixture) {
     this.#caller = caller;
     this.#server = server;
     const { certificate } = caller;
@@ -33,25 +33,25 @@ export class HttpConnection {
   }
 
   /** What comes of a request at the JSON gateway. */
-  async askGateway(route: string, { method, make }: MethodRequest): Promise<string> {
+  async sendToGateway(route: string, { method, make }: MethodRequest): Promise<string> {
     const body = toJsonString(method.input, await make(this.#server), { useProtoFieldName: true });
     const isStream = method.methodKind !== "unary";
-    return this.ask({ url: `${this.#server.clientUrl}${route}`, method: "POST", body, isStream });
+    return this.send({ url: `${this.#server.clientUrl}${route}`, method: "POST", body, isStream });
   }
 
-  ask({ url, method = "GET", body = "", isStream = false }: HttpQuestion): Promise<string> {
+  send({ url, method = "GET", body = "", isStream = false }: HttpRequest): Promise<string> {
     const token = this.#caller.token?.(this.#server);
     const headers = {
       ...(token !== undefined && { authorization: token }),
-      ...(!this.#caller.isSilent && { accept: "*/*" }),
+      ...(!this.#caller.omitsAcceptHeader && { accept: "*/*" }),
     };
     return new Promise((resolve) => {
       const onResponse = (response: IncomingMessage): void => {
         let text = "";
         const finish = (): void => resolve(outcomeOf(response.statusCode ?? 0, text));
         response.setEncoding("utf8");
-        response.on("data", (piece: string) => {
-          text += piece;
+        response.on("data", (chunk: string) => {
+          text += chunk;
           if (!isStream || !text.includes("\n")) return;
           finish();
           response.destroy();
@@ -59,11 +59,11 @@ export class HttpConnection {
         response.on("end", finish);
         response.on("error", () => undefined);
       };
-      const asked = url.startsWith("https:")
+      const request = url.startsWith("https:")
         ? tlsRequest(url, { method, headers, agent: this.#agent }, onResponse)
         : plainRequest(url, { method, headers, agent: false }, onResponse);
-      asked.on("error", () => resolve(REFUSED));
-      asked.end(body);
+      request.on("error", () => resolve(REFUSED));
+      request.end(body);
     });
   }
 
@@ -72,7 +72,7 @@ export class HttpConnection {
   }
 }
 
-interface GatewayAnswer {
+interface GatewayResponse {
   readonly code?: number;
   readonly message?: string;
   readonly error?: { readonly code: number; readonly message: string };
@@ -81,7 +81,7 @@ interface GatewayAnswer {
 
 /** In the words of gRPC where the gateway has passed them on. */
 function outcomeOf(status: number, text: string): string {
-  const { code, message, error, result } = parsed(text);
+  const { code, message, error, result } = parseBody(text);
   if (error) return `${String(error.code)} ${error.message}`;
   if (code !== undefined && message !== undefined) return `${String(code)} ${message}`;
   if (result?.canceled === true) return `canceled: ${result.cancel_reason ?? ""}`;
@@ -89,9 +89,9 @@ function outcomeOf(status: number, text: string): string {
   return text === "" ? "nothing" : "ok";
 }
 
-function parsed(text: string): GatewayAnswer {
+function parseBody(text: string): GatewayResponse {
   try {
-    return JSON.parse(text) as GatewayAnswer;
+    return JSON.parse(text) as GatewayResponse;
   } catch {
     return {};
   }

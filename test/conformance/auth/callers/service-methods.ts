@@ -7,8 +7,8 @@ const DEFINITIONS = join(import.meta.dirname, "../../../../server/proto/gen");
 /** Every method of every service that is defined, also in a file that is new. */
 export async function serviceMethods(): Promise<readonly DescMethod[]> {
   const files = readdirSync(DEFINITIONS).filter((name) => name.endsWith("_pb.js"));
-  const exported = await Promise.all(files.map((name) => import(join(DEFINITIONS, name)) as Promise<object>));
-  const services = exported.flatMap((one) => Object.values(one)).filter(isService);
+  const modules = await Promise.all(files.map((name) => import(join(DEFINITIONS, name)) as Promise<object>));
+  const services = modules.flatMap((moduleExports) => Object.values(moduleExports)).filter(isService);
   return services.flatMap(({ methods }) => methods);
 }
 

@@ -10,17 +10,17 @@ const TIMEOUT_MS = 20_000;
 
 function connect(password) {
   return new Etcd3({
-    hosts: process.env["CHECK_ENDPOINTS"].split(",").map((at) => `https://${at}`),
+    hosts: process.env["CHECK_ENDPOINTS"].split(",").map((endpoint) => `https://${endpoint}`),
     credentials: { rootCertificate: readFileSync(process.env["CHECK_CA"]) },
     auth: { username: process.env["CHECK_USER"], password },
   });
 }
 
-function expect(holds, what) {
-  if (!holds) throw new Error(what);
+function expect(condition, message) {
+  if (!condition) throw new Error(message);
 }
 
-async function refused(call, reason) {
+async function expectRejection(call, reason) {
   const error = await call().then(
     () => undefined,
     (failure) => failure,
@@ -38,14 +38,17 @@ const CHECKS = {
   },
   txn: async (client) => {
     const isOne = () => client.if(`${PREFIX}a`, "Value", "==", "1");
-    const taken = await isOne()
+    const matched = await isOne()
       .then(client.put(`${PREFIX}a`).value("2"))
       .commit();
-    const other = await isOne()
+    const unmatched = await isOne()
       .else(client.get(`${PREFIX}a`))
       .commit();
-    const seen = other.responses[0].response_range.kvs[0].value.toString();
-    expect(taken.succeeded && !other.succeeded && seen === "2", `${taken.succeeded}, ${other.succeeded}, ${seen}`);
+    const value = unmatched.responses[0].response_range.kvs[0].value.toString();
+    expect(
+      matched.succeeded && !unmatched.succeeded && value === "2",
+      `${matched.succeeded}, ${unmatched.succeeded}, ${value}`,
+    );
   },
   "delete range": async (client) => {
     for (const name of ["d/1", "d/2", "d/3"]) await client.put(PREFIX + name).value("x");
@@ -54,29 +57,29 @@ const CHECKS = {
   },
   watch: async (client) => {
     const watcher = await client.watch().key(`${PREFIX}w`).create();
-    const seen = [];
-    const both = new Promise((resolve) => {
-      for (const kind of ["put", "delete"]) watcher.on(kind, () => seen.push(kind) === 2 && resolve());
+    const events = [];
+    const bothEvents = new Promise((resolve) => {
+      for (const kind of ["put", "delete"]) watcher.on(kind, () => events.push(kind) === 2 && resolve());
     });
     await client.put(`${PREFIX}w`).value("1");
     await client.delete().key(`${PREFIX}w`);
-    await both;
+    await bothEvents;
     await watcher.cancel();
-    expect(seen.join() === "put,delete", `seen ${seen.join()}`);
+    expect(events.join() === "put,delete", `seen ${events.join()}`);
   },
   lease: async (client) => {
     const lease = client.lease(30);
     await lease.put(`${PREFIX}l`).value("x");
     await lease.keepaliveOnce();
     await lease.revoke();
-    const left = await client.get(`${PREFIX}l`).string();
-    expect(left === null, `the key is still there: ${String(left)}`);
+    const value = await client.get(`${PREFIX}l`).string();
+    expect(value === null, `the key is still there: ${String(value)}`);
   },
   lock: async (client) => {
     const first = client.lock(`${PREFIX}lock`).ttl(10);
     const second = client.lock(`${PREFIX}lock`).ttl(10);
     await first.acquire();
-    await refused(() => second.acquire(), "Failed to acquire a lock");
+    await expectRejection(() => second.acquire(), "Failed to acquire a lock");
     await first.release();
     await second.acquire();
     await second.release();
@@ -89,18 +92,18 @@ const CHECKS = {
     await campaign.resign();
   },
   "auth failure": async (client) => {
-    const other = connect("wrong");
-    await refused(() => other.get(`${PREFIX}a`).string(), "authentication failed");
-    other.close();
-    await refused(() => client.put("forbidden").value("x"), "permission denied");
+    const wrongPasswordClient = connect("wrong");
+    await expectRejection(() => wrongPasswordClient.get(`${PREFIX}a`).string(), "authentication failed");
+    wrongPasswordClient.close();
+    await expectRejection(() => client.put("forbidden").value("x"), "permission denied");
   },
 };
 
-function say(line) {
+function printLine(line) {
   process.stdout.write(`${line}\n`);
 }
 
-function inTime(work) {
+function withTimeout(work) {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error("no answer in time")), TIMEOUT_MS);
     work.then(resolve, reject).finally(() => clearTimeout(timer));
@@ -110,10 +113,10 @@ function inTime(work) {
 const client = connect(process.env["CHECK_PASSWORD"]);
 for (const [name, check] of Object.entries(CHECKS)) {
   try {
-    await inTime(check(client));
-    say(`ok   ${name}`);
+    await withTimeout(check(client));
+    printLine(`ok   ${name}`);
   } catch (error) {
-    say(`FAIL ${name}: ${String(error).replaceAll("\n", " ")}`);
+    printLine(`FAIL ${name}: ${String(error).replaceAll("\n", " ")}`);
   }
 }
 client.close();

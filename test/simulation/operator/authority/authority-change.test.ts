@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import * as order from "../../../../operator/plan/tls/ca-rotation.ts";
+import * as rotation from "../../../../operator/plan/tls/ca-rotation.ts";
 import {
   CERTIFICATE_LIFETIME_MS,
   INTRODUCTION_MS,
@@ -15,7 +15,7 @@ const MAX_STATES = 1500;
 const TIMEOUT_MS = 300_000;
 
 // A plain object: a module's exports are slow to read under the test runner.
-const RULES: Rules = { ...order };
+const RULES: Rules = { ...rotation };
 
 test(
   "no order of events and writes cuts anybody off, and every change of authority ends",
@@ -27,73 +27,70 @@ test(
   },
 );
 
-const EARLY = "an authority signs before it is trusted";
-const DROPPED = "an authority leaves while it is in use";
+const SIGNED_TOO_EARLY = "an authority signs before it is trusted";
+const DROPPED_TOO_EARLY = "an authority leaves while it is in use";
 
 test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
-  ["the new authority signs at once", EARLY, { activeSigner: ({ current }) => current }],
+  ["the new authority signs at once", SIGNED_TOO_EARLY, { activeSigner: ({ current }) => current }],
   [
     "the introduction counts from when the authority was made",
-    EARLY,
+    SIGNED_TOO_EARLY,
     { isAnnouncementComplete: ({ current }) => current.trustedSinceMs === Infinity },
   ],
   [
     "only the members' Secret is waited for",
-    EARLY,
+    SIGNED_TOO_EARLY,
     {
-      isAnnouncementComplete: (office, leaves, nowMs) =>
-        order.isAnnouncementComplete(office, leaves.slice(0, 1), nowMs),
+      isAnnouncementComplete: (cas, leaves, nowMs) => rotation.isAnnouncementComplete(cas, leaves.slice(0, 1), nowMs),
     },
   ],
   [
     "members that are away get half the time",
-    EARLY,
+    SIGNED_TOO_EARLY,
     {
-      activeSigner: (office, nowMs) =>
-        nowMs >= office.current.trustedSinceMs + INTRODUCTION_MS / 2
-          ? office.current
-          : order.activeSigner(office, nowMs),
+      activeSigner: (cas, nowMs) =>
+        nowMs >= cas.current.trustedSinceMs + INTRODUCTION_MS / 2 ? cas.current : rotation.activeSigner(cas, nowMs),
     },
   ],
-  ["a new host does not wait for the mounts", EARLY, { replaceableFromMs: () => -Infinity }],
+  ["a new host does not wait for the mounts", SIGNED_TOO_EARLY, { replaceableFromMs: () => -Infinity }],
   [
     "an overdue renewal does not wait for the mounts",
-    EARLY,
+    SIGNED_TOO_EARLY,
     {
-      renewalMs: (office, leaf, nowMs) =>
+      renewalMs: (cas, leaf, nowMs) =>
         Math.min(
-          order.renewalMs(office, leaf, nowMs),
-          Math.max(order.renewalMs(undefined, leaf, nowMs), leaf.endMs - MIN_REMAINING_VALIDITY_MS),
+          rotation.renewalMs(cas, leaf, nowMs),
+          Math.max(rotation.renewalMs(undefined, leaf, nowMs), leaf.endMs - MIN_REMAINING_VALIDITY_MS),
         ),
     },
   ],
   [
     "an authority leaves as soon as no Secret shows it",
-    DROPPED,
+    DROPPED_TOO_EARLY,
     {
-      trustBundle: (office, known, shown, nowMs) =>
-        order.trustBundle(
-          office,
-          known.filter(({ id }) => shown.some(({ issuers }) => issuers.includes(id))),
-          shown,
+      trustBundle: (cas, knownCAs, leaves, nowMs) =>
+        rotation.trustBundle(
+          cas,
+          knownCAs.filter(({ id }) => leaves.some(({ issuers }) => issuers.includes(id))),
+          leaves,
           nowMs,
         ),
     },
   ],
   [
     "only authorities with a key are trusted",
-    DROPPED,
+    DROPPED_TOO_EARLY,
     {
-      trustBundle: (office, _, shown, nowMs) =>
-        order.trustBundle(office, office.predecessor ? [office.predecessor] : [], shown, nowMs),
+      trustBundle: (cas, _, leaves, nowMs) =>
+        rotation.trustBundle(cas, cas.predecessor ? [cas.predecessor] : [], leaves, nowMs),
     },
   ],
   [
     "a former authority never leaves",
     "the change never ends",
     {
-      trustBundle: (office, known, shown, nowMs) =>
-        order.trustBundle(office, known, shown, nowMs).concat(known.filter(({ id }) => id === "0").slice(0, 1)),
+      trustBundle: (cas, knownCAs, leaves, nowMs) =>
+        rotation.trustBundle(cas, knownCAs, leaves, nowMs).concat(knownCAs.filter(({ id }) => id === "0").slice(0, 1)),
     },
   ],
   ["an authority gets no successor", "the cluster does not come back", { caRenewalMs: () => Infinity }],
@@ -101,13 +98,17 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     "renewals wait for the whole introduction",
     "a certificate expires",
     {
-      renewalMs: (office, leaf, nowMs) =>
-        office && !leaf.issuers.includes(office.current.id)
-          ? Math.min(leaf.endMs, office.current.trustedSinceMs + INTRODUCTION_MS)
-          : order.renewalMs(office, leaf, nowMs),
+      renewalMs: (cas, leaf, nowMs) =>
+        cas && !leaf.issuers.includes(cas.current.id)
+          ? Math.min(leaf.endMs, cas.current.trustedSinceMs + INTRODUCTION_MS)
+          : rotation.renewalMs(cas, leaf, nowMs),
     },
   ],
-  ["a certificate outlasts its authority", DROPPED, { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_LIFETIME_MS }],
+  [
+    "a certificate outlasts its authority",
+    DROPPED_TOO_EARLY,
+    { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_LIFETIME_MS },
+  ],
 ])("a planted bug is found: %s", (_, violation, planted) => {
   const { states, found } = exploreTrust({ ...RULES, ...planted }, 3);
   expect(found).toContain(violation);

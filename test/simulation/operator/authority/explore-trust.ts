@@ -1,12 +1,21 @@
 import { CERTIFICATE_LIFETIME_MS, DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
-import { accepts, events, firstWorld, later, leavesOf, writes, type Rules, type TrustWorld } from "./trust-world.ts";
+import {
+  accepts,
+  possibleEvents,
+  initialWorld,
+  advanceTime,
+  existingSecrets,
+  pendingWrites,
+  type Rules,
+  type TrustWorld,
+} from "./trust-world.ts";
 
 /** More writes in a row than these never end. */
 const MAX_WRITES = 20;
 
 interface Visit {
   readonly world: TrustWorld;
-  readonly story: string;
+  readonly trace: string;
 }
 
 /**
@@ -14,66 +23,68 @@ interface Visit {
  * It begins with a new authority, and with one that is about to get a successor. `found` is the first violation and its story.
  */
 export function exploreTrust(rules: Rules, maxEvents: number): { readonly states: number; readonly found?: string } {
-  const seen = new Set<string>();
-  let level: Visit[] = [0, 3280].map((days) => ({ world: firstWorld(days), story: `day ${String(days)}` }));
+  const visited = new Set<string>();
+  let level: Visit[] = [0, 3280].map((days) => ({ world: initialWorld(days), trace: `day ${String(days)}` }));
   for (let count = 0; count <= maxEvents; count++) {
     const next: Visit[] = [];
-    for (const { world, story } of level) {
-      const key = keyOf(world);
-      if (seen.has(key)) continue;
-      seen.add(key);
-      const due = writes(rules, world);
+    for (const { world, trace } of level) {
+      const key = stateKey(world);
+      if (visited.has(key)) continue;
+      visited.add(key);
+      const dueWrites = pendingWrites(rules, world);
       const violation =
-        world.violation ?? (due.length === 0 ? futureFlaw(rules, world) : atRest(rules, world).violation);
-      if (violation !== undefined) return { states: seen.size, found: `${violation}: ${story}` };
-      for (const [what, after] of due) level.push({ world: after, story: `${story}, ${what}` });
+        world.violation ??
+        (dueWrites.length === 0 ? checkLiveness(rules, world) : applyDueWrites(rules, world).violation);
+      if (violation !== undefined) return { states: visited.size, found: `${violation}: ${trace}` };
+      for (const [label, after] of dueWrites) level.push({ world: after, trace: `${trace}, ${label}` });
       if (count === maxEvents) continue;
-      for (const [what, after] of events(rules, world)) next.push({ world: after, story: `${story}, ${what}` });
+      for (const [label, after] of possibleEvents(rules, world))
+        next.push({ world: after, trace: `${trace}, ${label}` });
     }
     level = next;
   }
-  return { states: seen.size };
+  return { states: visited.size };
 }
 
 /** Left alone, the members get their host within minutes, and the change ends within three years. */
-function futureFlaw(rules: Rules, from: TrustWorld): string | undefined {
-  let world = atRest(rules, later(atRest(rules, from), DELIVERY_MS));
+function checkLiveness(rules: Rules, from: TrustWorld): string | undefined {
+  let world = applyDueWrites(rules, advanceTime(applyDueWrites(rules, from), DELIVERY_MS));
   if (world.needsHost) return "a host is never named";
-  while (world.office && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_LIFETIME_MS) {
-    const { office, nowMs } = world;
-    if (!rules.caRotation(office, leavesOf(world), nowMs)) return undefined;
-    const renewals = leavesOf(world).map((leaf) => rules.renewalMs(office, leaf, nowMs));
-    const next = later(world, Math.ceil(Math.min(rules.caRenewalMs(office.current), ...renewals) - nowMs));
-    if (leavesOf(next).some(({ endMs }) => endMs <= next.nowMs))
+  while (world.cas && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_LIFETIME_MS) {
+    const { cas, nowMs } = world;
+    if (!rules.caRotation(cas, existingSecrets(world), nowMs)) return undefined;
+    const renewals = existingSecrets(world).map((leaf) => rules.renewalMs(cas, leaf, nowMs));
+    const next = advanceTime(world, Math.ceil(Math.min(rules.caRenewalMs(cas.current), ...renewals) - nowMs));
+    if (existingSecrets(next).some(({ endMs }) => endMs <= next.nowMs))
       return "a certificate expires under a running operator";
-    world = atRest(rules, next);
+    world = applyDueWrites(rules, next);
   }
   return world.violation ?? "the change never ends";
 }
 
 /** The world when the operator has nothing more to write: then all Secrets are valid and accept each other. */
-function atRest(rules: Rules, from: TrustWorld): TrustWorld {
+function applyDueWrites(rules: Rules, from: TrustWorld): TrustWorld {
   let world = from;
   for (let count = 0; count < MAX_WRITES; count++) {
-    const [write] = writes(rules, world);
-    if (!write) return isWell(world) ? world : { violation: "the cluster does not come back", ...world };
+    const [write] = pendingWrites(rules, world);
+    if (!write) return areSecretsValid(world) ? world : { violation: "the cluster does not come back", ...world };
     world = write[1];
   }
   return { violation: "the writes never end", ...world };
 }
 
-function isWell({ secrets, nowMs }: TrustWorld): boolean {
+function areSecretsValid({ secrets, nowMs }: TrustWorld): boolean {
   return secrets.every(
-    (shown) => shown && shown.endMs > nowMs && secrets.every((each) => each && accepts(each, shown)),
+    (secret) => secret && secret.endMs > nowMs && secrets.every((holder) => holder && accepts(holder, secret)),
   );
 }
 
-function keyOf({ secrets, stale, ...rest }: TrustWorld): string {
-  return JSON.stringify([rest, secrets.map(textOf), [...new Set(stale.map(textOf))].toSorted()]);
+function stateKey({ secrets, stale, ...rest }: TrustWorld): string {
+  return JSON.stringify([rest, secrets.map(secretKey), [...new Set(stale.map(secretKey))].toSorted()]);
 }
 
-function textOf(copy: TrustWorld["secrets"][number]): string {
+function secretKey(copy: TrustWorld["secrets"][number]): string {
   if (!copy) return "";
   const trusted = copy.trusted.map(({ id, endMs }) => `${id}@${String(endMs)}`).toSorted();
-  return [copy.beginMs, copy.endMs, copy.untilMs, ...copy.issuers, ...trusted].join();
+  return [copy.beginMs, copy.endMs, copy.replacedMs, ...copy.issuers, ...trusted].join();
 }

@@ -1,4 +1,4 @@
-import type * as order from "../../../../operator/plan/tls/ca-rotation.ts";
+import type * as rotation from "../../../../operator/plan/tls/ca-rotation.ts";
 import type { Leaf, ClusterCAs, SigningCA } from "../../../../operator/plan/tls/ca-rotation.ts";
 import {
   CA_LIFETIME_MS,
@@ -9,14 +9,14 @@ import {
 } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 
 /** The decisions under test. */
-export type Rules = typeof order;
+export type Rules = typeof rotation;
 
 /** For so long a member that is away, a stale mount or a running program may go on with what a Secret had. */
-const AWAY_MS = 89 * DAY_MS;
+const MAX_STALE_MS = 89 * DAY_MS;
 
 /** What a Secret has, or had until then. */
-interface Copy extends Leaf {
-  readonly untilMs: number;
+interface SecretVersion extends Leaf {
+  readonly replacedMs: number;
 }
 
 /**
@@ -25,69 +25,72 @@ interface Copy extends Leaf {
  */
 export interface TrustWorld {
   readonly nowMs: number;
-  readonly office: ClusterCAs | undefined;
+  readonly cas: ClusterCAs | undefined;
   /** The members' Secret, then those of clients; undefined: deleted. */
-  readonly secrets: readonly (Copy | undefined)[];
-  readonly stale: readonly Copy[];
+  readonly secrets: readonly (SecretVersion | undefined)[];
+  readonly stale: readonly SecretVersion[];
   readonly needsHost: boolean;
   /** How many authorities there were. */
-  readonly made: number;
+  readonly caCount: number;
   /** Authorities that may have to sign early: the key before them is lost, or about to expire. */
-  readonly hurried: readonly string[];
+  readonly urgentCAs: readonly string[];
   readonly violation?: string;
 }
 
 /** Something that can happen, and the world after it. */
-export type Move = readonly [what: string, next: TrustWorld];
+export type Transition = readonly [label: string, next: TrustWorld];
 
 /** A cluster whose certificates are new, and whose authority is that old. */
-export function firstWorld(ageDays: number): TrustWorld {
+export function initialWorld(ageDays: number): TrustWorld {
   const beginMs = -ageDays * DAY_MS;
   const current = { id: "0", beginMs, endMs: beginMs + CA_LIFETIME_MS, trustedSinceMs: beginMs };
-  const leaf = { beginMs: 0, endMs: CERTIFICATE_LIFETIME_MS, trusted: [current], issuers: ["0"], untilMs: Infinity };
-  const office = { current, predecessor: undefined };
-  return { nowMs: 0, office, secrets: [leaf, leaf], stale: [], needsHost: false, made: 1, hurried: [] };
+  const leaf = { beginMs: 0, endMs: CERTIFICATE_LIFETIME_MS, trusted: [current], issuers: ["0"], replacedMs: Infinity };
+  const cas = { current, predecessor: undefined };
+  return { nowMs: 0, cas, secrets: [leaf, leaf], stale: [], needsHost: false, caCount: 1, urgentCAs: [] };
 }
 
 /** What can happen between any two writes. Time that passes while one is due is an operator that is dead, paused or refused. */
-export function events(rules: Rules, world: TrustWorld): readonly Move[] {
-  const deletions = world.secrets.map((_, at): Move => [
-    `Secret ${String(at)} is deleted`,
-    replaced(world, at, undefined),
+export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transition[] {
+  const deletions = world.secrets.map((_, index): Transition => [
+    `Secret ${String(index)} is deleted`,
+    withSecret(world, index, undefined),
   ]);
   return [
-    ["another authority is brought", succeeded(rules, world)],
-    ["the authority's key is lost", { ...world, office: undefined }],
+    ["another authority is brought", withNewCA(rules, world)],
+    ["the authority's key is lost", { ...world, cas: undefined }],
     ["the members get a host", { ...world, needsHost: true }],
     // To delete all of them is how a user ends all trust on purpose.
-    ...(leavesOf(world).length > 1 ? deletions : []),
-    ["ten minutes pass", later(world, DELIVERY_MS)],
-    ...[80, 100, 290, 350, 4000].map((days): Move => [`${String(days)} days pass`, later(world, days * DAY_MS)]),
+    ...(existingSecrets(world).length > 1 ? deletions : []),
+    ["ten minutes pass", advanceTime(world, DELIVERY_MS)],
+    ...[80, 100, 290, 350, 4000].map((days): Transition => [
+      `${String(days)} days pass`,
+      advanceTime(world, days * DAY_MS),
+    ]),
   ];
 }
 
 /** The writes that are due. Any may be the next, for the others may be refused. */
-export function writes(rules: Rules, world: TrustWorld): readonly Move[] {
-  const { office, nowMs } = world;
-  if (!office) return [["an authority is made", succeeded(rules, world)]];
-  const ofLeaves = world.secrets.flatMap((_, at) => leafWrite(rules, world, office, at));
-  if (rules.isAnnouncementComplete(office, leavesOf(world), nowMs)) {
-    const current = { ...office.current, trustedSinceMs: nowMs };
-    return [["the announcement ends", { ...world, office: { ...office, current } }], ...ofLeaves];
+export function pendingWrites(rules: Rules, world: TrustWorld): readonly Transition[] {
+  const { cas, nowMs } = world;
+  if (!cas) return [["an authority is made", withNewCA(rules, world)]];
+  const leafWrites = world.secrets.flatMap((_, index) => leafWrite(rules, world, cas, index));
+  if (rules.isAnnouncementComplete(cas, existingSecrets(world), nowMs)) {
+    const current = { ...cas.current, trustedSinceMs: nowMs };
+    return [["the announcement ends", { ...world, cas: { ...cas, current } }], ...leafWrites];
   }
-  if (nowMs < rules.caRenewalMs(office.current)) return ofLeaves;
-  return [["a successor is made", succeeded(rules, world)], ...ofLeaves];
+  if (nowMs < rules.caRenewalMs(cas.current)) return leafWrites;
+  return [["a successor is made", withNewCA(rules, world)], ...leafWrites];
 }
 
 /** Time passes, and nothing is written. */
-export function later(world: TrustWorld, ms: number): TrustWorld {
+export function advanceTime(world: TrustWorld, ms: number): TrustWorld {
   const nowMs = world.nowMs + ms;
   return { ...world, nowMs, stale: world.stale.filter(({ endMs }) => endMs > nowMs) };
 }
 
 /** The Secrets that there are. */
-export function leavesOf({ secrets }: TrustWorld): readonly Copy[] {
-  return secrets.filter((each) => each !== undefined);
+export function existingSecrets({ secrets }: TrustWorld): readonly SecretVersion[] {
+  return secrets.filter((secret) => secret !== undefined);
 }
 
 /** Whether whoever holds the one accepts the other. */
@@ -95,68 +98,71 @@ export function accepts({ trusted }: Leaf, { issuers }: Leaf): boolean {
   return trusted.some(({ id }) => issuers.includes(id));
 }
 
-function succeeded(rules: Rules, world: TrustWorld): TrustWorld {
-  const { office, nowMs, made, hurried } = world;
-  const current = { id: String(made), beginMs: nowMs, endMs: nowMs + CA_LIFETIME_MS, trustedSinceMs: Infinity };
-  const predecessor = office && rules.activeSigner(office, nowMs);
-  const early = office ? (isEnding(office.predecessor, nowMs) ? [office.current.id] : []) : [current.id];
-  return { ...world, office: { current, predecessor }, made: made + 1, hurried: [...hurried, ...early] };
+function withNewCA(rules: Rules, world: TrustWorld): TrustWorld {
+  const { cas, nowMs, caCount, urgentCAs } = world;
+  const current = { id: String(caCount), beginMs: nowMs, endMs: nowMs + CA_LIFETIME_MS, trustedSinceMs: Infinity };
+  const predecessor = cas && rules.activeSigner(cas, nowMs);
+  const newlyUrgent = cas ? (isExpiring(cas.predecessor, nowMs) ? [cas.current.id] : []) : [current.id];
+  return { ...world, cas: { current, predecessor }, caCount: caCount + 1, urgentCAs: [...urgentCAs, ...newlyUrgent] };
 }
 
-function isEnding(signer: SigningCA | undefined, nowMs: number): boolean {
+function isExpiring(signer: SigningCA | undefined, nowMs: number): boolean {
   return signer !== undefined && signer.endMs <= nowMs + MIN_REMAINING_VALIDITY_MS;
 }
 
 /** As `certificates/issue-secret` does it, without the cryptography. */
-function leafWrite(rules: Rules, world: TrustWorld, office: ClusterCAs, at: number): readonly Move[] {
+function leafWrite(rules: Rules, world: TrustWorld, cas: ClusterCAs, index: number): readonly Transition[] {
   const { nowMs } = world;
-  const former = world.secrets[at];
-  const getsHost = former && at === 0 && world.needsHost && nowMs >= rules.replaceableFromMs(office, former, nowMs);
-  const kept = former && !getsHost && nowMs < rules.renewalMs(office, former, nowMs) ? former : undefined;
-  if (kept && rules.trustsCurrentCAs(office, kept, nowMs)) return [];
-  const leaves = leavesOf(world);
+  const former = world.secrets[index];
+  const getsHost = former && index === 0 && world.needsHost && nowMs >= rules.replaceableFromMs(cas, former, nowMs);
+  const reused = former && !getsHost && nowMs < rules.renewalMs(cas, former, nowMs) ? former : undefined;
+  if (reused && rules.trustsCurrentCAs(cas, reused, nowMs)) return [];
+  const leaves = existingSecrets(world);
   const trusted = rules.trustBundle(
-    office,
-    leaves.flatMap((each) => each.trusted),
+    cas,
+    leaves.flatMap((secret) => secret.trusted),
     leaves,
     nowMs,
   );
-  const issuers = [rules.activeSigner(office, nowMs).id];
+  const issuers = [rules.activeSigner(cas, nowMs).id];
   const leaf = {
-    ...(kept ?? { beginMs: nowMs, endMs: rules.expiryMs(office, nowMs), issuers, untilMs: Infinity }),
+    ...(reused ?? { beginMs: nowMs, endMs: rules.expiryMs(cas, nowMs), issuers, replacedMs: Infinity }),
     trusted,
   };
   if (leaf.endMs <= nowMs) return [];
-  const violation = droppedEarly(world, leaf, former) ?? (kept ? undefined : signedEarly(world, leaf, former));
-  const needsHost = world.needsHost && (at !== 0 || kept !== undefined);
-  const next = { ...replaced(world, at, leaf), needsHost, ...(violation !== undefined && { violation }) };
-  return [[`Secret ${String(at)} is ${kept ? "told" : "signed"}`, next]];
+  const violation =
+    checkDroppedCA(world, leaf, former) ?? (reused ? undefined : checkEarlySigning(world, leaf, former));
+  const needsHost = world.needsHost && (index !== 0 || reused !== undefined);
+  const next = { ...withSecret(world, index, leaf), needsHost, ...(violation !== undefined && { violation }) };
+  return [[`Secret ${String(index)} is ${reused ? "told" : "signed"}`, next]];
 }
 
-function replaced(world: TrustWorld, at: number, leaf: Copy | undefined): TrustWorld {
-  const former = world.secrets[at];
-  const left = former && former.endMs > world.nowMs ? [{ ...former, untilMs: world.nowMs }] : [];
-  return { ...world, secrets: world.secrets.with(at, leaf), stale: [...world.stale, ...left] };
+function withSecret(world: TrustWorld, index: number, leaf: SecretVersion | undefined): TrustWorld {
+  const former = world.secrets[index];
+  const outdated = former && former.endMs > world.nowMs ? [{ ...former, replacedMs: world.nowMs }] : [];
+  return { ...world, secrets: world.secrets.with(index, leaf), stale: [...world.stale, ...outdated] };
 }
 
-function validCopies(world: TrustWorld): readonly Copy[] {
-  return [...leavesOf(world), ...world.stale].filter(({ endMs }) => endMs > world.nowMs);
+function validVersions(world: TrustWorld): readonly SecretVersion[] {
+  return [...existingSecrets(world), ...world.stale].filter(({ endMs }) => endMs > world.nowMs);
 }
 
-function droppedEarly(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
-  const before = former ? [former] : leavesOf(world);
-  const isDropped = validCopies(world).some(
-    (held) => !accepts(leaf, held) && before.some((each) => accepts(each, held)),
+function checkDroppedCA(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
+  const before = former ? [former] : existingSecrets(world);
+  const isDropped = validVersions(world).some(
+    (version) => !accepts(leaf, version) && before.some((secret) => accepts(secret, version)),
   );
   return isDropped ? "an authority leaves while it is in use" : undefined;
 }
 
 /** In a hurry only members that run are waited for, and nobody where the Secret has nothing that could be used meanwhile. */
-function signedEarly(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
-  const { nowMs, office, hurried } = world;
+function checkEarlySigning(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
+  const { nowMs, cas, urgentCAs } = world;
   if (leaf.issuers.some((id) => former?.issuers.includes(id))) return undefined;
-  const isHurried = isEnding(office?.predecessor, nowMs) || leaf.issuers.some((id) => hurried.includes(id));
-  if (isHurried && (!former || former.endMs <= nowMs + DELIVERY_MS)) return undefined;
-  const held = validCopies(world).filter(({ untilMs }) => untilMs > nowMs - (isHurried ? DELIVERY_MS : AWAY_MS));
-  return held.every((each) => accepts(each, leaf)) ? undefined : "an authority signs before it is trusted";
+  const isUrgent = isExpiring(cas?.predecessor, nowMs) || leaf.issuers.some((id) => urgentCAs.includes(id));
+  if (isUrgent && (!former || former.endMs <= nowMs + DELIVERY_MS)) return undefined;
+  const inUse = validVersions(world).filter(
+    ({ replacedMs }) => replacedMs > nowMs - (isUrgent ? DELIVERY_MS : MAX_STALE_MS),
+  );
+  return inUse.every((secret) => accepts(secret, leaf)) ? undefined : "an authority signs before it is trusted";
 }

@@ -9,12 +9,12 @@ import {
 } from "../../../support/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
 let simulation;
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
 });
 afterEach(() => simulation.stop());
 
@@ -24,7 +24,7 @@ const backups = () => simulation.objects.list("backups");
 const hasArchiver = () => simulation.objects.find("deployments", "h-archiver") !== undefined;
 
 /** A running archiver's pod, which reports this state. */
-async function reports(archive, more = {}) {
+async function reportArchiveState(archive, extraState = {}) {
   if (!simulation.objects.find("pods", "archiver")) {
     const { metadata } = simulation.objects.get("deployments", "h-archiver").spec.template;
     simulation.objects.create("pods", {
@@ -36,36 +36,36 @@ async function reports(archive, more = {}) {
   }
   simulation.members.archiverState = {
     archive: { clusterID: simulation.cluster().status.clusterID, ...archive },
-    ...more,
+    ...extraState,
   };
-  await simulation.lives();
+  await simulation.settle();
 }
 
-async function archives(spec = {}) {
+async function createArchivingSchedule(spec = {}) {
   simulation.objects.create("schedules", etcdBackupSchedule({ schedule: "@yearly", archive: {}, ...spec }));
-  await simulation.lives();
+  await simulation.settle();
 }
 
 test("an archive without a backup gets one out of turn, and at most one in 15 minutes", async () => {
-  await archives();
+  await createArchivingSchedule();
   expect(archiving().reason).toBe("ArchiverNotRunning");
-  await reports({}, { backupCause: "a gap" });
-  await simulation.after(0.005);
+  await reportArchiveState({}, { backupCause: "a gap" });
+  await simulation.advanceDays(0.005);
   expect([backups().length, archiving().reason]).toEqual([1, "WaitingForBackup"]);
-  await simulation.after(0.006);
+  await simulation.advanceDays(0.006);
   expect(backups()).toHaveLength(2);
-  await reports({ recoverableFrom: "2026-11-01T10:00:00Z", revision: 9, lagSeconds: 1 });
+  await reportArchiveState({ recoverableFrom: "2026-11-01T10:00:00Z", revision: 9, lagSeconds: 1 });
   expect([archiving().status, schedule().archive.revision]).toEqual(["True", 9]);
 });
 
 test("the archiver goes while the cluster is hibernated, and with the field", async () => {
-  await archives();
-  await simulation.lives({ replicas: 0 });
+  await createArchivingSchedule();
+  await simulation.settle({ replicas: 0 });
   expect([hasArchiver(), archiving().reason, schedule().archive.lagSeconds]).toEqual([false, "Hibernated", undefined]);
-  await simulation.lives({ replicas: 3 });
+  await simulation.settle({ replicas: 3 });
   expect(hasArchiver()).toBe(true);
   simulation.objects.patch("schedules", "h", { spec: { archive: null } });
-  await simulation.lives();
+  await simulation.settle();
   expect([hasArchiver(), archiving(), schedule().archive]).toEqual([false, undefined, undefined]);
 });
 
@@ -76,14 +76,14 @@ test("a volume that only one node can mount is refused", async () => {
     metadata: { name: "backups" },
     spec: { accessModes: ["ReadWriteOnce"] },
   });
-  await archives({ storeRef: { name: "v" } });
+  await createArchivingSchedule({ storeRef: { name: "v" } });
   expect([hasArchiver(), archiving().reason]).toEqual([false, "StoreNotShared"]);
 });
 
 test("a backup from the archive needs no cluster, and never counts as the cluster's last backup", async () => {
   simulation.objects.create("backups", etcdBackup({ fromArchive: { revision: 3 } }));
   simulation.objects.create("backups", etcdBackup({ clusterRef: { name: "gone" }, fromArchive: {} }, "other"));
-  await simulation.lives();
+  await simulation.settle();
   const { command } = simulation.objects.get("jobs", "b-upload").spec.template.spec.containers[0];
   expect(command).toContain('--from-archive={"revision":3}');
   expect(backups().map(({ status }) => status.phase)).toEqual(["Verified", "Verified"]);
@@ -94,13 +94,13 @@ const WINDOW = { recoverableFrom: "2026-11-01T10:00:00.000Z", time: "2026-11-01T
 
 test("a gap turns Archiving off, raises one event, and gets its backup although the start has just had one", async () => {
   const events = collectEvents(simulation);
-  await archives();
-  await reports({}, { backupCause: "a start", isInterrupted: true });
-  await simulation.after(0.001);
-  await reports(WINDOW);
+  await createArchivingSchedule();
+  await reportArchiveState({}, { backupCause: "a start", isInterrupted: true });
+  await simulation.advanceDays(0.001);
+  await reportArchiveState(WINDOW);
   const gap = { backupCause: "a gap", gapCause: "it was deleted", isInterrupted: true };
-  await reports({ ...WINDOW, lastGap: "revisions 10 to 20" }, gap);
-  await simulation.after(0.001);
+  await reportArchiveState({ ...WINDOW, lastGap: "revisions 10 to 20" }, gap);
+  await simulation.advanceDays(0.001);
   expect([backups().length, archiving().status, schedule().archive.revision]).toEqual([2, "False", 9]);
   expect(archiving().message).toMatch(/^nothing after revision 9 can be restored; a gap: the schedule takes one at /);
   expect(events.filter((event) => event.startsWith("ArchiveGap"))).toEqual([
@@ -109,26 +109,26 @@ test("a gap turns Archiving off, raises one event, and gets its backup although 
 });
 
 test("the archiver stays during a restore in place, and the status keeps the end of the previous archive", async () => {
-  await archives();
-  await reports({ ...WINDOW, lastGap: "revisions 2 to 3" });
+  await createArchivingSchedule();
+  await reportArchiveState({ ...WINDOW, lastGap: "revisions 2 to 3" });
   const { clusterID } = simulation.cluster().status;
   const { uid } = simulation.objects.get("deployments", "h-archiver").metadata;
   simulation.objects.create("backups", etcdBackup());
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
   const restore = () => simulation.objects.get("restores", "r").status;
-  await simulation.untilAtRest("it is restored", () => restore()?.phase === "Completed");
+  await simulation.runUntil("it is restored", () => restore()?.phase === "Completed");
   expect(restore().message).toMatch(/\. The archive has the previous data up to revision 9$/);
-  await simulation.after(0.001);
+  await simulation.advanceDays(0.001);
   expect(simulation.objects.get("deployments", "h-archiver").metadata.uid).toBe(uid);
-  await reports({});
-  await simulation.after(0.001);
+  await reportArchiveState({});
+  await simulation.advanceDays(0.001);
   expect([schedule().archive.previous, schedule().archive.lastGap]).toEqual([{ clusterID, revision: 9 }, undefined]);
 });
 
 test("the Job that checks a backup for a restore in place needs a node of the first claim, and does not mount it", async () => {
   simulation.objects.create("backups", etcdBackup());
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-  await simulation.lives();
+  await simulation.settle();
   const { spec } = simulation.objects.list("jobs").find(({ metadata }) => metadata.name.includes("check"))
     .spec.template;
   const { name } = spec.volumes.find(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === "data-x-0");
@@ -136,15 +136,15 @@ test("the Job that checks a backup for a restore in place needs a node of the fi
 });
 
 test("a rehearsal rebuilds the revision that the status offers, and a failure names the archive", async () => {
-  await archives({ immediate: true });
-  await reports(WINDOW);
+  await createArchivingSchedule({ immediate: true });
+  await reportArchiveState(WINDOW);
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@hourly" } } });
   const restorableAfter = async (days) => {
-    for (const each of [days, 0.0001, 0.0001, 0.0001]) await simulation.after(each);
+    for (const stepDays of [days, 0.0001, 0.0001, 0.0001]) await simulation.advanceDays(stepDays);
     return findCondition(schedule().conditions, "Restorable");
   };
   expect((await restorableAfter(0)).message).toContain("includes a rebuild of the revision in status.archive");
-  simulation.nature.jobs.rehearsalFailure = "ArchiveBroken";
+  simulation.environment.jobs.rehearsalFailure = "ArchiveBroken";
   expect(await restorableAfter(1 / 24)).toMatchObject({
     status: "False",
     message: expect.stringContaining("the revision in status.archive cannot be restored"),
@@ -152,21 +152,21 @@ test("a rehearsal rebuilds the revision that the status offers, and a failure na
 });
 
 test("the window of a suspended schedule shrinks with the backups that are deleted", async () => {
-  await archives({ schedule: "@hourly", immediate: true });
-  const after = (ms) => new Date(simulation.clock.nowMs + ms).toISOString();
-  const recoverableFrom = after(5000);
-  await simulation.after(1 / 24);
-  const window = { recoverableFrom, time: after(60_000), revision: 100_000 };
-  await reports(window);
-  await simulation.after(0.001);
+  await createArchivingSchedule({ schedule: "@hourly", immediate: true });
+  const timeFromNow = (ms) => new Date(simulation.clock.nowMs + ms).toISOString();
+  const recoverableFrom = timeFromNow(5000);
+  await simulation.advanceDays(1 / 24);
+  const window = { recoverableFrom, time: timeFromNow(60_000), revision: 100_000 };
+  await reportArchiveState(window);
+  await simulation.advanceDays(0.001);
   simulation.objects.patch("schedules", "h", { spec: { suspend: true } });
-  await simulation.lives();
+  await simulation.settle();
   expect(schedule().archive).toMatchObject(window);
   const [first, second] = backups().toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name));
   simulation.objects.delete("backups", first.metadata.name);
-  await simulation.lives();
+  await simulation.settle();
   expect(Date.parse(schedule().archive.recoverableFrom)).toBeGreaterThan(Date.parse(second.status.completedAt));
   simulation.objects.delete("backups", second.metadata.name);
-  await simulation.lives();
+  await simulation.settle();
   expect(Object.keys(schedule().archive)).toEqual(["clusterID"]);
 });

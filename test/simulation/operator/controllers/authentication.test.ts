@@ -3,7 +3,7 @@ import { secretCertificate } from "../../../../operator/certificates/secret-data
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster, SITUATIONS } from "./situations.ts";
+import { createHealthyCluster, SCENARIOS } from "./situations.ts";
 
 let simulation: Simulation;
 
@@ -12,29 +12,29 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-function told(type: string): string {
+function conditionState(type: string): string {
   const { status, reason } = findCondition(simulation.cluster().status?.conditions, type) ?? {};
   return `${String(status)} ${String(reason)}`;
 }
 
 /** As etcdctl does it, or a snapshot from another cluster. */
-function turnOnByHand(): void {
+function enableAuthManually(): void {
   const [raft] = simulation.members.rafts.values();
   raft?.users.addUser({ name: "root", options: { noPassword: true } } as never);
   raft?.users.grantRole("root", "root");
   raft?.users.enable();
 }
 
-const isOn = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
+const isAuthEnabled = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
 
 test("a healthy cluster on which somebody turns authentication on serves and says what is wanted, and goes on without it", async () => {
-  const growth = SITUATIONS.find(({ name }) => name === "three become five");
-  await growth?.prepare(simulation);
+  const scaleUp = SCENARIOS.find(({ name }) => name === "three become five");
+  await scaleUp?.prepare(simulation);
   const [raft] = simulation.members.rafts.values();
   if (!raft) throw new Error("there is no cluster");
-  turnOnByHand();
-  await simulation.untilAtRest("it is told", () => told("Degraded") === "True LoginRequired");
-  expect([told("Available"), told("QuorumHealthy"), told("Progressing")]).toEqual([
+  enableAuthManually();
+  await simulation.runUntil("it is told", () => conditionState("Degraded") === "True LoginRequired");
+  expect([conditionState("Available"), conditionState("QuorumHealthy"), conditionState("Progressing")]).toEqual([
     "True ClusterAvailable",
     "True QuorumHealthy",
     "False LoginRequired",
@@ -43,26 +43,26 @@ test("a healthy cluster on which somebody turns authentication on serves and say
     Array.from({ length: 3 }, () => ["Running", true]),
   );
   raft.users.disable();
-  await growth?.run(simulation);
+  await scaleUp?.run(simulation);
   expect(raft.voters.length).toBe(5);
 });
 
 test.each([1, 3])(
   "data with authentication on in %i members without TLS: with it the operator can log in",
   async (replicas) => {
-    await healthyCluster(simulation, { replicas, storage: { size: "1Gi" }, ...PLAIN });
-    turnOnByHand();
-    await simulation.untilAtRest("it is told", () => told("Degraded") === "True LoginRequired");
-    await simulation.lives({ tls: { mode: "Optional" }, auth: { enabled: false } });
-    expect([isOn(), told("Ready")]).toEqual([false, "True ClusterAvailable"]);
+    await createHealthyCluster(simulation, { replicas, storage: { size: "1Gi" }, ...PLAIN });
+    enableAuthManually();
+    await simulation.runUntil("it is told", () => conditionState("Degraded") === "True LoginRequired");
+    await simulation.settle({ tls: { mode: "Optional" }, auth: { enabled: false } });
+    expect([isAuthEnabled(), conditionState("Ready")]).toEqual([false, "True ClusterAvailable"]);
   },
 );
 
 test("a cluster goes over to TLS with authentication on", async () => {
-  await healthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, ...PLAIN });
-  turnOnByHand();
-  await simulation.lives({ tls: { mode: "Required" } });
-  expect([isOn(), told("Ready"), simulation.cluster().status?.tls?.mode]).toEqual([
+  await createHealthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, ...PLAIN });
+  enableAuthManually();
+  await simulation.settle({ tls: { mode: "Required" } });
+  expect([isAuthEnabled(), conditionState("Ready"), simulation.cluster().status?.tls?.mode]).toEqual([
     true,
     "True ClusterAvailable",
     "Required",
@@ -73,47 +73,49 @@ describe("spec.auth", () => {
   const SPEC = { replicas: 1, storage: { size: "1Gi" }, tls: { mode: "Required" } } as const;
 
   test("turns authentication on, and the operator goes on, and off again before TLS goes", async () => {
-    await healthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
-    expect([isOn(), simulation.cluster().status?.auth]).toEqual([true, { enabled: true }]);
-    await simulation.lives({ replicas: 2 });
+    await createHealthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
+    expect([isAuthEnabled(), simulation.cluster().status?.auth]).toEqual([true, { enabled: true }]);
+    await simulation.settle({ replicas: 2 });
     expect(simulation.cluster().status?.voters).toBe(2);
-    await simulation.lives({ auth: { enabled: false }, tls: { mode: "Disabled" } });
-    expect([isOn(), told("Ready")]).toEqual([false, "True ClusterAvailable"]);
+    await simulation.settle({ auth: { enabled: false }, tls: { mode: "Disabled" } });
+    expect([isAuthEnabled(), conditionState("Ready")]).toEqual([false, "True ClusterAvailable"]);
     expect(simulation.cluster().status?.tls?.mode).toBe("Disabled");
   });
 
   test("that says nothing leaves it as it is, and TLS stays as long as it is on", async () => {
-    await healthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
-    await simulation.lives({ auth: null });
-    expect([isOn(), simulation.cluster().status?.auth]).toEqual([true, undefined]);
-    await simulation.lives({ tls: { mode: "Disabled" } });
-    expect([isOn(), told("Progressing"), told("Available")]).toEqual([
+    await createHealthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
+    await simulation.settle({ auth: null });
+    expect([isAuthEnabled(), simulation.cluster().status?.auth]).toEqual([true, undefined]);
+    await simulation.settle({ tls: { mode: "Disabled" } });
+    expect([isAuthEnabled(), conditionState("Progressing"), conditionState("Available")]).toEqual([
       true,
       "False TlsNeeded",
       "True ClusterAvailable",
     ]);
     expect(simulation.cluster().status?.tls?.mode).toBe("Optional");
-    await simulation.lives({ auth: { enabled: false } });
-    expect([isOn(), simulation.cluster().status?.tls?.mode]).toEqual([false, "Disabled"]);
+    await simulation.settle({ auth: { enabled: false } });
+    expect([isAuthEnabled(), simulation.cluster().status?.tls?.mode]).toEqual([false, "Disabled"]);
   });
 });
 
 describe("the Secret of a user whose cluster sleeps", () => {
   beforeEach(async () => {
-    await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, auth: { enabled: true } });
+    await createHealthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, auth: { enabled: true } });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
-    await simulation.lives();
-    await simulation.lives({ replicas: 0 });
+    await simulation.settle();
+    await simulation.settle({ replicas: 0 });
   });
 
   test("is renewed", async () => {
-    await simulation.after(400);
-    expect(secretCertificate(simulation.dataOf("shop"))?.validToDate.getTime()).toBeGreaterThan(simulation.clock.nowMs);
+    await simulation.advanceDays(400);
+    expect(secretCertificate(simulation.readSecret("shop"))?.validToDate.getTime()).toBeGreaterThan(
+      simulation.clock.nowMs,
+    );
   });
 
   test("is made anew", async () => {
     simulation.objects.delete("secrets", "shop");
-    await simulation.after(1);
+    await simulation.advanceDays(1);
     expect(simulation.objects.find("secrets", "shop")).toBeDefined();
   });
 });

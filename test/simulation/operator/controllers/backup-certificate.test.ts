@@ -2,13 +2,13 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
 import { etcdBackup } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" } });
+  await createHealthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" } });
 });
 afterEach(() => simulation.stop());
 
@@ -16,26 +16,23 @@ afterEach(() => simulation.stop());
 async function mountedByBackup(): Promise<readonly string[]> {
   simulation.objects.create("backups", etcdBackup());
   const phase = () => (simulation.objects.get("backups", "b") as unknown as EtcdBackup).status?.phase;
-  await simulation.untilAtRest("it is verified", () => phase() === "Verified");
+  await simulation.runUntil("it is verified", () => phase() === "Verified");
   return JSON.stringify(simulation.objects.get("jobs", "b-upload")).match(/x-kvorum-\w+/g) ?? [];
 }
 
 test("a backup's Job has a key of its own, and never sees the operator's", async () => {
   expect(await mountedByBackup()).toEqual(["x-kvorum-backup"]);
-  const [backup, operator] = [simulation.dataOf("x-kvorum-backup"), simulation.dataOf("x-kvorum-operator")];
+  const [backup, operator] = [simulation.readSecret("x-kvorum-backup"), simulation.readSecret("x-kvorum-operator")];
   expect(backup["tls.key"]).not.toBe(operator["tls.key"]);
   expect(backup["ca.crt"]).toBe(operator["ca.crt"]);
 });
 
 test("a paused cluster without that Secret is backed up all the same, and gets it later without a restart", async () => {
-  const { everPods } = simulation.nature;
+  const { podsCreated } = simulation.environment;
   simulation.objects.patch("clusters", "x", { spec: { paused: true } });
   simulation.objects.delete("secrets", "x-kvorum-backup");
   expect(await mountedByBackup()).toEqual(["x-kvorum-operator"]);
   simulation.objects.patch("clusters", "x", { spec: { paused: false } });
-  await simulation.untilAtRest(
-    "it is there",
-    () => simulation.objects.find("secrets", "x-kvorum-backup") !== undefined,
-  );
-  expect(simulation.nature.everPods).toBe(everPods);
+  await simulation.runUntil("it is there", () => simulation.objects.find("secrets", "x-kvorum-backup") !== undefined);
+  expect(simulation.environment.podsCreated).toBe(podsCreated);
 });

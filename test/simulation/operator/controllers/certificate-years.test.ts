@@ -13,14 +13,14 @@ import { ClusterMetrics } from "../../../../operator/observability/cluster-metri
 import { Registry } from "../../../../operator/observability/registry.ts";
 import { clusterSecrets } from "../../../support/secured-member.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
-  await simulation.lives({ tls: { mode: "Required" } });
+  await createHealthyCluster(simulation);
+  await simulation.settle({ tls: { mode: "Required" } });
 });
 afterEach(() => simulation.stop());
 
@@ -32,16 +32,16 @@ const secrets = () =>
     "x-kvorum-operator",
     "x-kvorum-backup",
     "x-connection",
-  ].map((name) => simulation.dataOf(name));
-const hosts = () => secretCertificate(simulation.dataOf("x-kvorum-member-2"))?.subjectAltName;
+  ].map((name) => simulation.readSecret(name));
+const hosts = () => secretCertificate(simulation.readSecret("x-kvorum-member-2"))?.subjectAltName;
 
 /** Whether the holder of each of these accepts each of them now. */
-function acceptEachOther(held: readonly SecretData[]): boolean {
+function acceptEachOther(contents: readonly SecretData[]): boolean {
   const now = new Date(simulation.clock.nowMs);
-  return held.map(secretCertificate).every((shown) => {
-    if (!shown || shown.validToDate < now) return false;
-    return held.every((data) =>
-      secretTrustedCAs(data).some((issuer) => issuer.validToDate > now && isIssuedBy(shown, issuer)),
+  return contents.map(secretCertificate).every((certificate) => {
+    if (!certificate || certificate.validToDate < now) return false;
+    return contents.every((data) =>
+      secretTrustedCAs(data).some((issuer) => issuer.validToDate > now && isIssuedBy(certificate, issuer)),
     );
   });
 }
@@ -50,48 +50,49 @@ const EVENTS = {
   authority: async (name: string) => {
     const metadata = { name, namespace: "ns", labels: { "kvorum.io/authority-of": "x" } };
     simulation.objects.create("secrets", { metadata, data: (await clusterSecrets()).Authority });
-    await simulation.lives({ tls: { authoritySecretRef: { name } } });
+    await simulation.settle({ tls: { authoritySecretRef: { name } } });
   },
   host: async (name: string) => {
-    await simulation.lives({ tls: { names: [name] } });
+    await simulation.settle({ tls: { names: [name] } });
     expect(hosts()).toContain(name);
   },
   loss: () => {
     simulation.objects.delete("secrets", "x-connection");
-    return simulation.lives();
+    return simulation.settle();
   },
-  months: () => simulation.after(80),
+  months: () => simulation.advanceDays(80),
 };
 const NAMES = ["authority", "host", "loss", "months"] as const;
 
 test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as const)))(
   "a member that has missed up to 80 days is never cut off, and the first authority leaves: authority, %s, %s",
   async (...events) => {
-    const original = secretCertificate(simulation.dataOf("x-kvorum-authority"))?.toString();
-    await simulation.after(200);
-    const replaced: { readonly atMs: number; readonly held: readonly SecretData[] }[] = [];
+    const original = secretCertificate(simulation.readSecret("x-kvorum-authority"))?.toString();
+    await simulation.advanceDays(200);
+    const replaced: { readonly atMs: number; readonly contents: readonly SecretData[] }[] = [];
     const years = Array.from({ length: 9 }, () => "months" as const);
-    for (const [at, event] of (["authority", ...events, ...years] as const).entries()) {
-      replaced.push({ atMs: simulation.clock.nowMs, held: secrets() });
-      await EVENTS[event](`name-${String(at)}`);
+    for (const [index, event] of (["authority", ...events, ...years] as const).entries()) {
+      replaced.push({ atMs: simulation.clock.nowMs, contents: secrets() });
+      await EVENTS[event](`name-${String(index)}`);
       const stale = replaced.filter(({ atMs }) => atMs > simulation.clock.nowMs - 81 * DAY_MS);
-      expect(acceptEachOther([...secrets(), ...stale.flatMap(({ held }) => held)]), `after event ${String(at)}`).toBe(
-        true,
-      );
+      expect(
+        acceptEachOther([...secrets(), ...stale.flatMap(({ contents }) => contents)]),
+        `after event ${String(index)}`,
+      ).toBe(true);
     }
-    expect(secretTrustedCAs(simulation.dataOf("x-kvorum-member-2")).map(String)).not.toContain(original);
+    expect(secretTrustedCAs(simulation.readSecret("x-kvorum-member-2")).map(String)).not.toContain(original);
   },
 );
 
 test("when the authority's key is lost, a new host waits until the members can know the next one", async () => {
   const before = secrets();
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await simulation.lives({ tls: { names: ["new.example"] } });
-  const told = secrets();
-  expect(acceptEachOther([...before, ...told])).toBe(true);
-  await simulation.after(0.01);
+  await simulation.settle({ tls: { names: ["new.example"] } });
+  const updated = secrets();
+  expect(acceptEachOther([...before, ...updated])).toBe(true);
+  await simulation.advanceDays(0.01);
   expect(hosts()).toContain("new.example");
-  expect(acceptEachOther([...told, ...secrets()])).toBe(true);
+  expect(acceptEachOther([...updated, ...secrets()])).toBe(true);
 });
 
 test("a new authority signs only after all Secrets trust it, however long that takes, and the status tells how far it is", async () => {
@@ -99,13 +100,13 @@ test("a new authority signs only after all Secrets trust it, however long that t
   const refusal = new KubeError({ kind: "Forbidden" }, "a policy", { status: 403 });
   simulation.kube.refuse = ({ name }) => (name === "x-connection" ? refusal : undefined);
   await EVENTS.authority("next");
-  await simulation.after(100);
+  await simulation.advanceDays(100);
   await EVENTS.host("new.example");
   expect(acceptEachOther(secrets())).toBe(true);
   const phases = [phase()];
   simulation.kube.refuse = () => undefined;
   for (const days of [1, 89, 2, 250, 250, 250]) {
-    await simulation.after(days);
+    await simulation.advanceDays(days);
     phases.push(phase());
   }
   expect(phases).toEqual(["Announcing", "Introducing", "Introducing", "Retiring", "Retiring", undefined, undefined]);
@@ -113,23 +114,23 @@ test("a new authority signs only after all Secrets trust it, however long that t
 
 test("when the authority's key is lost, an overdue renewal waits until the members can know the next one", async () => {
   const before = secrets();
-  await simulation.lives({ paused: true });
-  await simulation.after(350);
+  await simulation.settle({ paused: true });
+  await simulation.advanceDays(350);
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await simulation.lives({ paused: false });
+  await simulation.settle({ paused: false });
   expect(acceptEachOther([...before, ...secrets()])).toBe(true);
-  await simulation.after(0.01);
-  await simulation.lives({ paused: true });
-  await simulation.after(100);
+  await simulation.advanceDays(0.01);
+  await simulation.settle({ paused: true });
+  await simulation.advanceDays(100);
   expect(acceptEachOther(secrets())).toBe(true);
 });
 
 test("a cluster that slept past every expiry date gets certificates by itself", async () => {
-  await simulation.lives({ replicas: 0 });
-  await simulation.lives({ paused: true });
-  await simulation.after(4000);
+  await simulation.settle({ replicas: 0 });
+  await simulation.settle({ paused: true });
+  await simulation.advanceDays(4000);
   expect(acceptEachOther(secrets())).toBe(false);
-  await simulation.lives({ paused: false, replicas: 3 });
+  await simulation.settle({ paused: false, replicas: 3 });
   expect(acceptEachOther(secrets())).toBe(true);
   expect(simulation.cluster().status?.readyReplicas).toBe(3);
 });
@@ -137,7 +138,7 @@ test("a cluster that slept past every expiry date gets certificates by itself", 
 test("status and metric have the first certificate's end, and the chart's alert fires only if renewals stop", async () => {
   const rule = readFileSync("charts/kvorum/files/alerts.yaml", "utf8");
   const [, metric = "", days = ""] = /expr: (\w+) - time\(\) < (\d+) \* 86400\n/.exec(rule) ?? [];
-  const fires = async (): Promise<boolean> => {
+  const isAlertFiring = async (): Promise<boolean> => {
     const endMs = Math.min(...secrets().map((data) => secretCertificate(data)?.validToDate.getTime() ?? 0));
     expect(Date.parse(simulation.cluster().status?.tls?.expiresAt ?? "")).toBe(endMs);
     const registry = new Registry();
@@ -145,13 +146,13 @@ test("status and metric have the first certificate's end, and the chart's alert 
     expect((await registry.text()).text).toContain(`${metric}{namespace="ns",cluster="x"} ${String(endMs / 1000)}\n`);
     return endMs - simulation.clock.nowMs < Number(days) * DAY_MS;
   };
-  await simulation.after(200);
+  await simulation.advanceDays(200);
   await EVENTS.authority("next");
   for (let months = 0; months < 8; months++) {
-    await simulation.after(30);
-    expect(await fires()).toBe(false);
+    await simulation.advanceDays(30);
+    expect(await isAlertFiring()).toBe(false);
   }
-  await simulation.lives({ paused: true });
-  await simulation.after(340);
-  expect(await fires()).toBe(true);
+  await simulation.settle({ paused: true });
+  await simulation.advanceDays(340);
+  expect(await isAlertFiring()).toBe(true);
 });

@@ -4,9 +4,9 @@ import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/tem
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator-objects.ts";
-import { CRASHING_IMAGE, RIGID_CLASS } from "./nature.ts";
+import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster, isWell } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
 
 const MEBIBYTE = 2 ** 20;
 const SPEC = {
@@ -26,46 +26,49 @@ const condition = (type: string) => findCondition(simulation.cluster().status.co
 const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
 const template = () => structuredClone(simulation.objects.get("statefulSets", "x").spec.template);
 const memory = () => template().spec.containers[0].resources.limits.memory;
-const untilWell = () => simulation.untilAtRest("it is well", () => isWell(simulation));
+const waitUntilHealthy = () => simulation.runUntil("it is well", () => isClusterHealthy(simulation));
 
-function expectBlocked(reason: string, words: string, pods = 1): void {
-  expect(condition("Ready")).toMatchObject({ reason, message: expect.stringContaining(words) });
-  expect([simulation.nature.everPods, condition("Available").status]).toEqual([pods, "True"]);
+function expectBlocked(reason: string, message: string, pods = 1): void {
+  expect(condition("Ready")).toMatchObject({ reason, message: expect.stringContaining(message) });
+  expect([simulation.environment.podsCreated, condition("Available").status]).toEqual([pods, "True"]);
 }
 
 describe("limits that the data or the volumes do not fit", () => {
   test("a quota below the data changes neither a pod nor the template, until the data fits", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     simulation.members.space.store(50 * MEBIBYTE);
     const before = template();
-    await simulation.lives({ server: { quotaBackendBytes: "16Mi" }, storage: { renewal: "Automatic" } });
+    await simulation.settle({ server: { quotaBackendBytes: "16Mi" }, storage: { renewal: "Automatic" } });
     expectBlocked("RolloutBlocked", "312% of the new quota of 16Mi");
     expect(template()).toEqual(before);
     simulation.members.space.store(10 * MEBIBYTE);
-    simulation.beforeTurn = () =>
-      expect(simulation.nature.everPods).toBeLessThan(simulation.members.space.defragmented.length + 2);
-    await untilWell();
+    simulation.beforeReconcile = () =>
+      expect(simulation.environment.podsCreated).toBeLessThan(simulation.members.space.defragmented.length + 2);
+    await waitUntilHealthy();
     expect([quotas(), simulation.members.space.defragmented.length]).toEqual([[16], 1]);
   });
 
   test("a quota above half of a volume waits for its expansion", async () => {
-    await healthyCluster(simulation, { ...SPEC, storage: { size: "256Mi", storageClassName: RIGID_CLASS } });
+    await createHealthyCluster(simulation, {
+      ...SPEC,
+      storage: { size: "256Mi", storageClassName: NON_EXPANDING_CLASS },
+    });
     const before = template();
-    await simulation.lives({ storage: { size: "20Ti" }, server: { quotaBackendBytes: "4Gi" } });
+    await simulation.settle({ storage: { size: "20Ti" }, server: { quotaBackendBytes: "4Gi" } });
     expectBlocked("ExpandingVolumes", "the quota of 4Gi waits");
     expect(template()).toEqual(before);
     simulation.objects.setStatus("claims", "data-x-0", { capacity: { storage: "20Ti" } });
-    await untilWell();
+    await waitUntilHealthy();
     expect(quotas()).toEqual([4096]);
   });
 
   test("a memory limit that the key index exceeds is not rolled out", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     simulation.members.space.indexBytes = 70 * MEBIBYTE;
-    await simulation.lives({ resources: { limits: { memory: "256Mi" } } });
+    await simulation.settle({ resources: { limits: { memory: "256Mi" } } });
     expectBlocked("RolloutBlocked", "has 70Mi, and the new memory limit allows 64Mi");
-    await simulation.lives({ resources: { limits: { memory: "300Mi" } } });
-    expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
+    await simulation.settle({ resources: { limits: { memory: "300Mi" } } });
+    expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
 
   test.each([64, 128, 256, 512, 8192])("the operator knows the server's index limit for %i MiB", (mebibytes) => {
@@ -75,21 +78,21 @@ describe("limits that the data or the volumes do not fit", () => {
 });
 
 describe("lower limits while the members' sizes are unknown", () => {
-  const LOWER = { server: { quotaBackendBytes: "16Mi" }, resources: { limits: { memory: "256Mi" } } };
+  const LOWER_LIMITS = { server: { quotaBackendBytes: "16Mi" }, resources: { limits: { memory: "256Mi" } } };
 
   async function blockedCluster(): Promise<void> {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     simulation.members.space.store(50 * MEBIBYTE);
     simulation.members.space.indexBytes = 70 * MEBIBYTE;
-    await simulation.lives(LOWER);
+    await simulation.settle(LOWER_LIMITS);
     simulation.disturb = () => {};
-    simulation.pace = 1;
+    simulation.eventsPerReconcile = 1;
   }
 
   test("an evicted pod returns with the old limits", async () => {
     await blockedCluster();
     simulation.objects.delete("pods", "x-0");
-    await simulation.lives();
+    await simulation.settle();
     expect([quotas(), memory()]).toEqual([[512], "512Mi"]);
     expectBlocked("RolloutBlocked", "key index", 2);
   });
@@ -98,37 +101,37 @@ describe("lower limits while the members' sizes are unknown", () => {
     await blockedCluster();
     simulation.objects.create("backups", etcdBackup());
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-    await simulation.lives();
+    await simulation.settle();
     const { phase } = simulation.objects.get("restores", "r").status;
     expect([phase, quotas(), memory()]).toEqual(["Completed", [512], "512Mi"]);
   });
 
   test("another image still repairs the cluster, and the limits follow if the data fits", async () => {
-    await healthyCluster(simulation, SPEC);
-    await simulation.lives({ image: { repository: CRASHING_IMAGE } });
+    await createHealthyCluster(simulation, SPEC);
+    await simulation.settle({ image: { repository: CRASHING_IMAGE } });
     expect(condition("Available").status).toBe("False");
-    await simulation.lives({ ...LOWER, image: { repository: null } });
-    expect([isWell(simulation), quotas(), memory()]).toEqual([true, [16], "256Mi"]);
+    await simulation.settle({ ...LOWER_LIMITS, image: { repository: null } });
+    expect([isClusterHealthy(simulation), quotas(), memory()]).toEqual([true, [16], "256Mi"]);
   });
 
   test("a pod that no node has the memory for gets the lower limit", async () => {
-    await healthyCluster(simulation, SPEC);
-    await simulation.lives({ image: { repository: CRASHING_IMAGE } });
+    await createHealthyCluster(simulation, SPEC);
+    await simulation.settle({ image: { repository: CRASHING_IMAGE } });
     const message = "0/1 nodes are available: 1 Insufficient memory";
     const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message }];
-    simulation.beforeTurn = () => {
+    simulation.beforeReconcile = () => {
       if (memory() === "512Mi") simulation.objects.setStatus("pods", "x-0", { conditions, containerStatuses: null });
     };
-    await simulation.lives(LOWER);
+    await simulation.settle(LOWER_LIMITS);
     expect(memory()).toBe("256Mi");
   });
 
   test("a memory limit that has reached the template is compared with the running pods", async () => {
-    await healthyCluster(simulation, SPEC);
-    simulation.beforeTurn = () => {
+    await createHealthyCluster(simulation, SPEC);
+    simulation.beforeReconcile = () => {
       if (memory() === "256Mi") simulation.members.space.indexBytes = 70 * MEBIBYTE;
     };
-    await simulation.lives({ resources: LOWER.resources });
+    await simulation.settle({ resources: LOWER_LIMITS.resources });
     expectBlocked("RolloutBlocked", "key index");
   });
 });
@@ -137,10 +140,10 @@ const LIMIT_RANGE = "maximum memory usage per Container is 400Mi, but limit is 5
 const quota = (requested: string, used: string, limited: string) =>
   `exceeded quota: q, requested: ${requested}, used: ${used}, limited: ${limited}`;
 
-function refuse(refused: string, message: string | undefined, status = 403): void {
+function refuse(refusedKind: string, message: string | undefined, status = 403): void {
   const fault = status === 403 ? { kind: "Forbidden" } : { kind: "Unavailable", isSent: true };
   simulation.kube.refuse = ({ verb, kind }) =>
-    verb === "dry-run" && kind === refused && message ? new KubeError(fault, message, { status }) : undefined;
+    verb === "dry-run" && kind === refusedKind && message ? new KubeError(fault, message, { status }) : undefined;
 }
 
 describe("the dry run of a replacement", () => {
@@ -153,15 +156,15 @@ describe("the dry run of a replacement", () => {
       403,
     ],
     ["a quota that is exceeded already", quota("pods=1", "pods=3", "pods=2"), 403],
-  ])("%s blocks a rollout until it is gone", async (_what, message, status) => {
-    await healthyCluster(simulation, SPEC);
+  ])("%s blocks a rollout until it is gone", async (_label, message, status) => {
+    await createHealthyCluster(simulation, SPEC);
     refuse("Pod", message, status);
-    await simulation.lives({ server: { snapshotCount: 500 } });
+    await simulation.settle({ server: { snapshotCount: 500 } });
     expectBlocked("RolloutBlocked", `would reject the new pod x-0 (${message})`);
     expect(simulation.objects.list("events").map(({ reason }) => reason)).not.toContain("RolloutStarted");
     refuse("Pod", undefined);
-    await untilWell();
-    expect(simulation.nature.everPods).toBe(2);
+    await waitUntilHealthy();
+    expect(simulation.environment.podsCreated).toBe(2);
   });
 
   test.each([
@@ -170,48 +173,48 @@ describe("the dry run of a replacement", () => {
       quota("limits.cpu=300m,pods=1", "limits.cpu=700m,pods=3", "limits.cpu=700m,pods=3"),
     ],
     ["a Role that allows no dry run", 'User "operator" cannot create resource "pods" in API group ""'],
-  ])("%s blocks no rollout", async (_what, message) => {
-    await healthyCluster(simulation, SPEC);
+  ])("%s blocks no rollout", async (_label, message) => {
+    await createHealthyCluster(simulation, SPEC);
     refuse("Pod", message);
-    await simulation.lives({ server: { snapshotCount: 500 } });
-    expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
+    await simulation.settle({ server: { snapshotCount: 500 } });
+    expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
 
   test.each([
     new KubeError({ kind: "Invalid", causes: [] }, 'admission webhook "w" does not support dry run', { status: 400 }),
     new KubeError({ kind: "Timeout" }, "the API server did not respond for 12 s"),
   ])("an error that says nothing about the pod blocks no rollout: $message", async (error) => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     simulation.kube.refuse = ({ verb }) => (verb === "dry-run" ? error : undefined);
-    await simulation.lives({ server: { snapshotCount: 500 } });
-    expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
+    await simulation.settle({ server: { snapshotCount: 500 } });
+    expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
 
   test("no member leaves for a renewal while its new pod or claim would be refused", async () => {
-    await healthyCluster(simulation, { ...SPEC, replicas: 3 });
+    await createHealthyCluster(simulation, { ...SPEC, replicas: 3 });
     const [raft] = simulation.members.rafts.values();
     refuse("Pod", LIMIT_RANGE);
     simulation.objects.patch("claims", "data-x-1", { metadata: { annotations: { "kvorum.io/renew": "true" } } });
-    await simulation.lives();
+    await simulation.settle();
     expectBlocked("RenewalBlocked", LIMIT_RANGE, 3);
     refuse("PersistentVolumeClaim", "minimum storage usage per PersistentVolumeClaim is 2Gi");
-    await simulation.lives();
+    await simulation.settle();
     expectBlocked("RenewalBlocked", "would reject the new PVC data-x-1", 3);
     expect(raft.voters).toHaveLength(3);
     refuse("PersistentVolumeClaim", quota("requests.storage=1Gi", "requests.storage=3Gi", "requests.storage=3Gi"));
-    await untilWell();
-    expect(raft.everMembers).toBe(4);
+    await waitUntilHealthy();
+    expect(raft.membersCreated).toBe(4);
   });
 
   test("no pod stops for a restore in place while the first new one would be refused", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     simulation.objects.create("backups", etcdBackup());
     refuse("Pod", LIMIT_RANGE);
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-    await simulation.lives();
+    await simulation.settle();
     expectBlocked("RolloutBlocked", LIMIT_RANGE);
     refuse("Pod", undefined);
-    await simulation.untilAtRest(
+    await simulation.runUntil(
       "it is restored",
       () => simulation.objects.get("restores", "r").status.phase === "Completed",
     );

@@ -4,13 +4,13 @@ import type { Simulation } from "./simulation.ts";
 import { RESOURCES, type Resource } from "./stored-objects.ts";
 
 /** Which object it is, and when and how often it was written: no two courses of events have that in common. */
-const NOT_COMPARED = ["uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"];
+const IGNORED_METADATA = ["uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"];
 
 /** Where everything has come to, line by line, in a form in which two courses of events can be compared. */
-export function endState({ objects, members, nature, everObjects }: Simulation): readonly string[] {
+export function endState({ objects, members, environment, objectNamesByUid }: Simulation): readonly string[] {
   const names = new Map<string, string>();
   const lines: string[] = [];
-  for (const [uid, object] of everObjects) {
+  for (const [uid, object] of objectNamesByUid) {
     names.set(uid, `<${object}>`);
     // As in the name of a last backup.
     names.set(uid.replaceAll("-", "").slice(0, 8), `<${object}, short>`);
@@ -19,8 +19,8 @@ export function endState({ objects, members, nature, everObjects }: Simulation):
     for (const { metadata, ...content } of objects.list(kind)) {
       const { name } = metadata;
       if (kind === "statefulSets") names.set(templateHashOf(content), `<template of ${name}>`);
-      const kept = Object.entries(metadata).filter(([field]) => !NOT_COMPARED.includes(field));
-      lines.push(JSON.stringify({ [`${kind}/${name}`]: { ...content, metadata: Object.fromEntries(kept) } }));
+      const compared = Object.entries(metadata).filter(([field]) => !IGNORED_METADATA.includes(field));
+      lines.push(JSON.stringify({ [`${kind}/${name}`]: { ...content, metadata: Object.fromEntries(compared) } }));
     }
   }
   for (const [clusterUid, raft] of members.rafts) {
@@ -29,12 +29,14 @@ export function endState({ objects, members, nature, everObjects }: Simulation):
     const rows = ordered.map(
       ({ id, isLearner }) => `${id}${id === raft.leader ? " leads" : ""}${isLearner ? " learns" : ""}`,
     );
-    lines.push(`cluster ${clusterUid}: ${rows.join(", ")}; ${String(raft.everMembers)} members ever`);
+    lines.push(`cluster ${clusterUid}: ${rows.join(", ")}; ${String(raft.membersCreated)} members ever`);
   }
   for (const [claimUid, { memberId }] of members.disks) lines.push(`disk ${claimUid}: ${memberId ?? "empty"}`);
-  lines.push(`stored: ${[...nature.jobs.stored].join(", ")}; ${String(nature.jobs.everStored)} snapshots ever`);
-  lines.push(`${String(nature.everPods)} pods ever`);
-  return lines.map((line) => withoutChance(line, names)).toSorted();
+  lines.push(
+    `stored: ${[...environment.jobs.stored].join(", ")}; ${String(environment.jobs.snapshotsUploaded)} snapshots ever`,
+  );
+  lines.push(`${String(environment.podsCreated)} pods ever`);
+  return lines.map((line) => normalize(line, names)).toSorted();
 }
 
 function templateHashOf(content: JsonObject): string {
@@ -45,22 +47,22 @@ function templateHashOf(content: JsonObject): string {
 }
 
 /** What is only in one of two ends, in short. */
-export function differences(wanted: readonly string[], is: readonly string[]): readonly string[] {
+export function differences(expected: readonly string[], actual: readonly string[]): readonly string[] {
   return [
-    ...wanted.filter((line) => !is.includes(line)).map((line) => `- ${line}`),
-    ...is.filter((line) => !wanted.includes(line)).map((line) => `+ ${line}`),
+    ...expected.filter((line) => !actual.includes(line)).map((line) => `- ${line}`),
+    ...actual.filter((line) => !expected.includes(line)).map((line) => `+ ${line}`),
   ];
 }
 
 /** It goes first: the short id of a member may occur in it. */
-function withoutDigest(text: string): string {
+function maskRecoveryDigest(text: string): string {
   return text.replaceAll(/-recovery-[0-9a-f]{8}-/g, "-recovery-<id>-");
 }
 
-function withoutChance(line: string, names: ReadonlyMap<string, string>): string {
-  let text = withoutDigest(line);
+function normalize(line: string, names: ReadonlyMap<string, string>): string {
+  let text = maskRecoveryDigest(line);
   // Twice: a name may have the UID of another object in it.
-  for (const [id, name] of [...names, ...names]) text = text.replaceAll(id, withoutDigest(name));
+  for (const [id, name] of [...names, ...names]) text = text.replaceAll(id, maskRecoveryDigest(name));
   return (
     text
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>")

@@ -1,29 +1,29 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { WholeOperator } from "./whole-operator.ts";
+import { OperatorHarness } from "./whole-operator.ts";
 
 const QUIET_MS = 120_000;
 
-let operator: WholeOperator;
+let operator: OperatorHarness;
 
 beforeEach(async () => {
-  operator = await WholeOperator.start();
+  operator = await OperatorHarness.start();
   operator.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await operator.until("the cluster is founded", () => operator.isWell);
-  await operator.pass(QUIET_MS);
+  await operator.until("the cluster is founded", () => operator.isHealthy);
+  await operator.advance(QUIET_MS);
 });
 afterEach(() => operator.stop());
 
 test("a cluster that is as wanted causes neither a write nor a question", async () => {
   const before = operator.kube.calls.length;
-  await operator.pass(QUIET_MS);
+  await operator.advance(QUIET_MS);
   expect(operator.kube.calls.slice(before).filter(({ verb }) => verb !== "watch" && verb !== "list")).toEqual([]);
 });
 
 test("another operator applies each object once, and the status stays as it is", async () => {
   const before = operator.kube.writes.length;
-  await operator.another();
-  await operator.pass(QUIET_MS);
+  await operator.startProcess();
+  await operator.advance(QUIET_MS);
   const writes = operator.kube.writes.slice(before).map(({ verb, name }) => `${verb} ${name ?? ""}`);
   const named = Array.from({ length: 3 }, () => "apply x-kvorum");
   expect(writes.toSorted()).toEqual(["apply x", "apply x-client", "apply x-connection", ...named, "apply x-peers"]);

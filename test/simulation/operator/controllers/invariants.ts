@@ -3,14 +3,14 @@ import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { ordinalOfPeerUrl } from "../../../../operator/types/names.ts";
 import type { Simulation } from "./simulation.ts";
-import { Breach } from "./simulated-raft.ts";
+import { InvariantViolation } from "./simulated-raft.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 
 /**
  * Whether at most one change is in flight in each cluster: at most one place where somebody joins, or where a voter does
  * not take part. A cluster that is put to sleep, wakes up, is deleted or adopted has all its pods stopped at once.
  */
-export function watchOverChanges({ objects, members, disturb, lostLife }: Simulation): void {
+export function checkMembershipInvariants({ objects, members, disturb, lostIncarnation }: Simulation): void {
   for (const object of objects.list("clusters")) {
     const cluster = object as unknown as EtcdCluster;
     const { metadata, spec, status } = cluster;
@@ -23,17 +23,19 @@ export function watchOverChanges({ objects, members, disturb, lostLife }: Simula
       // What was left comes up as it comes.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
-    if (!raft || isAllAtOnce || incarnationOf(cluster) === lostLife) continue;
+    if (!raft || isAllAtOnce || incarnationOf(cluster) === lostIncarnation) continue;
     const alive = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
     for (const { id } of members.source.values()) alive.add(id);
     const isSourceDown = [...members.source.values()].some(({ isUp }) => !isUp);
     const changing = raft.members.filter(({ id, isLearner }) => isLearner || !alive.has(id));
-    const places = new Set(
+    const ordinals = new Set(
       changing.map(({ peerUrl }) => ordinalOfPeerUrl({ ...metadata, namespace: NAMESPACE }, peerUrl)),
     );
-    if (raft.secondLearners > 0) throw new Breach("a second learner was asked for while one is on its way");
-    if (places.size > 1 && !disturb) throw new Breach(`two changes are in flight, at ${[...places].join(" and ")}`);
+    if (raft.secondLearnerRequests > 0)
+      throw new InvariantViolation("a second learner was asked for while one is on its way");
+    if (ordinals.size > 1 && !disturb)
+      throw new InvariantViolation(`two changes are in flight, at ${[...ordinals].join(" and ")}`);
     if (!raft.isQuorate && raft.voters.length > 2 && !isSourceDown)
-      throw new Breach("the quorum is lost, and nobody else took it");
+      throw new InvariantViolation("the quorum is lost, and nobody else took it");
   }
 }

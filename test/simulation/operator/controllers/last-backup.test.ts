@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
-import { SITUATIONS } from "./situations.ts";
+import { SCENARIOS } from "./situations.ts";
 
 const MINUTE_MS = 60_000;
-const LOOKS_MAX = 40;
+const MAX_POLLS = 40;
 
 let simulation: Simulation;
 let notes: string[];
@@ -17,7 +17,7 @@ beforeEach(async () => {
     if (resource === "events.k8s.io/v1/events" && type === "ADDED")
       notes.push(`${String(object["reason"])}: ${String(object["note"])}`);
   });
-  await SITUATIONS.find(({ name }) => name === "a cluster is deleted after a last backup")?.prepare(simulation);
+  await SCENARIOS.find(({ name }) => name === "a cluster is deleted after a last backup")?.prepare(simulation);
 });
 afterEach(() => simulation.stop());
 
@@ -25,8 +25,8 @@ async function deleteCluster(): Promise<void> {
   deletedMs = simulation.clock.nowMs;
   simulation.objects.delete("clusters", "x");
   const isGone = (): boolean => simulation.objects.list("clusters").length === 0;
-  for (let look = 0; look < LOOKS_MAX && !isGone(); look++) {
-    await simulation.untilAtRest("it waits, or is gone", () => true);
+  for (let poll = 0; poll < MAX_POLLS && !isGone(); poll++) {
+    await simulation.runUntil("it waits, or is gone", () => true);
     if (!isGone()) simulation.passTime(MINUTE_MS / 2);
   }
   expect(isGone()).toBe(true);
@@ -38,20 +38,20 @@ test.each([
   ["a namespace that is being deleted", "unable to create new content because it is being terminated", 0],
 ])(
   "%s refuses the last backup: the cluster goes, its claims stay, and an event says why",
-  async (_, words, minutes) => {
+  async (_, message, minutes) => {
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "create" && kind === "EtcdBackup"
-        ? new KubeError({ kind: "Forbidden" }, words, { status: 403 })
+        ? new KubeError({ kind: "Forbidden" }, message, { status: 403 })
         : undefined;
     await deleteCluster();
-    const tookMinutes = (simulation.clock.nowMs - deletedMs) / MINUTE_MS;
-    expect(tookMinutes).toBeGreaterThanOrEqual(minutes);
-    expect(tookMinutes).toBeLessThan(minutes + 2);
+    const elapsedMinutes = (simulation.clock.nowMs - deletedMs) / MINUTE_MS;
+    expect(elapsedMinutes).toBeGreaterThanOrEqual(minutes);
+    expect(elapsedMinutes).toBeLessThan(minutes + 2);
     expect(simulation.objects.list("claims")).toHaveLength(3);
-    const told = notes.filter((note) => note.startsWith("FinalBackupFailed: "));
-    expect(told).toHaveLength(1);
-    expect(told[0]).toContain(words);
-    expect(told[0]).toContain("the PVCs are kept; delete them manually if you do not need their data");
+    const failures = notes.filter((note) => note.startsWith("FinalBackupFailed: "));
+    expect(failures).toHaveLength(1);
+    expect(failures[0]).toContain(message);
+    expect(failures[0]).toContain("the PVCs are kept; delete them manually if you do not need their data");
   },
 );
 
@@ -62,6 +62,6 @@ test("a refusal that passes in time costs nothing: the backup is taken, and the 
       ? new KubeError({ kind: "Forbidden" }, "exceeded quota", { status: 403 })
       : undefined;
   await deleteCluster();
-  expect(simulation.nature.jobs.stored.size).toBe(1);
+  expect(simulation.environment.jobs.stored.size).toBe(1);
   expect(simulation.objects.list("claims")).toEqual([]);
 });

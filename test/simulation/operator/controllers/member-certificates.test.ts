@@ -8,30 +8,31 @@ import { podSecretLayout } from "../../../../operator/resources/tls/tls-mode.ts"
 import { must } from "../../../../server/base/assert.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
 let simulation: Simulation;
 /** Pods that were ever seen without the Secret that they read. */
-let bare: Set<string>;
+let podsWithoutSecret: Set<string>;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
-  bare = new Set();
+  await createHealthyCluster(simulation);
+  podsWithoutSecret = new Set();
   simulation.kube.store.onChange(() => {
     for (const pod of simulation.objects.list("pods")) {
       const { name } = pod.metadata;
       const layout = podSecretLayout(pod as never);
       const secret = layout === "Shared" ? "x-kvorum-members" : name.replace("x-", "x-kvorum-member-");
-      if (layout && !simulation.objects.find("secrets", secret)) bare.add(name);
+      if (layout && !simulation.objects.find("secrets", secret)) podsWithoutSecret.add(name);
     }
   });
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
 });
 afterEach(() => simulation.stop());
 
-const own = (ordinal: number) => simulation.dataOf(`x-kvorum-member-${String(ordinal)}`);
-const fitting = (host: string) => [0, 1, 2].filter((ordinal) => secretCertificate(own(ordinal))?.checkHost(host));
+const memberSecret = (ordinal: number) => simulation.readSecret(`x-kvorum-member-${String(ordinal)}`);
+const ordinalsValidFor = (host: string) =>
+  [0, 1, 2].filter((ordinal) => secretCertificate(memberSecret(ordinal))?.checkHost(host));
 const layouts = () => simulation.objects.list("pods").map((pod) => podSecretLayout(pod as never));
 const secrets = () =>
   simulation.objects
@@ -39,8 +40,8 @@ const secrets = () =>
     .flatMap(({ metadata }) => /^x-kvorum-(member.*)/.exec(metadata.name)?.[1] ?? [])
     .toSorted()
     .join();
-const state = () => [simulation.objects.find("statefulSets", "x") !== undefined, layouts(), [...bare]];
-const THREE = "member-0,member-1,member-2";
+const state = () => [simulation.objects.find("statefulSets", "x") !== undefined, layouts(), [...podsWithoutSecret]];
+const THREE_SECRETS = "member-0,member-1,member-2";
 
 function refuse(secret: string | undefined): void {
   const refusal = new KubeError({ kind: "Forbidden" }, "a quota", { status: 403 });
@@ -48,79 +49,80 @@ function refuse(secret: string | undefined): void {
 }
 
 /** Pauses the cluster, and makes it what a release has left whose members shared one certificate. */
-async function asOfBefore(): Promise<void> {
-  await simulation.lives({ paused: true });
+async function revertToSharedCertificate(): Promise<void> {
+  await simulation.settle({ paused: true });
   const { objects, clock } = simulation;
   const cluster = simulation.cluster();
-  const wanted = must(clusterCertificates(cluster).find(({ purpose }) => purpose === "Members"));
-  const data = await issueSecret(wanted, {
-    caSecret: simulation.dataOf("x-kvorum-authority"),
+  const desired = must(clusterCertificates(cluster).find(({ purpose }) => purpose === "Members"));
+  const data = await issueSecret(desired, {
+    caSecret: simulation.readSecret("x-kvorum-authority"),
     former: undefined,
     nowMs: clock.unixMs(),
   });
   const { labels, ownerReferences } = objects.get("secrets", "x-kvorum-member-0").metadata;
-  objects.create("secrets", { metadata: { name: wanted.secret, namespace: "ns", labels, ownerReferences }, data });
+  objects.create("secrets", { metadata: { name: desired.secret, namespace: "ns", labels, ownerReferences }, data });
   const template = podTemplate(cluster, PLATFORM, { tlsMode: "Required", release: "v3.7" });
   objects.patch("statefulSets", "x", { spec: { template } });
   for (const ordinal of ["0", "1", "2"]) {
     objects.patch("pods", `x-${ordinal}`, template);
     objects.delete("secrets", `x-kvorum-member-${ordinal}`);
   }
-  await simulation.lives();
+  await simulation.settle();
   expect([secrets(), layouts()]).toEqual(["members", ["Shared", "Shared", "Shared"]]);
 }
 
 test("each member has a key of its own, and a certificate for itself and the Service that no other member's name fits", () => {
-  expect(new Set([0, 1, 2].map((ordinal) => own(ordinal)["tls.key"])).size).toBe(3);
-  for (const host of ["x-1.x-peers.ns.svc", "x-1.x-peers.ns.svc.cluster.local"]) expect(fitting(host)).toEqual([1]);
-  for (const host of ["x-client", "x-client.ns.svc", "localhost"]) expect(fitting(host)).toEqual([0, 1, 2]);
+  expect(new Set([0, 1, 2].map((ordinal) => memberSecret(ordinal)["tls.key"])).size).toBe(3);
+  for (const host of ["x-1.x-peers.ns.svc", "x-1.x-peers.ns.svc.cluster.local"])
+    expect(ordinalsValidFor(host)).toEqual([1]);
+  for (const host of ["x-client", "x-client.ns.svc", "localhost"]) expect(ordinalsValidFor(host)).toEqual([0, 1, 2]);
 });
 
 test("the certificates name the configured cluster domain, and no pod restarts for it", async () => {
-  const { everPods } = simulation.nature;
+  const { podsCreated } = simulation.environment;
   simulation.platform = { ...PLATFORM, clusterDomain: "corp.example" };
   await simulation.upgrade(PLATFORM.image);
-  await simulation.lives();
-  expect(fitting("x-1.x-peers.ns.svc.corp.example")).toEqual([1]);
-  expect(fitting("x-client.ns.svc.corp.example")).toEqual([0, 1, 2]);
-  expect(simulation.nature.everPods).toBe(everPods);
+  await simulation.settle();
+  expect(ordinalsValidFor("x-1.x-peers.ns.svc.corp.example")).toEqual([1]);
+  expect(ordinalsValidFor("x-client.ns.svc.corp.example")).toEqual([0, 1, 2]);
+  expect(simulation.environment.podsCreated).toBe(podsCreated);
 });
 
 test("a certificate comes before its pod and goes after it, no other pod restarts, and whoever comes next has another key", async () => {
-  const { everPods } = simulation.nature;
-  await simulation.lives({ replicas: 5 });
-  expect(secrets()).toBe(`${THREE},member-3,member-4`);
-  const key = own(3)["tls.key"];
-  await simulation.lives({ replicas: 3 });
-  expect([secrets(), simulation.nature.everPods]).toEqual([THREE, everPods + 2]);
-  await simulation.lives({ replicas: 4 });
-  expect(own(3)["tls.key"]).not.toBe(key);
-  expect([...bare]).toEqual([]);
+  const { podsCreated } = simulation.environment;
+  await simulation.settle({ replicas: 5 });
+  expect(secrets()).toBe(`${THREE_SECRETS},member-3,member-4`);
+  const key = memberSecret(3)["tls.key"];
+  await simulation.settle({ replicas: 3 });
+  expect([secrets(), simulation.environment.podsCreated]).toEqual([THREE_SECRETS, podsCreated + 2]);
+  await simulation.settle({ replicas: 4 });
+  expect(memberSecret(3)["tls.key"]).not.toBe(key);
+  expect([...podsWithoutSecret]).toEqual([]);
 });
 
 test("members that sleep keep theirs", async () => {
-  const before = own(2);
-  await simulation.lives({ replicas: 0 });
-  expect(own(2)).toEqual(before);
-  await simulation.lives({ replicas: 1 });
-  expect([secrets(), [...bare]]).toEqual(["member-0", []]);
+  const before = memberSecret(2);
+  await simulation.settle({ replicas: 0 });
+  expect(memberSecret(2)).toEqual(before);
+  await simulation.settle({ replicas: 1 });
+  expect([secrets(), [...podsWithoutSecret]]).toEqual(["member-0", []]);
 });
 
 test("no pod is made whose certificate is refused, and the status says why", async () => {
   refuse("x-kvorum-member-4");
-  await simulation.lives({ replicas: 5 });
-  expect([layouts().length, [...bare]]).toEqual([4, []]);
+  await simulation.settle({ replicas: 5 });
+  expect([layouts().length, [...podsWithoutSecret]]).toEqual([4, []]);
   expect(JSON.stringify(simulation.cluster().status?.conditions)).toContain("a quota");
   refuse(undefined);
-  await simulation.after(1);
+  await simulation.advanceDays(1);
   expect(simulation.cluster().status?.readyReplicas).toBe(5);
 });
 
 test("a new member answers to a name that the others still have", async () => {
-  await simulation.lives({ tls: { names: ["former.example"] } });
-  await simulation.lives({ tls: { names: null } });
-  await simulation.lives({ replicas: 4 });
-  const certificate = must(secretCertificate(own(3)));
+  await simulation.settle({ tls: { names: ["former.example"] } });
+  await simulation.settle({ tls: { names: null } });
+  await simulation.settle({ replicas: 4 });
+  const certificate = must(secretCertificate(memberSecret(3)));
   expect([certificate.checkHost("former.example"), certificate.checkHost("x-0.x-peers.ns.svc")]).toEqual([
     "former.example",
     undefined,
@@ -130,64 +132,64 @@ test("a new member answers to a name that the others still have", async () => {
 test("a new authority waits for the Secret of every member", async () => {
   refuse("x-kvorum-member-2");
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await simulation.after(1);
+  await simulation.advanceDays(1);
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Announcing");
   refuse(undefined);
-  await simulation.after(1);
+  await simulation.advanceDays(1);
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Introducing");
 });
 
 test("members that share a certificate get their own by one rollout, and the shared one goes last", async () => {
-  await asOfBefore();
-  const { everPods } = simulation.nature;
-  await simulation.lives({ paused: false });
-  expect([secrets(), layouts()]).toEqual([THREE, ["PerMember", "PerMember", "PerMember"]]);
-  expect([simulation.nature.everPods, [...bare]]).toEqual([everPods + 3, []]);
+  await revertToSharedCertificate();
+  const { podsCreated } = simulation.environment;
+  await simulation.settle({ paused: false });
+  expect([secrets(), layouts()]).toEqual([THREE_SECRETS, ["PerMember", "PerMember", "PerMember"]]);
+  expect([simulation.environment.podsCreated, [...podsWithoutSecret]]).toEqual([podsCreated + 3, []]);
 });
 
 test("they go on sharing it while one cannot have its own, and it is renewed meanwhile", async () => {
-  await asOfBefore();
-  const before = simulation.dataOf("x-kvorum-members")["tls.crt"];
+  await revertToSharedCertificate();
+  const before = simulation.readSecret("x-kvorum-members")["tls.crt"];
   refuse("x-kvorum-member-1");
-  await simulation.lives({ paused: false });
-  await simulation.after(250);
+  await simulation.settle({ paused: false });
+  await simulation.advanceDays(250);
   expect(layouts()).toEqual(["Shared", "Shared", "Shared"]);
-  expect(simulation.dataOf("x-kvorum-members")["tls.crt"]).not.toBe(before);
+  expect(simulation.readSecret("x-kvorum-members")["tls.crt"]).not.toBe(before);
 });
 
 test("and while the only authority that can sign is one that running applications do not know", async () => {
-  await asOfBefore();
+  await revertToSharedCertificate();
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await simulation.lives({ paused: false });
-  await simulation.after(89);
+  await simulation.settle({ paused: false });
+  await simulation.advanceDays(89);
   expect(secrets()).toBe("members");
-  await simulation.after(2);
-  expect([secrets(), [...bare]]).toEqual([THREE, []]);
+  await simulation.advanceDays(2);
+  expect([secrets(), [...podsWithoutSecret]]).toEqual([THREE_SECRETS, []]);
 });
 
 test("under a quota the Secrets that are in use come before those that no pod mounts yet", async () => {
-  await asOfBefore();
+  await revertToSharedCertificate();
   const { objects, kube } = simulation;
-  const most = objects.list("secrets").length;
+  const maxSecrets = objects.list("secrets").length;
   const refusal = new KubeError({ kind: "Forbidden" }, "a quota", { status: 403 });
   kube.refuse = ({ verb, kind }) =>
-    verb === "create" && kind === "Secret" && objects.list("secrets").length >= most ? refusal : undefined;
+    verb === "create" && kind === "Secret" && objects.list("secrets").length >= maxSecrets ? refusal : undefined;
   for (const name of ["x-kvorum-operator", "x-kvorum-backup", "x-connection"]) objects.delete("secrets", name);
-  await simulation.lives({ paused: false });
-  expect([secrets(), objects.list("secrets").length]).toEqual(["members", most]);
+  await simulation.settle({ paused: false });
+  expect([secrets(), objects.list("secrets").length]).toEqual(["members", maxSecrets]);
 });
 
-describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is made anew", (fate) => {
-  async function loseStatefulSet(): Promise<void> {
+describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is made anew", (podBehavior) => {
+  async function deleteStatefulSet(): Promise<void> {
     const { objects } = simulation;
-    await simulation.lives({ paused: true });
-    if (fate === "stay")
+    await simulation.settle({ paused: true });
+    if (podBehavior === "stay")
       for (const { metadata } of objects.list("pods"))
         objects.patch("pods", metadata.name, { metadata: { ownerReferences: null } });
-    else simulation.lostLife = simulation.cluster().metadata.uid;
+    else simulation.lostIncarnation = simulation.cluster().metadata.uid;
     objects.delete("statefulSets", "x");
-    await simulation.lives();
-    await simulation.lives({ paused: false });
+    await simulation.settle();
+    await simulation.settle({ paused: false });
   }
 
   test.each(["x-kvorum-member-3", "x-kvorum-backup"])(
@@ -195,23 +197,23 @@ describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is ma
     async (name) => {
       refuse(name);
       if (name === "x-kvorum-backup") simulation.objects.delete("secrets", name);
-      else await simulation.lives({ replicas: 4 });
-      await loseStatefulSet();
+      else await simulation.settle({ replicas: 4 });
+      await deleteStatefulSet();
       expect(state()).toEqual([true, ["PerMember", "PerMember", "PerMember"], []]);
     },
   );
 
   test("with the shared certificate, while a member cannot have its own", async () => {
-    await asOfBefore();
+    await revertToSharedCertificate();
     refuse("x-kvorum-member-1");
-    await loseStatefulSet();
+    await deleteStatefulSet();
     expect(state()).toEqual([true, ["Shared", "Shared", "Shared"], []]);
   });
 
   test("only when every member has a certificate", async () => {
     refuse("x-kvorum-member-2");
     simulation.objects.delete("secrets", "x-kvorum-member-2");
-    await loseStatefulSet();
+    await deleteStatefulSet();
     expect(simulation.objects.find("statefulSets", "x")).toBeUndefined();
   });
 });

@@ -14,8 +14,8 @@ import { statusFault } from "../../../../operator/kube/status-fault.ts";
 import { FIELD_MANAGER } from "../../../../operator/types/names.ts";
 import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
-import { ObjectStore, Refusal, type Change, type Target } from "../../../support/fake-kube/object-store.ts";
-import { fitsSelector } from "../../../support/fake-kube/request-target.ts";
+import { ObjectStore, StatusError, type Change, type Target } from "../../../support/fake-kube/object-store.ts";
+import { matchesLabelSelector } from "../../../support/fake-kube/request-target.ts";
 
 /** A write that is about to happen. */
 export interface KubeWrite {
@@ -27,7 +27,7 @@ export interface KubeWrite {
 /** An open connection: a process that is killed hears nothing any more, and nothing that it sends arrives. */
 export interface Connection {
   readonly client: KubeClient;
-  readonly cut: () => void;
+  readonly close: () => void;
 }
 
 /**
@@ -39,27 +39,27 @@ export class MemoryKube {
   /** Asked before each write: what it gives is thrown instead. */
   refuse: (write: KubeWrite) => KubeError | undefined = () => undefined;
   /** What was asked for, in the words of RBAC rules: `patch kvorum.io/etcdclusters/status`. */
-  readonly asked = new Set<string>();
+  readonly requestedPermissions = new Set<string>();
   readonly #watches = new Set<Watch>();
 
   constructor() {
     this.store.onChange((change) => {
-      for (const watch of this.#watches) watch.tell(change);
+      for (const watch of this.#watches) watch.enqueue(change);
     });
   }
 
   /** Whether every watch has handed out all that has happened. */
-  get isHeard(): boolean {
+  get areWatchesDrained(): boolean {
     return [...this.#watches].every(({ isEmpty }) => isEmpty);
   }
 
   connect(): Connection {
-    const line = { isCut: false };
-    const client = new MemoryClient(this, line, this.#watches);
+    const connectionState = { isClosed: false };
+    const client = new MemoryClient(this, connectionState, this.#watches);
     return {
       client: client as unknown as KubeClient,
-      cut: () => {
-        line.isCut = true;
+      close: () => {
+        connectionState.isClosed = true;
       },
     };
   }
@@ -68,32 +68,32 @@ export class MemoryKube {
 /** What the operator's client can do, as far as controllers ask for it. */
 class MemoryClient {
   readonly #kube: MemoryKube;
-  readonly #line: { isCut: boolean };
+  readonly #connectionState: { isClosed: boolean };
   readonly #watches: Set<Watch>;
 
-  constructor(kube: MemoryKube, line: { isCut: boolean }, watches: Set<Watch>) {
+  constructor(kube: MemoryKube, connectionState: { isClosed: boolean }, watches: Set<Watch>) {
     this.#kube = kube;
-    this.#line = line;
+    this.#connectionState = connectionState;
     this.#watches = watches;
   }
 
   async get(kind: ResourceKind, key: ObjectKey): Promise<StoredObject> {
-    this.#note("get", kind);
-    return this.#ask(() => this.#kube.store.get(targetOf(kind, key)));
+    this.#recordPermission("get", kind);
+    return this.#request(() => this.#kube.store.get(targetOf(kind, key)));
   }
 
   async find(kind: ResourceKind, key: ObjectKey): Promise<StoredObject | undefined> {
-    this.#note("get", kind);
-    return this.#ask(() => this.#kube.store.find(targetOf(kind, key)));
+    this.#recordPermission("get", kind);
+    return this.#request(() => this.#kube.store.find(targetOf(kind, key)));
   }
 
   async list<T extends KubeObject>(kind: ResourceKind<T>, selection: Selection = {}): Promise<ObjectList<T>> {
-    this.#note("list", kind);
-    return this.#ask(() => {
+    this.#recordPermission("list", kind);
+    return this.#request(() => {
       const { store } = this.#kube;
       const items = store.list({ resource: resourceOf(kind), namespace: selection.namespace });
       const selected = items.filter(({ metadata }) =>
-        fitsSelector(metadata.labels ?? {}, selection.labelSelector ?? null),
+        matchesLabelSelector(metadata.labels ?? {}, selection.labelSelector ?? null),
       );
       return { items: selected as unknown as readonly T[], resourceVersion: String(store.version) };
     });
@@ -104,13 +104,13 @@ class MemoryClient {
     { resourceVersion, labelSelector }: Selection & { readonly resourceVersion: string },
     signal: AbortSignal,
   ): AsyncGenerator<WatchEvent<T>, void, undefined> {
-    this.#note("watch", kind);
+    this.#recordPermission("watch", kind);
     const watch = new Watch(resourceOf(kind), labelSelector ?? null);
-    for (const change of this.#kube.store.since(Number(resourceVersion))) watch.tell(change);
+    for (const change of this.#kube.store.since(Number(resourceVersion))) watch.enqueue(change);
     this.#watches.add(watch);
     signal.addEventListener("abort", () => watch.end());
     try {
-      for (let event = await watch.next(); event && !this.#line.isCut; event = await watch.next())
+      for (let event = await watch.next(); event && !this.#connectionState.isClosed; event = await watch.next())
         yield event as unknown as WatchEvent<T>;
     } finally {
       this.#watches.delete(watch);
@@ -119,7 +119,7 @@ class MemoryClient {
 
   async create(kind: ResourceKind, object: DesiredKubeObject): Promise<StoredObject> {
     const { namespace = "", name = "" } = object.metadata ?? {};
-    this.#note("create", kind);
+    this.#recordPermission("create", kind);
     return this.#write("create", kind, name, (store) => {
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as JsonObject;
       return store.create(targetOf(kind, { namespace, name }), body, OPERATOR);
@@ -128,56 +128,57 @@ class MemoryClient {
 
   async dryRunCreate(kind: ResourceKind, object: DesiredKubeObject): Promise<void> {
     const { namespace = "", name = "" } = object.metadata ?? {};
-    this.#note("create", kind);
+    this.#recordPermission("create", kind);
     await this.#write("dry-run", kind, name, (store) => {
-      if (store.find(targetOf(kind, { namespace, name }))) throw new Refusal(409, "AlreadyExists", `${name} exists`);
+      if (store.find(targetOf(kind, { namespace, name })))
+        throw new StatusError(409, "AlreadyExists", `${name} exists`);
     });
   }
 
   async mergePatch(
     kind: ResourceKind,
-    place: ObjectKey & { readonly subresource?: string },
+    key: ObjectKey & { readonly subresource?: string },
     patch: unknown,
   ): Promise<StoredObject> {
-    const writer = { ...OPERATOR, isStatus: place.subresource === "status" };
-    this.#note("patch", kind, place.subresource);
-    return this.#write("patch", kind, place.name, (store) =>
-      store.mergePatch(targetOf(kind, place), structuredClone(patch) as JsonObject, writer),
+    const writer = { ...OPERATOR, isStatus: key.subresource === "status" };
+    this.#recordPermission("patch", kind, key.subresource);
+    return this.#write("patch", kind, key.name, (store) =>
+      store.mergePatch(targetOf(kind, key), structuredClone(patch) as JsonObject, writer),
     );
   }
 
   async apply(kind: ResourceKind, object: DesiredKubeObject): Promise<StoredObject> {
     const { namespace = "", name = "" } = object.metadata ?? {};
     // To apply what is not there takes both.
-    this.#note("patch", kind);
-    if (!this.#kube.store.find(targetOf(kind, { namespace, name }))) this.#note("create", kind);
+    this.#recordPermission("patch", kind);
+    if (!this.#kube.store.find(targetOf(kind, { namespace, name }))) this.#recordPermission("create", kind);
     return this.#write("apply", kind, name, (store) => {
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as JsonObject;
-      refuseOtherClaimTemplate(store.find(targetOf(kind, { namespace, name })), body);
+      rejectClaimTemplateChange(store.find(targetOf(kind, { namespace, name })), body);
       return store.apply(targetOf(kind, { namespace, name }), body, OPERATOR).object;
     });
   }
 
   async delete(kind: ResourceKind, key: ObjectKey, { preconditions, propagation }: DeleteOptions = {}): Promise<void> {
-    const wanted = (preconditions ?? {}) as unknown as JsonObject;
-    this.#note("delete", kind);
+    const required = (preconditions ?? {}) as unknown as JsonObject;
+    this.#recordPermission("delete", kind);
     await this.#write("delete", kind, key.name, (store) => {
       const target = targetOf(kind, key);
-      const orphaning = { metadata: { ...wanted, finalizers: ["orphan"] } };
+      const orphaning = { metadata: { ...required, finalizers: ["orphan"] } };
       if (propagation === "Orphan") store.mergePatch(target, orphaning, { manager: "kubernetes", isStatus: false });
-      return store.delete(target, wanted);
+      return store.delete(target, required);
     });
   }
 
   async evict(kind: ResourceKind, key: ObjectKey, preconditions: object): Promise<void> {
-    this.#note("create", kind, "eviction");
+    this.#recordPermission("create", kind, "eviction");
     const body = { deleteOptions: { preconditions } } as unknown as JsonObject;
     await this.#write("delete", kind, key.name, (store) => evict(store, targetOf(kind, key), body));
   }
 
-  #note(verb: string, { apiVersion, plural }: ResourceKind, subresource?: string): void {
+  #recordPermission(verb: string, { apiVersion, plural }: ResourceKind, subresource?: string): void {
     const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "core";
-    this.#kube.asked.add(
+    this.#kube.requestedPermissions.add(
       [`${verb} ${group ?? ""}`, plural, ...(subresource === undefined ? [] : [subresource])].join("/"),
     );
   }
@@ -186,32 +187,32 @@ class MemoryClient {
     verb: KubeWrite["verb"],
     { kind }: ResourceKind,
     name: string,
-    act: (store: ObjectStore) => T,
+    operation: (store: ObjectStore) => T,
   ): Promise<T> {
-    return this.#ask(() => {
+    return this.#request(() => {
       const refusal = this.#kube.refuse({ verb, kind, name });
       if (refusal) throw refusal;
-      return act(this.#kube.store);
+      return operation(this.#kube.store);
     });
   }
 
-  async #ask<T>(act: () => T): Promise<T> {
+  async #request<T>(operation: () => T): Promise<T> {
     // Nothing that a killed process sends arrives, and it waits for an answer for ever.
-    if (this.#line.isCut) return new Promise<never>(() => {});
+    if (this.#connectionState.isClosed) return new Promise<never>(() => {});
     try {
-      return act();
+      return operation();
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof StatusError)) throw error;
       const { code, reason, message } = error;
       throw new KubeError(statusFault(code, { reason, message }, undefined), message, { status: code });
     }
   }
 }
 
-function refuseOtherClaimTemplate(live, applied) {
+function rejectClaimTemplateChange(live, applied) {
   const [before, after] = [live, applied].map((object) => object?.spec?.volumeClaimTemplates);
   if (before && !isDeepStrictEqual(before, after))
-    throw new Refusal(422, "Invalid", "volumeClaimTemplates is immutable");
+    throw new StatusError(422, "Invalid", "volumeClaimTemplates is immutable");
 }
 
 const OPERATOR = { manager: FIELD_MANAGER, isStatus: false } as const;
@@ -233,9 +234,9 @@ class Watch {
     return this.#events.length === 0;
   }
 
-  tell({ resource, type, object }: Change): void {
+  enqueue({ resource, type, object }: Change): void {
     if (resource !== this.#resource) return;
-    const isSelected = fitsSelector(object.metadata.labels ?? {}, this.#selector);
+    const isSelected = matchesLabelSelector(object.metadata.labels ?? {}, this.#selector);
     if (isSelected) this.#events.push({ type, object });
     else if (type === "MODIFIED") this.#events.push({ type: "DELETED", object });
     this.#wake?.();

@@ -3,14 +3,14 @@ import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
-import { flagOf, SimulatedJobs } from "./simulated-jobs.ts";
+import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
 
 /** Holds an object that is being deleted until whoever uses it has let go, as kubelets and claims' protection do. */
-const IN_USE = "simulation/in-use";
+const IN_USE_FINALIZER = "simulation/in-use";
 
-interface SetSpec {
+interface StatefulSetSpec {
   readonly replicas: number;
   readonly template: {
     readonly metadata: { readonly labels: object; readonly annotations: object };
@@ -20,21 +20,21 @@ interface SetSpec {
 }
 
 /** What pods look like from outside, which nothing depends on. */
-export interface Looks {
+export interface PodDetails {
   /** What every address begins with. */
   readonly network: string;
   /** As long as what a kubelet writes about a pod, which memory is measured by. */
   readonly podFiller: string;
 }
 
-const PLAIN: Looks = { network: "10.0", podFiller: "" };
+const DEFAULT_POD_DETAILS: PodDetails = { network: "10.0", podFiller: "" };
 
 /** Images that cannot be pulled. */
 export const BAD_IMAGE = "missing";
 /** A StorageClass whose claims are never bound. */
 export const BAD_CLASS = "missing";
 /** A StorageClass that accepts every expansion and performs none. */
-export const RIGID_CLASS = "rigid";
+export const NON_EXPANDING_CLASS = "rigid";
 /** Images whose process exits at once. */
 export const CRASHING_IMAGE = "crashing";
 
@@ -42,10 +42,10 @@ export const CRASHING_IMAGE = "crashing";
  * What happens around the operator of its own accord, one thing at a time: the StatefulSet controller, the kubelets, the
  * Jobs, and the members.
  */
-export class Nature {
+export class SimulatedEnvironment {
   readonly jobs: SimulatedJobs;
   /** How many pods of members there ever were: a restart too many shows here. */
-  everPods = 0;
+  podsCreated = 0;
   /** UIDs of the claims on which no process starts. */
   readonly crashing = new Set<string>();
   /** The provider rounds each new volume up to this size. */
@@ -53,11 +53,16 @@ export class Nature {
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
-  readonly #looks: Looks;
-  #addresses = 0;
+  readonly #podDetails: PodDetails;
+  #addressCount = 0;
 
-  constructor(objects: StoredObjects, members: SimulatedMembers, nowMs: () => number, looks: Looks = PLAIN) {
-    this.#looks = looks;
+  constructor(
+    objects: StoredObjects,
+    members: SimulatedMembers,
+    nowMs: () => number,
+    podDetails: PodDetails = DEFAULT_POD_DETAILS,
+  ) {
+    this.#podDetails = podDetails;
     this.#objects = objects;
     this.#members = members;
     this.#nowMs = nowMs;
@@ -68,27 +73,27 @@ export class Nature {
   step(): string | undefined {
     return (
       this.#members.step() ??
-      this.#pods((pod) => this.#goOrReady(pod)) ??
+      this.#stepPods((pod) => this.#terminateOrUpdateReadiness(pod)) ??
       this.#protectClaims() ??
       this.#releaseClaims() ??
       this.#expandClaims() ??
-      this.#sets() ??
-      this.#pods((pod) => this.#comeUp(pod)) ??
+      this.#stepStatefulSets() ??
+      this.#stepPods((pod) => this.#startPod(pod)) ??
       this.jobs.step()
     );
   }
 
   /** The pods of members, the highest first. */
-  #pods(act: (pod: StoredObject) => string | undefined): string | undefined {
+  #stepPods(stepPod: (pod: StoredObject) => string | undefined): string | undefined {
     for (const pod of this.#objects.list("pods").toReversed()) {
       if (pod.metadata.labels?.[LABELS.component] !== "member") continue;
-      const happened = act(pod);
-      if (happened !== undefined) return happened;
+      const event = stepPod(pod);
+      if (event !== undefined) return event;
     }
     return undefined;
   }
 
-  #goOrReady(pod: StoredObject): string | undefined {
+  #terminateOrUpdateReadiness(pod: StoredObject): string | undefined {
     const { name, uid, deletionTimestamp } = pod.metadata;
     const process = this.#members.processOf(uid);
     if (deletionTimestamp !== undefined) {
@@ -101,15 +106,15 @@ export class Nature {
     }
     const isReady = this.#members.isReady(uid);
     if (!process || isReady === isTrue(conditionsOf(pod), "Ready")) return undefined;
-    this.#objects.setStatus("pods", name, { conditions: [this.#ready(isReady)] });
+    this.#objects.setStatus("pods", name, { conditions: [this.#readyCondition(isReady)] });
     return `${name} is ${isReady ? "" : "not "}ready`;
   }
 
   /** Claims that the StatefulSet controller has not made. */
   #protectClaims(): string | undefined {
     for (const { metadata } of this.#objects.list("claims")) {
-      if (metadata.finalizers?.includes(IN_USE) === true || isGoing(metadata)) continue;
-      this.#objects.patch("claims", metadata.name, { metadata: { finalizers: [IN_USE] } });
+      if (metadata.finalizers?.includes(IN_USE_FINALIZER) === true || isTerminating(metadata)) continue;
+      this.#objects.patch("claims", metadata.name, { metadata: { finalizers: [IN_USE_FINALIZER] } });
       this.#provision(metadata.name);
       return `${metadata.name} has a volume`;
     }
@@ -124,8 +129,8 @@ export class Nature {
       this.warn(name, "ProvisioningFailed", `storageclass.storage.k8s.io "${BAD_CLASS}" not found`);
       return;
     }
-    const asked = spec.resources?.requests.storage ?? "1Gi";
-    const storage = quantityValue(asked) < quantityValue(this.smallestVolume) ? this.smallestVolume : asked;
+    const requested = spec.resources?.requests.storage ?? "1Gi";
+    const storage = quantityValue(requested) < quantityValue(this.smallestVolume) ? this.smallestVolume : requested;
     this.#objects.setStatus("claims", name, { phase: "Bound", capacity: { storage } });
   }
 
@@ -141,7 +146,7 @@ export class Nature {
     for (const { metadata, spec, status } of this.#objects.list("claims")) {
       const storage = spec.resources?.requests.storage;
       const isSmall = status?.capacity && quantityValue(status.capacity.storage) < quantityValue(storage);
-      if (!isSmall || spec.storageClassName === RIGID_CLASS) continue;
+      if (!isSmall || spec.storageClassName === NON_EXPANDING_CLASS) continue;
       this.#objects.setStatus("claims", metadata.name, { capacity: { storage } });
       return `${metadata.name} is expanded`;
     }
@@ -163,19 +168,19 @@ export class Nature {
     return undefined;
   }
 
-  #sets(): string | undefined {
+  #stepStatefulSets(): string | undefined {
     for (const set of this.#objects.list("statefulSets")) {
       const { name, generation } = set.metadata;
-      if (isGoing(set.metadata)) return this.#orphanPods(set);
-      const adopted = this.#pods((pod) => this.#adopt(set, pod));
+      if (isTerminating(set.metadata)) return this.#orphanPods(set);
+      const adopted = this.#stepPods((pod) => this.#adopt(set, pod));
       if (adopted !== undefined) return adopted;
       const status = (set["status"] ?? {}) as { readonly observedGeneration?: number };
       if (status.observedGeneration !== generation) {
         this.#objects.setStatus("statefulSets", name, { observedGeneration: generation });
         return `the template of ${name} is seen`;
       }
-      const happened = this.#scale(set);
-      if (happened !== undefined) return happened;
+      const event = this.#scale(set);
+      if (event !== undefined) return event;
     }
     return undefined;
   }
@@ -196,73 +201,77 @@ export class Nature {
 
   #scale(set: StoredObject): string | undefined {
     const { name } = set.metadata;
-    const { replicas } = set["spec"] as SetSpec;
+    const { replicas } = set["spec"] as StatefulSetSpec;
     const condemned = this.#objects
       .list("pods")
-      .findLast(({ metadata }) => (ordinalOfPod(name, metadata.name) ?? -1) >= replicas && !isGoing(metadata));
+      .findLast(({ metadata }) => (ordinalOfPod(name, metadata.name) ?? -1) >= replicas && !isTerminating(metadata));
     if (condemned) {
       this.#objects.delete("pods", condemned.metadata.name);
       return `${condemned.metadata.name} is told to go`;
     }
     for (let ordinal = 0; ordinal < replicas; ordinal++) {
       if (this.#objects.find("pods", podName(name, ordinal))) continue;
-      this.#makePod(set, ordinal);
+      this.#createPod(set, ordinal);
       return `${podName(name, ordinal)} is made`;
     }
     return undefined;
   }
 
-  #makePod(set: StoredObject, ordinal: number): void {
-    const { template, volumeClaimTemplates } = set["spec"] as SetSpec;
+  #createPod(set: StoredObject, ordinal: number): void {
+    const { template, volumeClaimTemplates } = set["spec"] as StatefulSetSpec;
     const name = podName(set.metadata.name, ordinal);
     if (!this.#objects.find("claims", `data-${name}`)) {
       const meta = {
         ...volumeClaimTemplates[0].metadata,
         name: `data-${name}`,
         namespace: NAMESPACE,
-        finalizers: [IN_USE],
+        finalizers: [IN_USE_FINALIZER],
       };
       const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: meta };
       this.#objects.create("claims", { ...claim, spec: volumeClaimTemplates[0].spec });
       this.#provision(meta.name);
     }
     const owner = controllerReference(set);
-    const annotations = { ...template.metadata.annotations, filler: this.#looks.podFiller };
-    const meta = { ...template.metadata, annotations, name, ownerReferences: [owner], finalizers: [IN_USE] };
+    const annotations = { ...template.metadata.annotations, filler: this.#podDetails.podFiller };
+    const meta = { ...template.metadata, annotations, name, ownerReferences: [owner], finalizers: [IN_USE_FINALIZER] };
     this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata: meta, spec: template.spec });
-    this.everPods++;
+    this.podsCreated++;
   }
 
   /** kubelet: an address, then the process. */
-  #comeUp(pod: StoredObject): string | undefined {
+  #startPod(pod: StoredObject): string | undefined {
     const { name, uid, labels } = pod.metadata;
-    if (isGoing(pod.metadata) || this.#members.processOf(uid)) return undefined;
-    const { containers } = pod["spec"] as SetSpec["template"]["spec"];
-    if (containers[0]?.image.includes(BAD_IMAGE)) return this.#cannotPull(pod, containers[0].image);
+    if (isTerminating(pod.metadata) || this.#members.processOf(uid)) return undefined;
+    const { containers } = pod["spec"] as StatefulSetSpec["template"]["spec"];
+    if (containers[0]?.image.includes(BAD_IMAGE)) return this.#failImagePull(pod, containers[0].image);
     const claim = this.#objects.get("claims", `data-${name}`);
     const disk = this.#members.disks.get(claim.metadata.uid);
     const cluster = labels?.[LABELS.cluster] ?? "";
-    const clusterUid = flagOf(containers[0]?.command, "cluster-uid");
+    const clusterUid = flagValue(containers[0]?.command, "cluster-uid");
     if (!disk || claim.status?.phase === "Pending") return undefined;
     if (this.crashing.has(claim.metadata.uid) || containers[0]?.image.includes(CRASHING_IMAGE)) return this.#crash(pod);
     const release = podEtcdRelease({ spec: { containers } });
-    const ip = `${this.#looks.network}.${String(Math.floor(++this.#addresses / 250))}.${String((this.#addresses % 250) + 1)}`;
-    const quotaBytes = Number(flagOf(containers[0]?.command, "quota-backend-bytes"));
+    const ip = `${this.#podDetails.network}.${String(Math.floor(++this.#addressCount / 250))}.${String((this.#addressCount % 250) + 1)}`;
+    const quotaBytes = Number(flagValue(containers[0]?.command, "quota-backend-bytes"));
     this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk, release, quotaBytes });
     this.#objects.setStatus("pods", name, {
       phase: "Running",
       podIP: ip,
-      conditions: [this.#ready(false)],
+      conditions: [this.#readyCondition(false)],
       containerStatuses: null,
     });
     return `${name} is up`;
   }
 
-  #cannotPull({ metadata: { name }, ...pod }: StoredObject, image: string): string | undefined {
+  #failImagePull({ metadata: { name }, ...pod }: StoredObject, image: string): string | undefined {
     if (pod["status"] !== undefined) return undefined;
     const waiting = { reason: "ImagePullBackOff", message: `Back-off pulling image "${image}"` };
     const containerStatuses = [{ name: "member", state: { waiting } }];
-    this.#objects.setStatus("pods", name, { phase: "Pending", conditions: [this.#ready(false)], containerStatuses });
+    this.#objects.setStatus("pods", name, {
+      phase: "Pending",
+      conditions: [this.#readyCondition(false)],
+      containerStatuses,
+    });
     return `${name} has no image`;
   }
 
@@ -270,11 +279,15 @@ export class Nature {
     if (pod["status"] !== undefined) return undefined;
     const lastState = { terminated: { exitCode: 1, message: "cannot open the data directory" } };
     const containerStatuses = [{ name: "member", state: { waiting: { reason: "CrashLoopBackOff" } }, lastState }];
-    this.#objects.setStatus("pods", name, { phase: "Running", conditions: [this.#ready(false)], containerStatuses });
+    this.#objects.setStatus("pods", name, {
+      phase: "Running",
+      conditions: [this.#readyCondition(false)],
+      containerStatuses,
+    });
     return `${name} crashes`;
   }
 
-  #ready(isReady: boolean): object {
+  #readyCondition(isReady: boolean): object {
     return { type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: timestamp(this.#nowMs()) };
   }
 }
@@ -283,7 +296,7 @@ function controllerReference({ apiVersion, kind, metadata: { name, uid } }) {
   return { apiVersion, kind, name, uid, controller: true };
 }
 
-function isGoing({ deletionTimestamp }: StoredObject["metadata"]): boolean {
+function isTerminating({ deletionTimestamp }: StoredObject["metadata"]): boolean {
   return deletionTimestamp !== undefined;
 }
 

@@ -1,66 +1,67 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { isLetIn } from "../../../support/network-policy.ts";
+import { allowsIngress } from "../../../support/network-policy.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
-const STRANGER = { namespace: "other", labels: {} };
+const OUTSIDE_POD = { namespace: "other", labels: {} };
 const OPEN_METRICS = { ingress: [{ ports: [{ port: 2381, protocol: "TCP" }] }] };
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
 });
 afterEach(() => simulation.stop());
 
 const hasPolicy = (): boolean => simulation.objects.find("networkPolicies", "x-kvorum") !== undefined;
-const opens = (port: number) => isLetIn(simulation.objects.get("networkPolicies", "x-kvorum") as never, STRANGER, port);
+const isPortOpen = (port: number) =>
+  allowsIngress(simulation.objects.get("networkPolicies", "x-kvorum") as never, OUTSIDE_POD, port);
 
 /** What is left after an older release has written the status, or before there was such a thing. */
-function forget(): void {
+function clearRestrictedStatus(): void {
   simulation.objects.setStatus("clusters", "x", { restricted: null });
 }
 
 test("a new cluster has a policy, which comes back if somebody deletes it", async () => {
   expect(hasPolicy()).toBe(true);
   simulation.objects.delete("networkPolicies", "x-kvorum");
-  await simulation.lives({});
+  await simulation.settle({});
   expect(hasPolicy()).toBe(true);
 });
 
 test("a policy outlives an operator of an older release, which knows nothing of it", async () => {
-  forget();
-  await simulation.lives({});
+  clearRestrictedStatus();
+  await simulation.settle({});
   expect(hasPolicy()).toBe(true);
   expect(simulation.cluster().status?.restricted).toBe(true);
 });
 
 test("an older cluster gets one when clients are named, and keeps it when they no longer are", async () => {
-  await simulation.lives({ access: { networkPolicy: "None" } });
+  await simulation.settle({ access: { networkPolicy: "None" } });
   expect(hasPolicy()).toBe(false);
-  forget();
-  await simulation.lives({ access: null });
+  clearRestrictedStatus();
+  await simulation.settle({ access: null });
   expect(hasPolicy()).toBe(false);
-  await simulation.lives({ access: { clients: [{ podSelector: {} }] } });
+  await simulation.settle({ access: { clients: [{ podSelector: {} }] } });
   expect(hasPolicy()).toBe(true);
-  await simulation.lives({ access: null });
+  await simulation.settle({ access: null });
   expect(hasPolicy()).toBe(true);
 });
 
 test("metrics that somebody opens by hand are closed again", async () => {
   simulation.objects.patch("networkPolicies", "x-kvorum", { spec: OPEN_METRICS });
-  await simulation.lives();
-  expect(opens(2381)).toBe(false);
+  await simulation.settle();
+  expect(isPortOpen(2381)).toBe(false);
 });
 
 test("metrics that an older release has opened to everybody stay so until the monitoring is named", async () => {
-  expect(opens(2381)).toBe(false);
+  expect(isPortOpen(2381)).toBe(false);
   simulation.objects.patch("networkPolicies", "x-kvorum", { metadata: { annotations: null }, spec: OPEN_METRICS });
-  await simulation.lives({});
-  expect([opens(2381), opens(2382)]).toEqual([true, true]);
-  await simulation.lives({ access: { metrics: [{ podSelector: {} }] } });
-  expect(opens(2381)).toBe(false);
-  await simulation.lives({ access: null });
-  expect(opens(2381)).toBe(false);
+  await simulation.settle({});
+  expect([isPortOpen(2381), isPortOpen(2382)]).toEqual([true, true]);
+  await simulation.settle({ access: { metrics: [{ podSelector: {} }] } });
+  expect(isPortOpen(2381)).toBe(false);
+  await simulation.settle({ access: null });
+  expect(isPortOpen(2381)).toBe(false);
 });

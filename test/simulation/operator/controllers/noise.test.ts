@@ -3,27 +3,27 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { BAD_IMAGE } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
-import { SITUATIONS } from "./situations.ts";
+import { SCENARIOS } from "./situations.ts";
 
 const EVENTS = "events.k8s.io/v1/events";
 
-interface Told {
+interface RecordedEvent {
   readonly type: string;
   readonly reason: string;
   readonly note: string;
 }
 
 /** Lives a situation, and gives what people were told of it. */
-async function told(name: string, onEvent: (event: Told, simulation: Simulation) => void = () => {}) {
+async function collectOutput(name: string, onEvent: (event: RecordedEvent, simulation: Simulation) => void = () => {}) {
   const simulation = await Simulation.start();
   try {
-    const situation = SITUATIONS.find((each) => each.name === name);
-    if (!situation) throw new Error(`there is no situation "${name}"`);
-    await situation.prepare(simulation);
-    const events: Told[] = [];
+    const scenario = SCENARIOS.find((candidate) => candidate.name === name);
+    if (!scenario) throw new Error(`there is no situation "${name}"`);
+    await scenario.prepare(simulation);
+    const events: RecordedEvent[] = [];
     simulation.kube.store.onChange(({ resource, type, object }) => {
       if (resource !== EVENTS || type !== "ADDED") return;
-      const event = object as unknown as Told;
+      const event = object as unknown as RecordedEvent;
       events.push(event);
       onEvent(event, simulation);
     });
@@ -34,17 +34,17 @@ async function told(name: string, onEvent: (event: Told, simulation: Simulation)
       messages.add(findCondition(status?.conditions, "Progressing")?.message ?? "");
     });
     simulation.log.length = 0;
-    await situation.run(simulation);
+    await scenario.run(simulation);
     return { events, log: [...simulation.log], messages: [...messages] };
   } finally {
     simulation.stop();
   }
 }
 
-test.each(SITUATIONS.map(({ name }) => name).filter((name) => !name.includes("deleted")))(
+test.each(SCENARIOS.map(({ name }) => name).filter((name) => !name.includes("deleted")))(
   "%s: nobody is warned of what goes well",
   async (name) => {
-    const { events, log } = await told(name);
+    const { events, log } = await collectOutput(name);
     const isOutage = ["sleeps", "disk is lost", "disks are lost", "in place", "full"].some((word) =>
       name.includes(word),
     );
@@ -56,14 +56,16 @@ test.each(SITUATIONS.map(({ name }) => name).filter((name) => !name.includes("de
 
 test("a learner is said to be added when it is there, and once", async () => {
   const learners: number[] = [];
-  const { events } = await told("three become five", ({ reason }, { members }) => {
+  const { events } = await collectOutput("three become five", ({ reason }, { members }) => {
     if (reason === "LearnerAdded") learners.push([...members.rafts.values()][0]?.members.length ?? 0);
   });
   expect(learners).toEqual([4, 5]);
   const notes = events.filter(({ reason }) => reason === "LearnerAdded").map(({ note }) => note);
   expect(notes.toSorted()).toEqual(["adding x-3 as a learner", "adding x-4 as a learner"]);
-  const growth = events.map(({ reason }) => reason).filter((reason) => /Learner|Join|Member|Scaling/.test(reason));
-  expect(growth).toEqual([
+  const scalingReasons = events
+    .map(({ reason }) => reason)
+    .filter((reason) => /Learner|Join|Member|Scaling/.test(reason));
+  expect(scalingReasons).toEqual([
     "ScalingUp",
     "LearnerAdded",
     "JoinGranted",
@@ -75,7 +77,7 @@ test("a learner is said to be added when it is there, and once", async () => {
 });
 
 test("what the members do not take yet is logged once, and the condition says why", async () => {
-  const { log, messages } = await told("three become five");
+  const { log, messages } = await collectOutput("three become five");
   const refused = log.filter((line) => line.includes("does not accept the change yet"));
   expect(refused.length).toBeGreaterThan(0);
   expect(new Set(refused.map((line) => line.replace(/^\S+ /, ""))).size).toBe(refused.length);
@@ -86,16 +88,16 @@ test("what the members do not take yet is logged once, and the condition says wh
 test("a rollout that hangs says what the kubelet says, and goes on when the image is taken back", async () => {
   const simulation = await Simulation.start();
   try {
-    await SITUATIONS.find(({ name }) => name === "a flag changes")?.prepare(simulation);
+    await SCENARIOS.find(({ name }) => name === "a flag changes")?.prepare(simulation);
     const progressing = () => findCondition(simulation.cluster().status?.conditions, "Progressing");
     simulation.objects.patch("clusters", "x", { spec: { image: { repository: `localhost/${BAD_IMAGE}` } } });
-    await simulation.untilAtRest("the rollout is stalled", () => progressing()?.reason === "RolloutStalled");
-    const words = `ImagePullBackOff: Back-off pulling image "localhost/${BAD_IMAGE}:dev"`;
-    expect(progressing()).toMatchObject({ status: "False", message: expect.stringContaining(words) as string });
+    await simulation.runUntil("the rollout is stalled", () => progressing()?.reason === "RolloutStalled");
+    const pullError = `ImagePullBackOff: Back-off pulling image "localhost/${BAD_IMAGE}:dev"`;
+    expect(progressing()).toMatchObject({ status: "False", message: expect.stringContaining(pullError) as string });
     const degraded = findCondition(simulation.cluster().status?.conditions, "Degraded");
-    expect(degraded).toMatchObject({ status: "True", message: expect.stringContaining(words) as string });
+    expect(degraded).toMatchObject({ status: "True", message: expect.stringContaining(pullError) as string });
     simulation.objects.patch("clusters", "x", { spec: { image: { repository: null } } });
-    await simulation.untilAtRest("the rollout is over", () => progressing()?.reason === "AsWanted");
+    await simulation.runUntil("the rollout is over", () => progressing()?.reason === "AsWanted");
   } finally {
     simulation.stop();
   }

@@ -8,11 +8,11 @@ import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.t
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { collectEvents, copyOf, deleteWith, recreateAll, type Cascade } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster, isWell } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
 import type { Resource } from "./stored-objects.ts";
 
 const SPEC = { replicas: 3, storage: { size: "1Gi" } } as const;
-const WITH_LAST_BACKUP = { deletionPolicy: "SnapshotThenDelete", finalBackup: { storeRef: { name: "s" } } } as const;
+const WITH_FINAL_BACKUP = { deletionPolicy: "SnapshotThenDelete", finalBackup: { storeRef: { name: "s" } } } as const;
 
 let simulation: Simulation;
 let events: readonly string[];
@@ -27,38 +27,41 @@ const backup = (name = "b") => simulation.objects.get("backups", name) as unknow
 const restore = (name = "r") => simulation.objects.get("restores", name) as unknown as EtcdRestore;
 const uidsOf = (kind: Resource) => simulation.objects.list(kind).map(({ metadata }) => metadata.uid);
 const eventsOf = (reason: string) => events.filter((event) => event.startsWith(`${reason}: `));
-const untilWell = () => simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
 
 async function start(spec: EtcdClusterSpecInput): Promise<string> {
-  await healthyCluster(simulation, { ...SPEC, ...spec });
-  simulation.pace = Infinity;
+  await createHealthyCluster(simulation, { ...SPEC, ...spec });
+  simulation.eventsPerReconcile = Infinity;
   return simulation.cluster().metadata.uid;
 }
 
-async function takeBackup(wanted = etcdBackup()): Promise<void> {
-  simulation.objects.create("backups", wanted);
-  await simulation.untilAtRest("it is verified", () => backup().status?.phase === "Verified");
+async function takeBackup(manifest = etcdBackup()): Promise<void> {
+  simulation.objects.create("backups", manifest);
+  await simulation.runUntil("it is verified", () => backup().status?.phase === "Verified");
 }
 
 /** Gives the reason with which the restore completes. */
 async function restoreInPlace(name = "r", spec: object = {}): Promise<string | undefined> {
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true, ...spec }, name));
-  await simulation.untilAtRest("it ends", () => restore(name).status?.phase === "Completed" && isWell(simulation));
+  await simulation.runUntil(
+    "it ends",
+    () => restore(name).status?.phase === "Completed" && isClusterHealthy(simulation),
+  );
   return findCondition(restore(name).status?.conditions, "Complete")?.reason;
 }
 
 async function deleteCluster(cascade: Cascade): Promise<void> {
   deleteWith(simulation, "clusters", "x", cascade);
-  await simulation.untilAtRest("it is gone", () => simulation.objects.list("clusters").length === 0);
+  await simulation.runUntil("it is gone", () => simulation.objects.list("clusters").length === 0);
 }
 
 async function adopt(formerUid: string): Promise<void> {
-  await simulation.untilAtRest("the status names the step", () => {
+  await simulation.runUntil("the status names the step", () => {
     const message = findCondition(simulation.cluster().status?.conditions, "Ready")?.message;
     return message?.includes(`spec.bootstrap.adopt to ${formerUid}`) === true;
   });
   simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: formerUid } } });
-  await untilWell();
+  await waitUntilHealthy();
 }
 
 describe("an in-place restore that is created again", () => {
@@ -89,7 +92,7 @@ describe("an in-place restore that is created again", () => {
     simulation.objects.delete("restores", "r");
     simulation.objects.delete("claims", "data-x-0");
     simulation.objects.delete("pods", "x-0");
-    await untilWell();
+    await waitUntilHealthy();
     expect(simulation.objects.get("claims", "data-x-0").metadata).toMatchObject({
       annotations: { [ANNOTATIONS.completedRestores]: "r" },
     });
@@ -97,11 +100,11 @@ describe("an in-place restore that is created again", () => {
   });
 
   test("runs if it failed the first time", async () => {
-    simulation.nature.jobs.isFetchDamaged = true;
+    simulation.environment.jobs.isFetchDamaged = true;
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-    await simulation.untilAtRest("it fails", () => restore().status?.phase === "Failed" && isWell(simulation));
+    await simulation.runUntil("it fails", () => restore().status?.phase === "Failed" && isClusterHealthy(simulation));
     simulation.objects.delete("restores", "r");
-    simulation.nature.jobs.isFetchDamaged = false;
+    simulation.environment.jobs.isFetchDamaged = false;
     expect(await restoreInPlace()).toBe("RestoreCompleted");
   });
 });
@@ -110,13 +113,15 @@ describe("a deletion", () => {
   test.each(["background", "foreground"] as const)(
     "with --cascade=%s takes the last backup after the pods have stopped, and then deletes the claims",
     async (cascade) => {
-      const name = finalBackupName("x", await start({ ...PLAIN, ...WITH_LAST_BACKUP }));
+      const name = finalBackupName("x", await start({ ...PLAIN, ...WITH_FINAL_BACKUP }));
       await deleteCluster(cascade);
       expect(simulation.objects.list("backups")).toMatchObject([{ metadata: { name }, status: { phase: "Verified" } }]);
-      expect([...simulation.nature.jobs.stored]).toEqual([backup(name).status?.key]);
-      const at = (line: RegExp): number => simulation.story.findIndex((each) => line.test(each));
-      expect(at(/x-0 stops$/)).toBeLessThan(at(/^added EtcdBackup /));
-      expect(at(new RegExp(`${name}-upload is complete`))).toBeLessThan(at(/^deleted PersistentVolumeClaim/));
+      expect([...simulation.environment.jobs.stored]).toEqual([backup(name).status?.key]);
+      const traceIndex = (pattern: RegExp): number => simulation.trace.findIndex((entry) => pattern.test(entry));
+      expect(traceIndex(/x-0 stops$/)).toBeLessThan(traceIndex(/^added EtcdBackup /));
+      expect(traceIndex(new RegExp(`${name}-upload is complete`))).toBeLessThan(
+        traceIndex(/^deleted PersistentVolumeClaim/),
+      );
       expect(uidsOf("claims")).toEqual([]);
     },
   );
@@ -124,9 +129,9 @@ describe("a deletion", () => {
   test.each(["VolumeUnreadable", "StoreRefused"] as const)(
     "keeps the claims after %s, and says so",
     async (failure) => {
-      await start({ ...PLAIN, ...WITH_LAST_BACKUP });
+      await start({ ...PLAIN, ...WITH_FINAL_BACKUP });
       const claims = uidsOf("claims");
-      simulation.nature.jobs.volumeFailure = failure;
+      simulation.environment.jobs.volumeFailure = failure;
       await deleteCluster("foreground");
       expect(uidsOf("claims")).toEqual(claims);
       expect(eventsOf("FinalBackupFailed")).toEqual([expect.stringMatching(/block 7 is bad.*the PVCs are kept/)]);
@@ -134,7 +139,7 @@ describe("a deletion", () => {
   );
 
   test("ends and keeps the claims if a quota refuses the Job", async () => {
-    await start({ ...PLAIN, ...WITH_LAST_BACKUP });
+    await start({ ...PLAIN, ...WITH_FINAL_BACKUP });
     const quota = new KubeError({ kind: "Forbidden" }, "exceeded quota: count/jobs.batch", { status: 403 });
     simulation.kube.refuse = ({ kind }) => (kind === "Job" ? quota : undefined);
     simulation.disturb = () => simulation.passTime(30_000);
@@ -143,20 +148,20 @@ describe("a deletion", () => {
     expect(eventsOf("FinalBackupFailed")).toEqual([expect.stringContaining("exceeded quota")]);
   });
 
-  test.each([{ deletionPolicy: "Delete" } as const, WITH_LAST_BACKUP])(
+  test.each([{ deletionPolicy: "Delete" } as const, WITH_FINAL_BACKUP])(
     "with --cascade=orphan and $deletionPolicy deletes nothing, and the same manifest takes everything back",
     async (policy) => {
       const formerUid = await start(policy);
       const kinds = ["claims", "secrets", "services", "serviceAccounts", "disruptionBudgets"] as const;
-      const [{ clusterID } = {}, kept, pods] = [simulation.cluster().status, kinds.map(uidsOf), uidsOf("pods")];
+      const [{ clusterID } = {}, originalUids, pods] = [simulation.cluster().status, kinds.map(uidsOf), uidsOf("pods")];
       await deleteCluster("orphan");
       expect(simulation.objects.list("claims").filter(({ metadata }) => metadata.deletionTimestamp)).toEqual([]);
       simulation.objects.create("clusters", etcdCluster({ ...SPEC, ...policy }));
-      await simulation.lives({ bootstrap: { adopt: "a-typo" } });
+      await simulation.settle({ bootstrap: { adopt: "a-typo" } });
       expect(uidsOf("pods")).toEqual(pods);
-      await simulation.lives({ bootstrap: null });
+      await simulation.settle({ bootstrap: null });
       await adopt(formerUid);
-      expect(kinds.map(uidsOf)).toEqual(kept);
+      expect(kinds.map(uidsOf)).toEqual(originalUids);
       expect(simulation.cluster().status).toMatchObject({ clusterID, tls: { mode: "Required" } });
       expect(eventsOf("TlsChanged")).toEqual([]);
       await deleteCluster("background");
@@ -167,12 +172,12 @@ describe("a deletion", () => {
   test("of an EtcdUser with --cascade=orphan keeps the user, and a new one takes back the Secret", async () => {
     await start({ replicas: 1 });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
-    await simulation.lives();
+    await simulation.settle();
     deleteWith(simulation, "users", "shop", "orphan");
-    await simulation.untilAtRest("it is gone", () => uidsOf("users").length === 0);
+    await simulation.runUntil("it is gone", () => uidsOf("users").length === 0);
     expect([...simulation.members.rafts.values()][0]?.users.userNames).toContain("shop");
     const { uid } = simulation.objects.create("users", etcdUser()).metadata;
-    await simulation.lives();
+    await simulation.settle();
     expect(simulation.objects.get("secrets", "shop").metadata.ownerReferences).toMatchObject([{ uid }]);
   });
 
@@ -180,12 +185,13 @@ describe("a deletion", () => {
     await start({ ...PLAIN, replicas: 1 });
     await takeBackup(etcdBackup({ deletionPolicy: "Delete" }));
     deleteWith(simulation, "backups", "b", "orphan");
-    await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
-    expect(simulation.nature.jobs.stored.size).toBe(1);
+    await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
+    expect(simulation.environment.jobs.stored.size).toBe(1);
   });
 });
 
-const removeRecord = () => simulation.objects.patch("claims", "data-x-0", { metadata: { annotations: null } });
+const removeClaimAnnotations = () =>
+  simulation.objects.patch("claims", "data-x-0", { metadata: { annotations: null } });
 
 async function deleteAndAdopt(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput, change = (): void => {}) {
   const formerUid = await start({ replicas: 1, ...before });
@@ -204,7 +210,7 @@ describe("adopted volumes", () => {
       notice: expect.stringContaining("new Secret x-connection") as string,
     });
     expect(eventsOf("TlsChanged")).toHaveLength(1);
-    await simulation.lives({ bootstrap: null });
+    await simulation.settle({ bootstrap: null });
     expect(simulation.cluster().status?.tls?.notice).toBeUndefined();
   });
 
@@ -214,7 +220,7 @@ describe("adopted volumes", () => {
     simulation.objects.setStatus("clusters", "x", { restricted: null });
     simulation.objects.delete("networkPolicies", "x-kvorum");
     await simulation.upgrade(simulation.platform.image);
-    await simulation.lives();
+    await simulation.settle();
     await deleteCluster("background");
     simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1 }));
     await adopt(formerUid);
@@ -231,7 +237,7 @@ describe("adopted volumes", () => {
   });
 
   test("without a record get Optional, and a warning", async () => {
-    expect((await deleteAndAdopt({}, {}, removeRecord))?.mode).toBe("Optional");
+    expect((await deleteAndAdopt({}, {}, removeClaimAnnotations))?.mode).toBe("Optional");
     expect(eventsOf("TlsChanged")).toEqual([expect.stringContaining("set spec.tls.mode")]);
   });
 });
@@ -253,7 +259,7 @@ describe("objects that are created again with new UIDs", () => {
     ]);
     expect(backup().status).toMatchObject({ phase: "Verified", key: status?.key, completedAt: status?.completedAt });
     expect(findCondition(backup().status?.conditions, "Verified")?.reason).toBe("VerifiedByOriginal");
-    expect(simulation.nature.jobs.everStored).toBe(1);
+    expect(simulation.environment.jobs.snapshotsUploaded).toBe(1);
     expect(findCondition(restore().status?.conditions, "Complete")?.reason).toBe("AlreadyRestored");
   });
 
@@ -270,11 +276,11 @@ describe("objects that are created again with new UIDs", () => {
     await takeBackup();
     const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
     simulation.objects.create("backups", { ...copy, metadata: { ...copy.metadata, name: "c" } });
-    await simulation.untilAtRest("it is verified", () => backup("c").status?.phase === "Verified");
-    expect(simulation.nature.jobs.stored.size).toBe(2);
+    await simulation.runUntil("it is verified", () => backup("c").status?.phase === "Verified");
+    expect(simulation.environment.jobs.stored.size).toBe(2);
   });
 
-  test.each([false, true])("a copy deletes the snapshot only if it was given it: %s", async (isGiven) => {
+  test.each([false, true])("a copy deletes the snapshot only if it was given it: %s", async (ownsSnapshot) => {
     await start({ ...PLAIN, replicas: 1 });
     await takeBackup();
     const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
@@ -283,12 +289,12 @@ describe("objects that are created again with new UIDs", () => {
       ...copy,
       spec: { ...copy.spec, deletionPolicy: "Delete" },
     }).metadata;
-    if (isGiven)
+    if (ownsSnapshot)
       simulation.objects.patch("backups", "b", { metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: uid } } });
-    await simulation.lives();
+    await simulation.settle();
     simulation.objects.delete("backups", "b");
-    await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
-    expect(simulation.nature.jobs.stored.size).toBe(isGiven ? 0 : 1);
+    await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
+    expect(simulation.environment.jobs.stored.size).toBe(ownsSnapshot ? 0 : 1);
   });
 
   test("deleting the copy of another namespace's backup keeps that snapshot", async () => {
@@ -297,15 +303,15 @@ describe("objects that are created again with new UIDs", () => {
     const text = JSON.stringify(copyOf(simulation.objects.get("backups", "b"))).replaceAll("ns/x/", "other/x/");
     simulation.objects.delete("backups", "b");
     simulation.objects.create("backups", JSON.parse(text.replace('"Retain"', '"Delete"')) as object);
-    await simulation.lives();
+    await simulation.settle();
     const key = backup().status?.key ?? "";
     expect(key).toMatch(/^other\//);
-    simulation.nature.jobs.stored.add(key);
+    simulation.environment.jobs.stored.add(key);
     simulation.objects.patch("backups", "b", {
       metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: backup().metadata.uid } },
     });
     simulation.objects.delete("backups", "b");
-    await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
-    expect(simulation.nature.jobs.stored).toContain(key);
+    await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
+    expect(simulation.environment.jobs.stored).toContain(key);
   });
 });

@@ -12,11 +12,11 @@ export function deleteWith({ objects }: Simulation, kind: Resource, name: string
   const { uid } = objects.get(kind, name).metadata;
   objects.delete(kind, name);
   if (cascade === "background") return;
-  for (const each of KINDS) {
-    for (const { metadata } of objects.list(each)) {
+  for (const dependentKind of KINDS) {
+    for (const { metadata } of objects.list(dependentKind)) {
       if (metadata.ownerReferences?.some((owner) => owner.uid === uid) !== true) continue;
-      if (cascade === "foreground") objects.delete(each, metadata.name);
-      else objects.patch(each, metadata.name, { metadata: { ownerReferences: null } });
+      if (cascade === "foreground") objects.delete(dependentKind, metadata.name);
+      else objects.patch(dependentKind, metadata.name, { metadata: { ownerReferences: null } });
     }
   }
 }
@@ -39,7 +39,7 @@ export async function recreateAll(simulation: Simulation): Promise<void> {
       objects.delete(kind, metadata.name);
     }
   }
-  await simulation.untilAtRest("the pods are gone", () => objects.list("pods").length === 0);
+  await simulation.runUntil("the pods are gone", () => objects.list("pods").length === 0);
   for (const [kind, copy] of copies) objects.create(kind, copy);
 }
 

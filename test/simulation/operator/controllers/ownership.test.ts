@@ -22,7 +22,7 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 /** An object that an application has. */
-function application(kind: Resource, name: string, content: object = {}): StoredObject {
+function createForeignObject(kind: Resource, name: string, content: object = {}): StoredObject {
   return simulation.objects.create(kind, {
     metadata: { name, namespace: NAMESPACE, labels: { app: "x" } },
     ...content,
@@ -33,23 +33,23 @@ function progressing() {
   return findCondition(simulation.cluster().status?.conditions, "Progressing");
 }
 
-const isWell = (): boolean => progressing()?.reason === "AsWanted" && simulation.cluster().status?.voters === 3;
+const isHealthy = (): boolean => progressing()?.reason === "AsWanted" && simulation.cluster().status?.voters === 3;
 
 test("an application's ServiceAccount and budget of the same name are nobody's concern", async () => {
-  const theirs = [application("serviceAccounts", "x"), application("disruptionBudgets", "x")];
+  const foreign = [createForeignObject("serviceAccounts", "x"), createForeignObject("disruptionBudgets", "x")];
   simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await simulation.untilAtRest("the cluster is well", isWell);
+  await simulation.runUntil("the cluster is well", isHealthy);
   simulation.objects.delete("clusters", "x");
-  await simulation.untilAtRest("it is gone", () => simulation.objects.list("clusters").length === 0);
+  await simulation.runUntil("it is gone", () => simulation.objects.list("clusters").length === 0);
   expect([simulation.objects.get("serviceAccounts", "x"), simulation.objects.get("disruptionBudgets", "x")]).toEqual(
-    theirs,
+    foreign,
   );
 });
 
 test("an application's ConfigMap with the name of ours stays as it is: that is an event, and the cluster is well", async () => {
-  application("configMaps", "x-connection", { data: { mine: "1" } });
+  createForeignObject("configMaps", "x-connection", { data: { mine: "1" } });
   simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await simulation.untilAtRest("the cluster is well", isWell);
+  await simulation.runUntil("the cluster is well", isHealthy);
   expect(simulation.objects.get("configMaps", "x-connection")["data"]).toEqual({ mine: "1" });
   const { note } = events.find(({ reason }) => reason === "ForeignObject") ?? {};
   expect(note).toContain("ConfigMap x-connection already exists and does not belong to this EtcdCluster");
@@ -57,31 +57,37 @@ test("an application's ConfigMap with the name of ours stays as it is: that is a
   expect(reasons).not.toContain("ForeignObject");
 });
 
-test.each<[kind: Resource, name: string, words: string]>([
+test.each<[kind: Resource, name: string, objectName: string]>([
   ["serviceAccounts", "x-kvorum", "ServiceAccount x-kvorum"],
   ["services", "x-client", "Service x-client"],
   ["services", "x-peers", "Service x-peers"],
   ["statefulSets", "x", "StatefulSet x"],
-])("%s %s of an application are not touched: the cluster says what clashes, and waits", async (kind, name, words) => {
-  const theirs = application(kind, name, kind === "statefulSets" ? { spec: { replicas: 0 } } : {});
-  simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  const sentence = `${words} already exists and does not belong to this EtcdCluster, so the operator leaves it unchanged`;
-  await simulation.untilAtRest("it is told", () => progressing()?.reason === "ForeignObject");
-  expect(progressing()).toMatchObject({ status: "False", message: expect.stringContaining(sentence) as string });
-  expect(events.find(({ reason }) => reason === "ForeignObject")?.note).toContain(sentence);
-  expect(simulation.objects.list("pods")).toEqual([]);
-  expect(simulation.objects.get(kind, name).metadata).toEqual({
-    ...theirs.metadata,
-    // The StatefulSet controller has seen it.
-    ...(kind === "statefulSets" && {
-      managedFields: expect.anything() as unknown,
-      resourceVersion: expect.anything() as unknown,
-    }),
-  });
-  // Once the application has gone, the cluster is founded.
-  simulation.objects.delete(kind, name);
-  await simulation.untilAtRest("the cluster is well", isWell);
-});
+])(
+  "%s %s of an application are not touched: the cluster says what clashes, and waits",
+  async (kind, name, objectName) => {
+    const foreign = createForeignObject(kind, name, kind === "statefulSets" ? { spec: { replicas: 0 } } : {});
+    simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
+    const expectedMessage = `${objectName} already exists and does not belong to this EtcdCluster, so the operator leaves it unchanged`;
+    await simulation.runUntil("it is told", () => progressing()?.reason === "ForeignObject");
+    expect(progressing()).toMatchObject({
+      status: "False",
+      message: expect.stringContaining(expectedMessage) as string,
+    });
+    expect(events.find(({ reason }) => reason === "ForeignObject")?.note).toContain(expectedMessage);
+    expect(simulation.objects.list("pods")).toEqual([]);
+    expect(simulation.objects.get(kind, name).metadata).toEqual({
+      ...foreign.metadata,
+      // The StatefulSet controller has seen it.
+      ...(kind === "statefulSets" && {
+        managedFields: expect.anything() as unknown,
+        resourceVersion: expect.anything() as unknown,
+      }),
+    });
+    // Once the application has gone, the cluster is founded.
+    simulation.objects.delete(kind, name);
+    await simulation.runUntil("the cluster is well", isHealthy);
+  },
+);
 
 test("a cluster that was made before keeps the names of its objects, and its pods", async () => {
   const { metadata } = simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
@@ -91,11 +97,11 @@ test("a cluster that was made before keeps the names of its objects, and its pod
   simulation.objects.create("statefulSets", set);
   simulation.objects.create("serviceAccounts", serviceAccount(cluster, "x"));
   simulation.objects.create("disruptionBudgets", podDisruptionBudget(cluster, "x", 3) ?? {});
-  await simulation.untilAtRest("the cluster is well", isWell);
+  await simulation.runUntil("the cluster is well", isHealthy);
   const namesOf = (kind: Resource): readonly string[] =>
-    simulation.objects.list(kind).map((each) => each.metadata.name);
+    simulation.objects.list(kind).map((object) => object.metadata.name);
   expect(namesOf("serviceAccounts")).toEqual(["x"]);
   expect(namesOf("disruptionBudgets")).toEqual(["x"]);
   expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({ template: set.spec.template });
-  expect(simulation.nature.everPods).toBe(3);
+  expect(simulation.environment.podsCreated).toBe(3);
 });

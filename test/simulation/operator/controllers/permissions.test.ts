@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { CHART_ROLE } from "../../../support/chart-role.ts";
 import { Simulation } from "./simulation.ts";
-import { SITUATIONS } from "./situations.ts";
+import { SCENARIOS } from "./situations.ts";
 
 /** What no simulation asks for, and why it is needed. */
-const BESIDES: Readonly<Record<string, string>> = {
+const EXTRA_PERMISSIONS: Readonly<Record<string, string>> = {
   "update kvorum.io/etcdclusters/finalizers": "the objects of a cluster hold up its deletion (blockOwnerDeletion)",
   "update kvorum.io/etcdbackups/finalizers": "so do the Jobs of a backup",
   "update kvorum.io/etcdbackupschedules/finalizers": "and the archiver of a schedule",
@@ -31,8 +31,8 @@ const BESIDES: Readonly<Record<string, string>> = {
 };
 
 test("the operator's role allows what the operator does, and nothing else", async () => {
-  const asked = new Set(Object.keys(BESIDES));
-  for (const { prepare, run } of SITUATIONS) {
+  const required = new Set(Object.keys(EXTRA_PERMISSIONS));
+  for (const { prepare, run } of SCENARIOS) {
     const simulation = await Simulation.start();
     try {
       await prepare(simulation);
@@ -44,11 +44,11 @@ test("the operator's role allows what the operator does, and nothing else", asyn
         const spec = { disruption, access, storage: { size: "2Gi" }, tls: { mode: "Optional" } };
         simulation.objects.patch("clusters", metadata.name, { spec });
       }
-      await simulation.untilAtRest("that is all", () => true);
-      for (const call of simulation.kube.asked) asked.add(call);
+      await simulation.runUntil("that is all", () => true);
+      for (const call of simulation.kube.requestedPermissions) required.add(call);
     } finally {
       simulation.stop();
     }
   }
-  expect(CHART_ROLE.toSorted()).toEqual([...asked].toSorted());
+  expect(CHART_ROLE.toSorted()).toEqual([...required].toSorted());
 });

@@ -4,13 +4,13 @@ import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
-import { askForRecovery, healthyCluster, isWell, loseQuorum } from "./situations.ts";
+import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorum } from "./situations.ts";
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
   await loseQuorum(simulation);
 });
 afterEach(() => simulation.stop());
@@ -19,8 +19,8 @@ const status = () => simulation.cluster().status ?? {};
 const condition = (type: string) => findCondition(status().conditions, type);
 
 async function recover(): Promise<void> {
-  askForRecovery(simulation);
-  await simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+  requestRecovery(simulation);
+  await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
 }
 
 test("a request that is left in the spec does nothing in the next outage, and a new one does", async () => {
@@ -29,22 +29,22 @@ test("a request that is left in the spec does nothing in the next outage, and a 
   expect(quorumLostAt).toBeUndefined();
   await loseQuorum(simulation);
   expect(condition("RecoveryPossible")?.message).toContain("spec.recovery refers to a different outage");
-  expect([status().clusterID, simulation.nature.jobs.everStored]).toEqual([clusterID, 1]);
+  expect([status().clusterID, simulation.environment.jobs.snapshotsUploaded]).toEqual([clusterID, 1]);
   await recover();
   expect(status().clusterID).not.toBe(clusterID);
-  expect(simulation.nature.jobs.stored.size).toBe(2);
+  expect(simulation.environment.jobs.stored.size).toBe(2);
 });
 
 test("a recovery that fails can be withdrawn, which gives the survivor back, and asked for again", async () => {
   const { clusterID } = status();
-  simulation.nature.jobs.isFetchDamaged = true;
-  askForRecovery(simulation);
-  await simulation.untilAtRest("it has failed", () => condition("Degraded")?.reason === "RestoreFailed");
+  simulation.environment.jobs.isFetchDamaged = true;
+  requestRecovery(simulation);
+  await simulation.runUntil("it has failed", () => condition("Degraded")?.reason === "RestoreFailed");
   const { life } = status();
   simulation.objects.patch("clusters", "x", { spec: { recovery: null } });
-  await simulation.untilAtRest("the survivor is back", () => condition("RecoveryPossible")?.status === "True");
+  await simulation.runUntil("the survivor is back", () => condition("RecoveryPossible")?.status === "True");
   expect(status().clusterID).toBe(clusterID);
-  simulation.nature.jobs.isFetchDamaged = false;
+  simulation.environment.jobs.isFetchDamaged = false;
   await recover();
   expect(status().life).not.toBe(life);
 });
@@ -52,47 +52,50 @@ test("a recovery that fails can be withdrawn, which gives the survivor back, and
 test("the highest revision is recorded from members and from a restore, and outlasts all pods", async () => {
   const members = status().members?.map((row) => Object.assign({}, row, { revision: 500 }));
   simulation.objects.setStatus("clusters", "x", { ...status(), members });
-  await simulation.untilAtRest("it is recorded", () => status().highestRevision === 500);
+  await simulation.runUntil("it is recorded", () => status().highestRevision === 500);
   await recover();
   simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
-  await simulation.untilAtRest("it sleeps", () => condition("Hibernated")?.status === "True");
+  await simulation.runUntil("it sleeps", () => condition("Hibernated")?.status === "True");
   expect(status().highestRevision).toBe(900);
 });
 
-function selected(pods: readonly StoredObject[]): readonly string[] {
+function selectedPods(pods: readonly StoredObject[]): readonly string[] {
   const { selector } = simulation.objects.get("services", "x-client")["spec"] as { readonly selector: object };
   return pods.filter(({ metadata }) => covers(metadata.labels, selector)).map(({ metadata }) => metadata.name);
 }
 
 test("the client Service selects the pods of the new life and none of the former one", async () => {
   const former = simulation.objects.list("pods");
-  expect(selected(former)).toHaveLength(3);
+  expect(selectedPods(former)).toHaveLength(3);
   await recover();
-  expect(selected(former)).toEqual([]);
-  expect(selected(simulation.objects.list("pods"))).toHaveLength(3);
+  expect(selectedPods(former)).toEqual([]);
+  expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
 test("a pod that an earlier release made without the label of its life keeps its clients", async () => {
   await recover();
   simulation.objects.patch("pods", "x-1", { metadata: { labels: { "kvorum.io/life": null } } });
-  await simulation.untilAtRest("it is seen", () => true);
-  expect(selected(simulation.objects.list("pods"))).toHaveLength(3);
+  await simulation.runUntil("it is seen", () => true);
+  expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
-test.each(["EtcdBackup", "Job"])("a webhook that holds up the %s is named, and nothing is stopped", async (held) => {
-  const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
-  simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === held ? timeout : undefined);
-  askForRecovery(simulation);
-  await simulation.untilAtRest("it is told", () => condition("Ready")?.message.includes(timeout.message) === true);
-  expect(status().restoring).toBeUndefined();
-  simulation.kube.refuse = () => undefined;
-  await recover();
-});
+test.each(["EtcdBackup", "Job"])(
+  "a webhook that holds up the %s is named, and nothing is stopped",
+  async (blockedKind) => {
+    const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
+    simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === blockedKind ? timeout : undefined);
+    requestRecovery(simulation);
+    await simulation.runUntil("it is told", () => condition("Ready")?.message.includes(timeout.message) === true);
+    expect(status().restoring).toBeUndefined();
+    simulation.kube.refuse = () => undefined;
+    await recover();
+  },
+);
 
 test("somebody else's Job with the name of ours is named, and not touched", async () => {
   const { uid } = simulation.objects.create("jobs", { metadata: { name: "x-restore", namespace: "ns" } }).metadata;
   simulation.objects.setStatus("jobs", "x-restore", { conditions: [{ type: "Complete", status: "True" }] });
-  askForRecovery(simulation);
-  await simulation.untilAtRest("it is told", () => condition("Progressing")?.reason === "ForeignObject");
+  requestRecovery(simulation);
+  await simulation.runUntil("it is told", () => condition("Progressing")?.reason === "ForeignObject");
   expect(simulation.objects.get("jobs", "x-restore").metadata.uid).toBe(uid);
 });

@@ -1,24 +1,24 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { course } from "./course.ts";
+import { runScenario } from "./course.ts";
 import { differences, endState } from "./end-state.ts";
 import type { KubeWrite } from "./memory-kube.ts";
 import { Simulation } from "./simulation.ts";
-import { SITUATIONS, type Situation } from "./situations.ts";
+import { SCENARIOS, type Scenario } from "./situations.ts";
 
-const WORDS = "exceeded quota: team-quota";
+const REFUSAL_MESSAGE = "exceeded quota: team-quota";
 
 function forbidden(): KubeError {
-  return new KubeError({ kind: "Forbidden" }, WORDS, { status: 403 });
+  return new KubeError({ kind: "Forbidden" }, REFUSAL_MESSAGE, { status: 403 });
 }
 
 function progressing(simulation: Simulation) {
   return findCondition(simulation.cluster().status?.conditions, "Progressing");
 }
 
-const situation = (name: string): Situation => {
-  const found = SITUATIONS.find((each) => each.name === name);
+const findScenario = (name: string): Scenario => {
+  const found = SCENARIOS.find((candidate) => candidate.name === name);
   if (!found) throw new Error(`there is no situation "${name}"`);
   return found;
 };
@@ -33,7 +33,7 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
     simulation.kube.store.onChange(({ resource, type, object }) => {
       if (resource === "events.k8s.io/v1/events" && type === "ADDED") events.push(String(object["reason"]));
     });
-    await situation("three become five").prepare(simulation);
+    await findScenario("three become five").prepare(simulation);
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "patch" && kind === "PersistentVolumeClaim" && simulation.cluster().spec.storage.size === "2Gi"
         ? forbidden()
@@ -42,47 +42,47 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
   });
   afterEach(() => simulation.stop());
 
-  const isFive = (): boolean => {
+  const hasFiveMembers = (): boolean => {
     const { voters, readyReplicas, operation } = simulation.cluster().status ?? {};
     return voters === 5 && readyReplicas === 5 && operation === undefined;
   };
 
   test("is told within seconds, and everything else goes on", async () => {
-    await simulation.untilAtRest("it is told", () => progressing(simulation)?.reason === "ObjectRefused");
-    await simulation.untilAtRest("five members are there", isFive);
+    await simulation.runUntil("it is told", () => progressing(simulation)?.reason === "ObjectRefused");
+    await simulation.runUntil("five members are there", hasFiveMembers);
     expect(progressing(simulation)).toMatchObject({
       status: "False",
       reason: "ObjectRefused",
-      message: expect.stringContaining(WORDS) as string,
+      message: expect.stringContaining(REFUSAL_MESSAGE) as string,
     });
     expect(events.filter((reason) => reason === "ObjectRefused").length).toBeGreaterThan(0);
     expect(events).not.toContain("StepFailed");
   });
 
   test("does not keep a lost disk from being replaced", async () => {
-    await simulation.untilAtRest("five members are there", isFive);
+    await simulation.runUntil("five members are there", hasFiveMembers);
     simulation.objects.delete("claims", "data-x-1");
     simulation.objects.delete("pods", "x-1");
     const [raft] = simulation.members.rafts.values();
-    await simulation.untilAtRest("the member is replaced", () => raft?.everMembers === 6 && isFive());
+    await simulation.runUntil("the member is replaced", () => raft?.membersCreated === 6 && hasFiveMembers());
   });
 
   test("can be taken back", async () => {
-    await simulation.untilAtRest("five members are there", isFive);
+    await simulation.runUntil("five members are there", hasFiveMembers);
     simulation.objects.patch("clusters", "x", { spec: { storage: { size: "1Gi" } } });
-    await simulation.untilAtRest("all is as wanted", () => progressing(simulation)?.reason === "AsWanted");
+    await simulation.runUntil("all is as wanted", () => progressing(simulation)?.reason === "AsWanted");
   });
 
   test("restarts no pod, neither refused nor done", async () => {
-    await simulation.untilAtRest("five members are there", isFive);
+    await simulation.runUntil("five members are there", hasFiveMembers);
     simulation.kube.refuse = () => undefined;
-    await simulation.untilAtRest("all is as wanted", () => progressing(simulation)?.reason === "AsWanted");
-    expect(simulation.nature.everPods).toBe(5);
+    await simulation.runUntil("all is as wanted", () => progressing(simulation)?.reason === "AsWanted");
+    expect(simulation.environment.podsCreated).toBe(5);
   });
 });
 
 /** What the operator writes for a cluster beside the EtcdCluster itself. */
-const WRITTEN = [
+const WRITTEN_KINDS = [
   "ServiceAccount",
   "Service",
   "NetworkPolicy",
@@ -91,41 +91,41 @@ const WRITTEN = [
   "Pod",
   "PersistentVolumeClaim",
 ];
-const SITUATIONS_OF_CLUSTERS = SITUATIONS.filter(({ name }) => !/backup|schedule|user/.test(name));
+const CLUSTER_SCENARIOS = SCENARIOS.filter(({ name }) => !/backup|schedule|user/.test(name));
 
 /** Longer than a status may be wrong. */
 const REFUSED_MS = 90_000;
 
 /** Lives a situation in which the first write of a kind, and all such writes for a while after it, are refused. */
-async function refusedFor({ prepare, run }: Situation, refused: string): Promise<readonly string[]> {
+async function runWithRefusedWrite({ prepare, run }: Scenario, refusedWrite: string): Promise<readonly string[]> {
   const simulation = await Simulation.start();
   try {
     await prepare(simulation);
     let untilMs = 0;
     simulation.kube.refuse = (write) => {
-      if (textOf(write) !== refused) return undefined;
+      if (describeWrite(write) !== refusedWrite) return undefined;
       untilMs ||= simulation.clock.nowMs + REFUSED_MS;
       return simulation.clock.nowMs < untilMs ? forbidden() : undefined;
     };
     await run(simulation);
-    if (untilMs === 0) throw new Error(`nobody wanted to ${refused}`);
+    if (untilMs === 0) throw new Error(`nobody wanted to ${refusedWrite}`);
     return endState(simulation);
   } finally {
     simulation.stop();
   }
 }
 
-function textOf({ verb, kind }: KubeWrite): string {
+function describeWrite({ verb, kind }: KubeWrite): string {
   return `${verb} ${kind}`;
 }
 
-async function writesOf({ prepare, run }: Situation): Promise<readonly string[]> {
+async function collectWrites({ prepare, run }: Scenario): Promise<readonly string[]> {
   const simulation = await Simulation.start();
   const writes = new Set<string>();
   try {
     await prepare(simulation);
     simulation.kube.refuse = (write) => {
-      if (WRITTEN.includes(write.kind)) writes.add(textOf(write));
+      if (WRITTEN_KINDS.includes(write.kind)) writes.add(describeWrite(write));
       return undefined;
     };
     await run(simulation);
@@ -135,18 +135,18 @@ async function writesOf({ prepare, run }: Situation): Promise<readonly string[]>
   }
 }
 
-test.each(SITUATIONS_OF_CLUSTERS)(
+test.each(CLUSTER_SCENARIOS)(
   "$name: whatever write is refused for a while, the status says so and the end is the same",
-  async (each) => {
-    const { end } = await course(each);
-    const others: string[] = [];
-    for (const write of await writesOf(each)) {
-      const differs = await refusedFor(each, write).then(
-        (refused) => differences(end, refused),
+  async (scenario) => {
+    const { finalState } = await runScenario(scenario);
+    const mismatches: string[] = [];
+    for (const write of await collectWrites(scenario)) {
+      const diff = await runWithRefusedWrite(scenario, write).then(
+        (stateAfterRefusal) => differences(finalState, stateAfterRefusal),
         (error: unknown) => [String(error)],
       );
-      if (differs.length > 0) others.push(write, ...differs);
+      if (diff.length > 0) mismatches.push(write, ...diff);
     }
-    expect(others).toEqual([]);
+    expect(mismatches).toEqual([]);
   },
 );

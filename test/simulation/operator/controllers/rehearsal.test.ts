@@ -3,13 +3,13 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { seriesValue } from "../../../../operator/types/metrics-text.ts";
 import { etcdBackupSchedule } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
-const HOUR = 1 / 24;
+const HOUR_IN_DAYS = 1 / 24;
 let simulation;
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
 });
 afterEach(() => simulation.stop());
 
@@ -25,23 +25,23 @@ const backups = () =>
     .map(({ metadata }) => metadata.name)
     .toSorted();
 
-async function passes(days) {
-  await simulation.after(days);
-  for (let polls = 0; polls < 3; polls++) await simulation.after(4 / 86_400);
+async function advanceAndPoll(days) {
+  await simulation.advanceDays(days);
+  for (let polls = 0; polls < 3; polls++) await simulation.advanceDays(4 / 86_400);
 }
 
-async function rehearses(spec = {}) {
+async function createRehearsingSchedule(spec = {}) {
   const rehearsal = { schedule: "@hourly" };
   simulation.objects.create(
     "schedules",
     etcdBackupSchedule({ schedule: "@hourly", immediate: true, rehearsal, ...spec }),
   );
-  await simulation.lives();
-  await passes(0);
+  await simulation.settle();
+  await advanceAndPoll(0);
 }
 
 test("the first backup is rehearsed at once, the Job is deleted, and the status goes with the field", async () => {
-  await rehearses();
+  await createRehearsingSchedule();
   expect([restorable().status, schedule().status.lastRehearsal.backup, await metric()]).toEqual([
     "True",
     backups()[0],
@@ -49,34 +49,34 @@ test("the first backup is rehearsed at once, the Job is deleted, and the status 
   ]);
   expect(simulation.objects.find("jobs", "h-rehearsal")).toBeUndefined();
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: null } });
-  await simulation.lives();
+  await simulation.settle();
   expect([restorable(), schedule().status.lastRehearsal, await metric()]).toEqual([undefined, undefined, undefined]);
 });
 
 test("a backup that fails is tried again until it passes, and the retention keeps the last one that passed", async () => {
-  await rehearses({ retention: { keepLast: 2 } });
+  await createRehearsingSchedule({ retention: { keepLast: 2 } });
   const [first] = backups();
-  await passes(HOUR);
+  await advanceAndPoll(HOUR_IN_DAYS);
   const passed = schedule().status.lastRehearsal.backup;
-  simulation.nature.jobs.rehearsalFailure = "KeyNotFound";
-  for (let hours = 0; hours < 3; hours++) await passes(HOUR);
+  simulation.environment.jobs.rehearsalFailure = "KeyNotFound";
+  for (let hours = 0; hours < 3; hours++) await advanceAndPoll(HOUR_IN_DAYS);
   expect([restorable().status, restorable().reason, await metric()]).toEqual(["False", "KeyNotFound", 0]);
   expect(restorable().message).toMatch(/^h-\d+ cannot be restored: the cause/);
   expect(schedule().status.retained).toEqual([{ name: passed, reason: "Rehearsed" }]);
   expect(backups().includes(first)).toBe(first === passed);
-  simulation.nature.jobs.rehearsalFailure = undefined;
+  simulation.environment.jobs.rehearsalFailure = undefined;
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@daily" } } });
-  await passes(0);
+  await advanceAndPoll(0);
   expect([restorable().status, backups().length]).toEqual(["True", 2]);
 });
 
 test("a Job that cannot be created or run gives Unknown, which does not replace False", async () => {
-  simulation.nature.jobs.rehearsalFailure = "NoSpace";
-  await rehearses();
+  simulation.environment.jobs.rehearsalFailure = "NoSpace";
+  await createRehearsingSchedule();
   expect([restorable().status, restorable().reason, await metric()]).toEqual(["Unknown", "NoSpace", -1]);
   for (const failure of ["Damaged", "NoSpace"]) {
-    simulation.nature.jobs.rehearsalFailure = failure;
-    await passes(HOUR);
+    simulation.environment.jobs.rehearsalFailure = failure;
+    await advanceAndPoll(HOUR_IN_DAYS);
     expect([restorable().status, restorable().reason]).toEqual(["False", "Damaged"]);
   }
 });
@@ -84,27 +84,30 @@ test("a Job that cannot be created or run gives Unknown, which does not replace 
 test("an external etcd is backed up and rehearsed without a cluster, once its Secret allows that", async () => {
   simulation.objects.create("secrets", { kind: "Secret", metadata: { name: "root" }, data: { password: "cA==" } });
   const external = { endpoints: ["http://etcd.shop.svc:2379"], userSecretRef: { name: "root" } };
-  await rehearses({ clusterRef: { name: "shop" }, external });
+  await createRehearsingSchedule({ clusterRef: { name: "shop" }, external });
   const [{ status }] = simulation.objects.list("backups");
   expect([status.phase, restorable().reason]).toEqual(["Pending", "NoBackup"]);
   expect(findCondition(schedule().status.conditions, "Ready").reason).toBe("SecretNotAllowed");
   expect(status.message).toContain("kubectl label secret root -n ns kvorum.io/external-etcd=true");
   simulation.objects.patch("secrets", "root", { metadata: { labels: { "kvorum.io/external-etcd": "true" } } });
-  await passes(40 / 86_400);
+  await advanceAndPoll(40 / 86_400);
   expect(simulation.objects.list("backups")[0].status.key).toMatch(/^ns\/shop\/external\//);
   expect(restorable().status).toBe("True");
 });
 
 test("an external etcd has the series that the alerts about backups read, until its schedule is gone", async () => {
   const shop = 'cluster="shop"';
-  simulation.nature.jobs.rehearsalFailure = "Damaged";
-  await rehearses({ clusterRef: { name: "shop" }, external: { endpoints: ["http://etcd.shop.svc:2379"] } });
+  simulation.environment.jobs.rehearsalFailure = "Damaged";
+  await createRehearsingSchedule({
+    clusterRef: { name: "shop" },
+    external: { endpoints: ["http://etcd.shop.svc:2379"] },
+  });
   const completedAt = Date.parse(simulation.objects.list("backups")[0].status.completedAt) / 1000;
   expect(await metric("restorable", shop)).toBe(0);
   expect(await metric("last_backup_timestamp_seconds", shop)).toBe(completedAt);
   expect(await metric("condition", `${shop},type="BackupReady"`)).toBe(1);
   expect(await metric("wanted_members", shop)).toBeUndefined();
   simulation.objects.delete("schedules", "h");
-  await passes(0);
+  await advanceAndPoll(0);
   expect(await metric("restorable", shop)).toBeUndefined();
 });

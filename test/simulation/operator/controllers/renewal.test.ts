@@ -2,10 +2,10 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { PLAIN } from "../../../support/operator-objects.ts";
-import { course, killedAtEach } from "./course.ts";
+import { runScenario, findDivergingKillPoints } from "./course.ts";
 import { BAD_CLASS } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster, isWell } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
 
 const MEBIBYTE = 2 ** 20;
 const SPEC = { replicas: 3, storage: { size: "2Gi", storageClassName: "slow" }, ...PLAIN };
@@ -20,16 +20,16 @@ const classes = () => claims().map(({ spec }) => spec.storageClassName);
 const sizes = () => claims().map(({ spec }) => spec.resources.requests.storage);
 const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
 const ready = () => findCondition(simulation.cluster().status.conditions, "Ready");
-const renewed = () => raft().everMembers - 3;
+const renewedCount = () => raft().membersCreated - 3;
 const setStorage = (storage) => simulation.objects.patch("clusters", "x", { spec: { storage } });
 const requestRenewal = (ordinal) =>
   simulation.objects.patch("claims", `data-x-${ordinal}`, { metadata: { annotations: { "kvorum.io/renew": "true" } } });
-const untilWell = () => simulation.untilAtRest("it is well", () => isWell(simulation));
+const waitUntilHealthy = () => simulation.runUntil("it is well", () => isClusterHealthy(simulation));
 
 /** Founds the cluster. From then on, the deletion of a voter's claim fails the test. */
-async function start(started, spec = SPEC) {
-  simulation = started;
-  await healthyCluster(simulation, spec);
+async function start(newSimulation, spec = SPEC) {
+  simulation = newSimulation;
+  await createHealthyCluster(simulation, spec);
   const replaced = new Set();
   simulation.kube.store.onChange(({ object: { kind, metadata } }) => {
     if (kind === "StatefulSet" && metadata.finalizers?.includes("orphan") && !replaced.has(metadata.uid)) {
@@ -38,18 +38,20 @@ async function start(started, spec = SPEC) {
         throw new Error("the StatefulSet is deleted before it has adopted its pods");
     }
     if (kind !== "PersistentVolumeClaim" || !metadata.deletionTimestamp) return;
-    const isVoters = raft().voters.some(({ peerUrl }) => peerUrl.includes(`//${metadata.name.slice("data-".length)}.`));
-    if (isVoters) throw new Error(`${metadata.name} is deleted while its member votes`);
+    const belongsToVoter = raft().voters.some(({ peerUrl }) =>
+      peerUrl.includes(`//${metadata.name.slice("data-".length)}.`),
+    );
+    if (belongsToVoter) throw new Error(`${metadata.name} is deleted while its member votes`);
   });
 }
 
 /** Does something once, at the first turn at which a condition holds. */
-function when(isSo, act) {
+function runOnceWhen(predicate, action) {
   let isDone = false;
-  simulation.beforeTurn = () => {
-    if (isDone || !isSo()) return;
+  simulation.beforeReconcile = () => {
+    if (isDone || !predicate()) return;
     isDone = true;
-    act();
+    action();
   };
 }
 
@@ -61,105 +63,109 @@ describe("renewal", () => {
 
   test("another class replaces each volume once, the leader's last, and restarts nothing else", async () => {
     await start(simulation);
-    const seen = { orders: new Set(), reasons: new Set(), budgets: new Set() };
-    simulation.beforeTurn = () => {
+    const observed = { orders: new Set(), reasons: new Set(), budgets: new Set() };
+    simulation.beforeReconcile = () => {
       const { operation, conditions } = simulation.cluster().status;
-      if (operation) seen.orders.add(`${operation.type} ${operation.target} ${operation.attempt}`);
-      seen.reasons.add(findCondition(conditions, "Degraded").reason);
-      seen.budgets.add(simulation.objects.list("disruptionBudgets")[0].spec.minAvailable >= 2);
+      if (operation) observed.orders.add(`${operation.type} ${operation.target} ${operation.attempt}`);
+      observed.reasons.add(findCondition(conditions, "Degraded").reason);
+      observed.budgets.add(simulation.objects.list("disruptionBudgets")[0].spec.minAvailable >= 2);
     };
     setStorage(FAST);
-    await untilWell();
-    expect([classes(), renewed(), simulation.nature.everPods]).toEqual([["fast", "fast", "fast"], 3, 6]);
-    expect([...seen.orders]).toEqual(["Renew x-1 1", "Renew x-2 1", "Renew x-0 1"]);
-    expect([[...seen.reasons], [...seen.budgets]]).toEqual([["AllMembersHealthy"], [true]]);
+    await waitUntilHealthy();
+    expect([classes(), renewedCount(), simulation.environment.podsCreated]).toEqual([["fast", "fast", "fast"], 3, 6]);
+    expect([...observed.orders]).toEqual(["Renew x-1 1", "Renew x-2 1", "Renew x-0 1"]);
+    expect([[...observed.reasons], [...observed.budgets]]).toEqual([["AllMembersHealthy"], [true]]);
   });
 
   test("allowing it restarts no pod, even if the quota is older than the volumes' size", async () => {
     await start(simulation, { ...SPEC, tls: { mode: "Required" } });
-    await simulation.lives({ storage: { size: "4Gi" } });
-    await simulation.lives({ storage: { renewal: "Automatic" } });
-    expect([simulation.nature.everPods, quotas(), isWell(simulation)]).toEqual([3, [1024, 1024, 1024], true]);
+    await simulation.settle({ storage: { size: "4Gi" } });
+    await simulation.settle({ storage: { renewal: "Automatic" } });
+    expect([simulation.environment.podsCreated, quotas(), isClusterHealthy(simulation)]).toEqual([
+      3,
+      [1024, 1024, 1024],
+      true,
+    ]);
   });
 
   test("a higher generation renews all volumes, and its revert renews back those that were", async () => {
     await start(simulation);
-    await simulation.lives({ storage: { renewal: "Automatic", generation: 2 } });
-    expect(renewed()).toBe(3);
-    when(
-      () => renewed() === 4,
+    await simulation.settle({ storage: { renewal: "Automatic", generation: 2 } });
+    expect(renewedCount()).toBe(3);
+    runOnceWhen(
+      () => renewedCount() === 4,
       () => setStorage({ generation: 2 }),
     );
-    await simulation.lives({ storage: { generation: 3 } });
-    expect([renewed(), isWell(simulation)]).toEqual([5, true]);
+    await simulation.settle({ storage: { generation: 3 } });
+    expect([renewedCount(), isClusterHealthy(simulation)]).toEqual([5, true]);
   });
 
   test("the annotation renews one volume without the field, also that of a member that cannot run", async () => {
     await start(simulation);
-    await simulation.lives({ storage: { size: "4Gi" } });
-    simulation.nature.crashing.add(claims()[2].metadata.uid);
+    await simulation.settle({ storage: { size: "4Gi" } });
+    simulation.environment.crashing.add(claims()[2].metadata.uid);
     simulation.objects.delete("pods", "x-2");
-    await simulation.lives();
+    await simulation.settle();
     requestRenewal(2);
-    await untilWell();
-    expect([renewed(), sizes()]).toEqual([1, ["4Gi", "4Gi", "4Gi"]]);
+    await waitUntilHealthy();
+    expect([renewedCount(), sizes()]).toEqual([1, ["4Gi", "4Gi", "4Gi"]]);
   });
 
   test("two dead members of five are renewed one after the other", async () => {
     await start(simulation, { ...SPEC, replicas: 5 });
     simulation.disturb = () => {};
     for (const ordinal of [1, 2]) {
-      simulation.nature.crashing.add(claims()[ordinal].metadata.uid);
+      simulation.environment.crashing.add(claims()[ordinal].metadata.uid);
       simulation.objects.delete("pods", `x-${ordinal}`);
     }
-    await simulation.lives();
+    await simulation.settle();
     for (const ordinal of [1, 2]) requestRenewal(ordinal);
-    await untilWell();
-    expect(raft().everMembers).toBe(7);
+    await waitUntilHealthy();
+    expect(raft().membersCreated).toBe(7);
   });
 
   test("a member leaves the client Service five seconds before it leaves the cluster", async () => {
     await start(simulation);
-    let withdrawnAt;
-    when(
+    let withdrawnForMs;
+    runOnceWhen(
       () => raft().voters.length < 3,
       () =>
-        (withdrawnAt =
+        (withdrawnForMs =
           simulation.clock.nowMs -
           Date.parse(simulation.objects.get("pods", "x-1").metadata.annotations["kvorum.io/withdrawn-at"])),
     );
     requestRenewal(1);
-    await untilWell();
-    expect(withdrawnAt).toBeGreaterThanOrEqual(5000);
+    await waitUntilHealthy();
+    expect(withdrawnForMs).toBeGreaterThanOrEqual(5000);
   });
 
   test("volumes that are larger than requested keep their quota, and data that needs them blocks a renewal", async () => {
     await start(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic" } });
     for (const { metadata } of claims())
       simulation.objects.setStatus("claims", metadata.name, { capacity: { storage: "10Gi" } });
-    await simulation.lives({ server: { snapshotCount: 500 } });
+    await simulation.settle({ server: { snapshotCount: 500 } });
     simulation.members.space.store(3000 * MEBIBYTE);
-    simulation.nature.smallestVolume = "10Gi";
+    simulation.environment.smallestVolume = "10Gi";
     // The operator first sees the new claim while it is pending.
     const setStatus = (status) => simulation.objects.setStatus("claims", "data-x-3", status);
-    when(
+    runOnceWhen(
       () => claims().length === 4,
       () => setStatus({ phase: "Pending", capacity: null }),
     );
-    await simulation.lives({ replicas: 4 });
+    await simulation.settle({ replicas: 4 });
     setStatus({ phase: "Bound", capacity: { storage: "10Gi" } });
-    await untilWell();
+    await waitUntilHealthy();
     requestRenewal(1);
-    await simulation.lives();
+    await simulation.settle();
     expect([quotas(), ready().reason]).toEqual([[5120, 5120, 5120, 5120], "RenewalBlocked"]);
   });
 
   test("no member leaves while another one is down", async () => {
     await start(simulation);
-    simulation.nature.crashing.add(claims()[2].metadata.uid);
+    simulation.environment.crashing.add(claims()[2].metadata.uid);
     simulation.objects.delete("pods", "x-2");
     requestRenewal(1);
-    await simulation.lives();
+    await simulation.settle();
     expect([raft().voters.length, ready().message]).toEqual([
       3,
       expect.stringMatching(/^waiting to replace .* x-1: x-2/),
@@ -170,12 +176,12 @@ describe("renewal", () => {
     await start(simulation);
     simulation.members.space.store(600 * MEBIBYTE);
     simulation.members.space.store(400 * MEBIBYTE);
-    when(
+    runOnceWhen(
       () => raft().voters.length < 3,
       () => expect(simulation.members.space.defragmented).toHaveLength(3),
     );
     setStorage(SMALLER);
-    await untilWell();
+    await waitUntilHealthy();
     expect([sizes(), quotas(), simulation.cluster().status.volumeSize]).toEqual([
       ["1Gi", "1Gi", "1Gi"],
       [512, 512, 512],
@@ -187,19 +193,19 @@ describe("renewal", () => {
     await start(simulation);
     simulation.members.space.store(410 * MEBIBYTE);
     const before = structuredClone(simulation.objects.get("statefulSets", "x").spec);
-    await simulation.lives({ storage: SMALLER });
+    await simulation.settle({ storage: SMALLER });
     expect(ready()).toMatchObject({ reason: "RenewalBlocked", message: expect.stringContaining("new quota of 512Mi") });
-    expect([simulation.objects.get("statefulSets", "x").spec, renewed()]).toEqual([before, 0]);
+    expect([simulation.objects.get("statefulSets", "x").spec, renewedCount()]).toEqual([before, 0]);
   });
 
   test("a volume within the limit of autoGrow is not too large, and one beyond it is", async () => {
     await start(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic", autoGrow: { limit: "2Gi" } } });
     simulation.members.space.store(420 * MEBIBYTE);
-    await simulation.after(0.001);
-    expect([sizes(), quotas(), renewed()]).toEqual([["1536Mi", "1536Mi", "1536Mi"], [768, 768, 768], 0]);
+    await simulation.advanceDays(0.001);
+    expect([sizes(), quotas(), renewedCount()]).toEqual([["1536Mi", "1536Mi", "1536Mi"], [768, 768, 768], 0]);
     simulation.members.space.store(100 * MEBIBYTE);
-    await simulation.lives({ storage: { autoGrow: null } });
-    expect([sizes(), quotas(), renewed()]).toEqual([["1Gi", "1Gi", "1Gi"], [512, 512, 512], 3]);
+    await simulation.settle({ storage: { autoGrow: null } });
+    expect([sizes(), quotas(), renewedCount()]).toEqual([["1Gi", "1Gi", "1Gi"], [512, 512, 512], 3]);
     expect(simulation.cluster().status.autoGrowSize).toBe("1Gi");
   });
 
@@ -211,95 +217,100 @@ describe("renewal", () => {
       const isRefused = verb === "patch" && kind === "PersistentVolumeClaim" && isSmall;
       return isRefused ? new KubeError({ kind: "Forbidden" }, refusal, { status: 403 }) : undefined;
     };
-    await simulation.lives({ storage: { renewal: "Automatic", size: "4Gi" } });
-    expect([ready().reason, renewed()]).toEqual(["ObjectRefused", 0]);
+    await simulation.settle({ storage: { renewal: "Automatic", size: "4Gi" } });
+    expect([ready().reason, renewedCount()]).toEqual(["ObjectRefused", 0]);
     refusal = "the storageclass that provisions the pvc must support resize";
-    await untilWell();
-    expect([sizes(), renewed()]).toEqual([["4Gi", "4Gi", "4Gi"], 3]);
+    await waitUntilHealthy();
+    expect([sizes(), renewedCount()]).toEqual([["4Gi", "4Gi", "4Gi"], 3]);
   });
 
   test("a class that an admission webhook rewrites is renewed only once", async () => {
     await start(simulation);
-    simulation.beforeTurn = () => {
+    simulation.beforeReconcile = () => {
       for (const { metadata } of claims())
         simulation.objects.patch("claims", metadata.name, { spec: { storageClassName: "slow" } });
     };
     setStorage(FAST);
-    await untilWell();
-    expect(renewed()).toBe(3);
+    await waitUntilHealthy();
+    expect(renewedCount()).toBe(3);
   });
 
   test("a single member is told to scale up, and the new members get the new class", async () => {
     await start(simulation, { ...SPEC, replicas: 1 });
-    await simulation.lives({ storage: FAST });
+    await simulation.settle({ storage: FAST });
     expect(ready()).toMatchObject({ reason: "RenewalBlocked", message: expect.stringContaining("spec.replicas to 3") });
-    await simulation.lives({ replicas: 3 });
-    expect([classes(), raft().everMembers, isWell(simulation)]).toEqual([["fast", "fast", "fast"], 4, true]);
+    await simulation.settle({ replicas: 3 });
+    expect([classes(), raft().membersCreated, isClusterHealthy(simulation)]).toEqual([
+      ["fast", "fast", "fast"],
+      4,
+      true,
+    ]);
   });
 
   test.each([
     ["the class", { storageClassName: "slow" }],
     ["the whole change", REVERTED],
     ["to no class", { storageClassName: null, renewal: null }],
-  ])("a class that never binds halts it, and reverting %s heals the cluster", async (_what, storage) => {
+  ])("a class that never binds halts it, and reverting %s heals the cluster", async (_label, storage) => {
     await start(simulation);
-    await simulation.lives({ storage: { ...FAST, storageClassName: BAD_CLASS } });
-    await simulation.after(0.01);
+    await simulation.settle({ storage: { ...FAST, storageClassName: BAD_CLASS } });
+    await simulation.advanceDays(0.01);
     expect([raft().voters.length, ready().reason]).toEqual([2, "RenewalBlocked"]);
     expect(ready().message).toMatch(
       /PVC data-x-1 of StorageClass missing is Pending \(ProvisioningFailed: .* not found/,
     );
     setStorage(storage);
-    await untilWell();
-    expect([classes().includes(BAD_CLASS), renewed()]).toEqual([false, 1]);
+    await waitUntilHealthy();
+    expect([classes().includes(BAD_CLASS), renewedCount()]).toEqual([false, 1]);
   });
 
   test("a revert of a smaller size restores the size and the quota", async () => {
     await start(simulation);
-    when(
-      () => quotas().includes(512) && renewed() === 1,
+    runOnceWhen(
+      () => quotas().includes(512) && renewedCount() === 1,
       () => setStorage(REVERTED),
     );
     setStorage(SMALLER);
-    await untilWell();
-    expect([sizes(), quotas(), renewed()]).toEqual([["2Gi", "2Gi", "2Gi"], [1024, 1024, 1024], 1]);
+    await waitUntilHealthy();
+    expect([sizes(), quotas(), renewedCount()]).toEqual([["2Gi", "2Gi", "2Gi"], [1024, 1024, 1024], 1]);
   });
 
   test.each([
     ["is being deleted", () => simulation.objects.find("statefulSets", "x")?.metadata.deletionTimestamp],
     ["is gone", () => !simulation.objects.find("statefulSets", "x")],
-  ])("hibernation and deletion stop the pods while the StatefulSet %s", async (_what, isSo) => {
-    const noPods = () => simulation.untilAtRest("no pod is left", () => simulation.objects.list("pods").length === 0);
+  ])("hibernation and deletion stop the pods while the StatefulSet %s", async (_label, predicate) => {
+    const waitForNoPods = () =>
+      simulation.runUntil("no pod is left", () => simulation.objects.list("pods").length === 0);
     await start(simulation);
-    when(isSo, () => simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } }));
+    runOnceWhen(predicate, () => simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } }));
     setStorage({ renewal: "Automatic" });
-    await noPods();
-    await simulation.lives({ replicas: 3 });
-    when(isSo, () => simulation.objects.delete("clusters", "x"));
+    await waitForNoPods();
+    await simulation.settle({ replicas: 3 });
+    runOnceWhen(predicate, () => simulation.objects.delete("clusters", "x"));
     setStorage({ renewal: null });
-    await noPods();
+    await waitForNoPods();
     expect([claims().length, simulation.objects.list("clusters")]).toEqual([3, []]);
   });
 });
 
-const changed = (storage, meanwhile) => async () => {
+const changeStorage = (storage, meanwhile) => async () => {
   meanwhile?.();
   setStorage(storage);
-  await untilWell();
+  await waitUntilHealthy();
 };
-const scaled = async (replicas) => {
-  await simulation.lives({ replicas });
-  await untilWell();
+const scaleTo = async (replicas) => {
+  await simulation.settle({ replicas });
+  await waitUntilHealthy();
 };
 
 /** `npm run verify` runs these, because they take minutes. */
-const KILLED = [
-  { name: "another class", run: changed(FAST) },
-  { name: "a smaller size", run: changed(SMALLER) },
+const KILL_SCENARIOS = [
+  { name: "another class", run: changeStorage(FAST) },
+  { name: "a smaller size", run: changeStorage(SMALLER) },
   {
     name: "a revert after the first removal",
-    run: changed(FAST, () =>
-      when(
+    run: changeStorage(FAST, () =>
+      runOnceWhen(
         () => raft().voters.length < 3,
         () => setStorage(REVERTED),
       ),
@@ -307,9 +318,9 @@ const KILLED = [
   },
   {
     name: "a revert after the first new member",
-    run: changed(FAST, () =>
-      when(
-        () => renewed() === 1,
+    run: changeStorage(FAST, () =>
+      runOnceWhen(
+        () => renewedCount() === 1,
         () => setStorage({ storageClassName: "slow" }),
       ),
     ),
@@ -318,18 +329,18 @@ const KILLED = [
     name: "a class that never binds, and its revert",
     run: async () => {
       setStorage({ ...FAST, storageClassName: BAD_CLASS });
-      await simulation.untilAtRest("a claim is pending", () => classes().includes(BAD_CLASS));
-      await changed(REVERTED)();
+      await simulation.runUntil("a claim is pending", () => classes().includes(BAD_CLASS));
+      await changeStorage(REVERTED)();
     },
   },
-  { name: "an autoscaler's 3, 5 and 3", run: () => scaled(5).then(() => scaled(3)) },
+  { name: "an autoscaler's 3, 5 and 3", run: () => scaleTo(5).then(() => scaleTo(3)) },
 ];
 
-for (const { name, run } of process.env["KVORUM_RENEWAL"] === "all" ? KILLED : []) {
+for (const { name, run } of process.env["KVORUM_RENEWAL"] === "all" ? KILL_SCENARIOS : []) {
   test(`${name}: wherever the operator is killed, the next one comes to the same end`, async () => {
-    const situation = { name, prepare: (started) => start(started), run };
-    const whole = await course(situation);
-    expect(await killedAtEach(situation, whole)).toEqual([]);
-    process.stdout.write(`${name}: killed at ${whole.moments.length} moments\n`);
+    const scenario = { name, prepare: (newSimulation) => start(newSimulation), run };
+    const baseline = await runScenario(scenario);
+    expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
+    process.stdout.write(`${name}: killed at ${baseline.killPoints.length} moments\n`);
   });
 }

@@ -5,7 +5,7 @@ import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
 import { etcdBackup } from "../../../support/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster, isWell, SITUATIONS } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy, SCENARIOS } from "./situations.ts";
 
 let simulation: Simulation;
 
@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const untilWell = () => simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
 
 const restartedAt = (time: string) => ({
   spec: { template: { metadata: { annotations: { [ANNOTATIONS.restartedAt]: time } } } },
@@ -22,28 +22,28 @@ const restartedAt = (time: string) => ({
 
 describe("kubectl rollout restart", () => {
   test("restarts each member once, the leader last", async () => {
-    await healthyCluster(simulation);
+    await createHealthyCluster(simulation);
     simulation.objects.patch("statefulSets", "x", restartedAt("2026-11-01T11:00:00Z"));
-    await untilWell();
-    const restarts = simulation.story.filter((line) => line.startsWith("deleted Pod"));
+    await waitUntilHealthy();
+    const restarts = simulation.trace.filter((line) => line.startsWith("deleted Pod"));
     expect(restarts).toEqual(["deleted Pod x-1", "deleted Pod x-2", "deleted Pod x-0"]);
     expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({ updateStrategy: { type: "OnDelete" } });
   });
 
   test("from before the upgrade restarts nothing, and a later one does", async () => {
-    await healthyCluster(simulation);
+    await createHealthyCluster(simulation);
     const metadata = { annotations: { [ANNOTATIONS.restartBaseline]: null } };
     simulation.objects.patch("statefulSets", "x", { metadata, ...restartedAt("2026-10-01T00:00:00Z") });
     await simulation.upgrade(simulation.platform.image);
-    await untilWell();
-    expect(simulation.nature.everPods).toBe(3);
+    await waitUntilHealthy();
+    expect(simulation.environment.podsCreated).toBe(3);
     simulation.objects.patch("statefulSets", "x", restartedAt("2026-11-01T11:00:00Z"));
-    await untilWell();
-    expect(simulation.nature.everPods).toBe(6);
+    await waitUntilHealthy();
+    expect(simulation.environment.podsCreated).toBe(6);
   });
 });
 
-function selected(): readonly string[] {
+function selectedPods(): readonly string[] {
   const { selector } = simulation.objects.get("services", "x-client")["spec"] as { selector: Record<string, string> };
   return simulation.objects
     .list("pods")
@@ -55,31 +55,31 @@ describe("the client Service", () => {
   test.each([false, true])(
     "drops a member seconds before it is removed (pods from before the label: %s)",
     async (isOld) => {
-      await healthyCluster(simulation);
+      await createHealthyCluster(simulation);
       const [raft] = simulation.members.rafts.values();
-      for (const name of isOld ? selected() : [])
+      for (const name of isOld ? selectedPods() : [])
         simulation.objects.patch("pods", name, { metadata: { labels: { [LABELS.serving]: null } } });
-      await untilWell();
-      const seen: string[] = [];
-      simulation.disturb = () => seen.push(`${String(raft?.voters.length)} voters, ${selected().join()}`);
-      await simulation.lives({ replicas: 2 });
-      await untilWell();
-      expect([...new Set(seen)]).toEqual(["3 voters, x-0,x-1,x-2", "3 voters, x-0,x-1", "2 voters, x-0,x-1"]);
-      expect(seen.filter((state) => state === "3 voters, x-0,x-1").length).toBeGreaterThanOrEqual(3);
+      await waitUntilHealthy();
+      const states: string[] = [];
+      simulation.disturb = () => states.push(`${String(raft?.voters.length)} voters, ${selectedPods().join()}`);
+      await simulation.settle({ replicas: 2 });
+      await waitUntilHealthy();
+      expect([...new Set(states)]).toEqual(["3 voters, x-0,x-1,x-2", "3 voters, x-0,x-1", "2 voters, x-0,x-1"]);
+      expect(states.filter((state) => state === "3 voters, x-0,x-1").length).toBeGreaterThanOrEqual(3);
     },
   );
 
   test("takes a member back if the scale-down is reverted in time", async () => {
-    await healthyCluster(simulation);
+    await createHealthyCluster(simulation);
     simulation.disturb = () => {
-      if (selected().length === 2) simulation.objects.patch("clusters", "x", { spec: { replicas: 3 } });
+      if (selectedPods().length === 2) simulation.objects.patch("clusters", "x", { spec: { replicas: 3 } });
     };
-    await simulation.lives({ replicas: 2 });
-    expect([selected(), simulation.nature.everPods]).toEqual([["x-0", "x-1", "x-2"], 3]);
+    await simulation.settle({ replicas: 2 });
+    expect([selectedPods(), simulation.environment.podsCreated]).toEqual([["x-0", "x-1", "x-2"], 3]);
   });
 });
 
-test.each(SITUATIONS.filter(({ name }) => /in place|rebuilt|schedule|user/.test(name)))(
+test.each(SCENARIOS.filter(({ name }) => /in place|rebuilt|schedule|user/.test(name)))(
   "$name: each change of a condition has an event",
   async ({ prepare, run }) => {
     const events = collectEvents(simulation);
@@ -97,12 +97,12 @@ test.each(SITUATIONS.filter(({ name }) => /in place|rebuilt|schedule|user/.test(
 );
 
 test("a backup whose Job is refused gets a warning", async () => {
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
   const events = collectEvents(simulation);
   const quota = new KubeError({ kind: "Forbidden" }, "exceeded quota", { status: 403 });
   simulation.kube.refuse = ({ kind }) => (kind === "Job" ? quota : undefined);
   simulation.objects.create("backups", etcdBackup());
-  await simulation.lives();
+  await simulation.settle();
   expect(events.filter((event) => event.startsWith("ActionNeeded"))).toEqual([
     expect.stringContaining("exceeded quota"),
   ]);

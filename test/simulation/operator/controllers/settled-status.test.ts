@@ -2,19 +2,19 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { isTrue } from "../../../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 import { RESOURCES } from "./stored-objects.ts";
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, tls: { mode: "Required" } });
+  await createHealthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, tls: { mode: "Required" } });
 });
 afterEach(() => simulation.stop());
 
 /** Each value that `Ready` takes from now on, as far as it is about the newest spec. */
-function followReady(): readonly boolean[] {
+function recordReadyValues(): readonly boolean[] {
   const values: boolean[] = [];
   simulation.kube.store.onChange(({ resource, object }) => {
     if (resource !== RESOURCES.clusters) return;
@@ -34,42 +34,42 @@ describe.each([0.25, 1, 20])("with %d happenings between two turns of the operat
     ["no TLS", { tls: { mode: "Disabled" } }],
     ["authentication", { auth: { enabled: true } }],
   ])("a cluster that says Ready after it was asked for %s stays so", async (_, spec) => {
-    simulation.pace = pace;
-    const values = followReady();
-    await simulation.lives(spec);
+    simulation.eventsPerReconcile = pace;
+    const values = recordReadyValues();
+    await simulation.settle(spec);
     expect(values).toEqual([false, true]);
   });
 });
 
 test("the log calls a deletion a deletion", async () => {
-  await simulation.lives({ replicas: 2 });
+  await simulation.settle({ replicas: 2 });
   expect(simulation.log.join("\n")).toContain("deleting Secret x-kvorum-member-2");
 });
 
 test("a new operator does not call a cluster ready whose objects it has yet to change", async () => {
   await simulation.upgrade(simulation.platform.image);
-  const values = followReady();
-  await simulation.lives({ server: { snapshotCount: 20_000 } });
+  const values = recordReadyValues();
+  await simulation.settle({ server: { snapshotCount: 20_000 } });
   expect(values).toEqual([false, true]);
 });
 
 test.each([
   [250, [true]],
   [400, [true, false, true]],
-])("a renewal takes Ready back only if the certificates have expired: after %i days", async (days, wanted) => {
-  const before = simulation.dataOf("x-connection")["tls.crt"];
-  const values = followReady();
-  await simulation.after(days);
-  expect(simulation.dataOf("x-connection")["tls.crt"]).not.toBe(before);
-  expect(values).toEqual(wanted);
+])("a renewal takes Ready back only if the certificates have expired: after %i days", async (days, expected) => {
+  const before = simulation.readSecret("x-connection")["tls.crt"];
+  const values = recordReadyValues();
+  await simulation.advanceDays(days);
+  expect(simulation.readSecret("x-connection")["tls.crt"]).not.toBe(before);
+  expect(values).toEqual(expected);
 });
 
 test("a member that loses its claim as the cluster falls asleep keeps its Secret, and Ready stays", async () => {
-  const before = simulation.dataOf("x-kvorum-member-2");
-  simulation.pace = 20;
+  const before = simulation.readSecret("x-kvorum-member-2");
+  simulation.eventsPerReconcile = 20;
   simulation.objects.delete("claims", "data-x-2");
-  const values = followReady();
-  await simulation.lives({ replicas: 0 });
+  const values = recordReadyValues();
+  await simulation.settle({ replicas: 0 });
   expect(values).toEqual([false, true]);
-  expect(simulation.dataOf("x-kvorum-member-2")).toEqual(before);
+  expect(simulation.readSecret("x-kvorum-member-2")).toEqual(before);
 });

@@ -17,7 +17,7 @@ interface JobSpec {
 }
 
 /** What a Job says at its end. */
-interface Said {
+interface TerminationMessage {
   readonly ok: boolean;
   readonly command?: string;
   readonly key?: string;
@@ -25,7 +25,7 @@ interface Said {
 }
 
 /** What a command is given as that flag. */
-export function flagOf(command: readonly string[] | undefined, name: string): string {
+export function flagValue(command: readonly string[] | undefined, name: string): string {
   return command?.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? "";
 }
 
@@ -34,7 +34,7 @@ export class SimulatedJobs {
   /** Keys of the snapshots that are stored. */
   readonly stored = new Set<string>();
   /** How many snapshots were ever stored: a backup that is taken twice shows here. */
-  everStored = 0;
+  snapshotsUploaded = 0;
   /** Whether what is stored is damaged on the way into a volume. */
   isFetchDamaged = false;
   /** What a Job that reads a volume fails with. */
@@ -54,18 +54,18 @@ export class SimulatedJobs {
   step(): string | undefined {
     for (const job of this.#objects.list("jobs")) {
       const status = (job["status"] ?? {}) as { readonly conditions?: readonly Condition[] };
-      const pod = this.#podOf(job);
+      const pod = this.#findPod(job);
       const hasFailed = (pod?.["status"] as { readonly phase?: string } | undefined)?.phase === "Failed";
       if (isTrue(status.conditions, "Complete") || hasFailed) continue;
-      return this.#goOn(job);
+      return this.#advance(job);
     }
     return undefined;
   }
 
-  #goOn(job: StoredObject): string {
+  #advance(job: StoredObject): string {
     const { name, uid } = job.metadata;
     const { template } = job["spec"] as JobSpec;
-    const pod = this.#podOf(job);
+    const pod = this.#findPod(job);
     if (!pod) {
       const owner = { apiVersion: "batch/v1", kind: "Job", name, uid, controller: true };
       const metadata = { name: `${name}-abcde`, labels: template.metadata.labels, ownerReferences: [owner] };
@@ -76,7 +76,7 @@ export class SimulatedJobs {
     const { phase } = (pod["status"] ?? {}) as { readonly phase?: string };
     if (phase !== "Succeeded") {
       const [container] = template.spec.containers;
-      const result = container.name === "restore" ? this.#restore(template.spec) : this.#work(container);
+      const result = container.name === "restore" ? this.#restore(template.spec) : this.#runBackupCommand(container);
       const message = JSON.stringify(result);
       const exitCode = result.ok ? 0 : 1;
       const state = { terminated: { exitCode, reason: result.ok ? "Completed" : "Error", message } };
@@ -92,12 +92,12 @@ export class SimulatedJobs {
     return `${name} is complete`;
   }
 
-  #podOf({ metadata: { uid } }: StoredObject): StoredObject | undefined {
+  #findPod({ metadata: { uid } }: StoredObject): StoredObject | undefined {
     return this.#objects.list("pods").find(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
   }
 
   /** Fills the volume that it has mounted, unless a member's data are there, or makes other data beside them. */
-  #restore({ volumes, containers }: JobSpec["template"]["spec"]): Said {
+  #restore({ volumes, containers }: JobSpec["template"]["spec"]): TerminationMessage {
     if (containers[0].command.includes("rehearse")) {
       if (this.rehearsalFailure !== undefined)
         return { ok: false, error: { code: this.rehearsalFailure, message: "the cause", retryable: false } };
@@ -113,7 +113,7 @@ export class SimulatedJobs {
     if (!disk) throw new Error(`${claim.metadata.name} has no volume`);
     const { command } = containers[0];
     if (command.includes("--replace")) {
-      disk.preparedFor = flagOf(command, "cluster-uid");
+      disk.preparedFor = flagValue(command, "cluster-uid");
       return { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 };
     }
     if (disk.memberId !== undefined) return { ok: true, command: "restore-fetch", outcome: "Owned" };
@@ -121,13 +121,13 @@ export class SimulatedJobs {
     return { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 };
   }
 
-  #work({ name, command }: JobSpec["template"]["spec"]["containers"][0]): Said {
-    const flag = (wanted: string): string => flagOf(command, wanted);
+  #runBackupCommand({ name, command }: JobSpec["template"]["spec"]["containers"][0]): TerminationMessage {
+    const flag = (flagName: string): string => flagValue(command, flagName);
     const key = flag("key");
     if (name === "check") return { ok: true, command: "backup-verify", key };
     if (name === "find") {
-      const place = `${flag("namespace")}/${flag("cluster")}/`;
-      const found = [...this.stored].findLast((each) => each.startsWith(place)) ?? "";
+      const prefix = `${flag("namespace")}/${flag("cluster")}/`;
+      const found = [...this.stored].findLast((storedKey) => storedKey.startsWith(prefix)) ?? "";
       return { ok: true, command: "backup-find", key: found, sha256: "ab".repeat(32), revision: 900, others: [] };
     }
     if (name === "delete") {
@@ -137,13 +137,13 @@ export class SimulatedJobs {
     if (flag("data-dir") !== "" && this.volumeFailure !== undefined)
       return { ok: false, error: { code: this.volumeFailure, message: "block 7 is bad", retryable: false } };
     this.stored.add(key);
-    this.everStored++;
-    return { ...this.#uploaded(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "") };
+    this.snapshotsUploaded++;
+    return { ...this.#uploadResult(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "") };
   }
 
-  #uploaded(key: string, backupName: string, clusterUID: string, endpoint: string): JobResult {
+  #uploadResult(key: string, backupName: string, clusterUID: string, endpoint: string): JobResult {
     const [, clusterName = ""] = key.split("/");
-    const at = new Date(this.#nowMs()).toISOString();
+    const timeText = new Date(this.#nowMs()).toISOString();
     return uploadResult({
       key,
       clusterName,
@@ -156,9 +156,9 @@ export class SimulatedJobs {
       memberID: "1",
       endpoint,
       hashKV: 42,
-      startedAt: at,
-      completedAt: at,
-      verifiedAt: at,
+      startedAt: timeText,
+      completedAt: timeText,
+      verifiedAt: timeText,
     });
   }
 }

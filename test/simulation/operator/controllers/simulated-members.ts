@@ -5,9 +5,9 @@ import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
 import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
 import { peerUrl } from "../../../../operator/types/names.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { Breach, SimulatedRaft } from "./simulated-raft.ts";
+import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
-import { authAnswers } from "../../../support/auth-answers.ts";
+import { authHandlers } from "../../../support/auth-answers.ts";
 
 /** What is on a volume. */
 export interface Disk {
@@ -19,7 +19,7 @@ export interface Disk {
   /** Whether a restore has put data there. */
   isRestored?: boolean;
   /** The life that all this belongs to. */
-  life?: string;
+  incarnation?: string;
   /** The life for which a restore in place has made data beside that. */
   preparedFor?: string | undefined;
 }
@@ -75,8 +75,8 @@ export class SimulatedMembers {
   /** One thing that members do of their own accord. */
   step(): string | undefined {
     for (const raft of new Set(this.rafts.values())) {
-      const happened = raft.step();
-      if (happened !== undefined) return happened;
+      const event = raft.step();
+      if (event !== undefined) return event;
     }
     for (const process of this.processes.values()) if (this.#usePermit(process)) return `${process.podName} starts`;
     return this.space.step();
@@ -91,7 +91,7 @@ export class SimulatedMembers {
   }
 
   /** What asking a pod's peer port gives. */
-  readonly askPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerResponse> => {
+  readonly requestPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerResponse> => {
     const { hostname, pathname } = new URL(url);
     if (pathname === "/state" && this.archiverState) return json(200, this.archiverState);
     const process = this.processes.get(hostname);
@@ -101,7 +101,7 @@ export class SimulatedMembers {
       case "/kvorum/v1/identity":
         return json(200, this.#identity(process));
       case "/kvorum/v1/permit":
-        return this.#takePermit(process, JSON.parse(body ?? "") as SignedPermit);
+        return this.#acceptPermit(process, JSON.parse(body ?? "") as SignedPermit);
       case "/version":
         return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0" });
       default:
@@ -114,7 +114,7 @@ export class SimulatedMembers {
     const base = { podName: name, podUid, clusterUid };
     const { memberId, permit } = disk;
     if (isPrepared(process)) return { ...base, phase: "Waiting", volume: "Empty" };
-    if (disk.life !== undefined && disk.life !== clusterUid)
+    if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)
       return { ...base, phase: "Waiting", volume: "Foreign", ...this.#formerOwner(disk) };
     if (memberId !== undefined) {
       const raft = this.rafts.get(clusterUid);
@@ -135,55 +135,60 @@ export class SimulatedMembers {
   }
 
   /** What tells a cluster that is to go on with the volume whose it is. */
-  #formerOwner({ life, memberId }: Disk): object {
-    const raft = this.rafts.get(life ?? "");
-    return raft && memberId !== undefined ? { memberId, etcdClusterId: raft.clusterId, formerClusterUid: life } : {};
+  #formerOwner({ incarnation, memberId }: Disk): object {
+    const raft = this.rafts.get(incarnation ?? "");
+    return raft && memberId !== undefined
+      ? { memberId, etcdClusterId: raft.clusterId, formerClusterUid: incarnation }
+      : {};
   }
 
   /** The volume is another EtcdCluster's from now on, and so are the members that know each other. */
   #adopt({ clusterUid, disk }: PodProcess, { formerClusterUid: former = "", memberId }: Permit): PeerResponse {
-    if (disk.life !== former || disk.memberId !== memberId) return json(409, { error: "another member was left here" });
+    if (disk.incarnation !== former || disk.memberId !== memberId)
+      return json(409, { error: "another member was left here" });
     const raft = this.rafts.get(former);
     if (raft) this.rafts.set(clusterUid, raft);
-    disk.life = clusterUid;
-    const isLeft = [...this.disks.values()].some(({ life }) => life === former);
-    if (!isLeft) this.rafts.delete(former);
+    disk.incarnation = clusterUid;
+    const hasRemainingDisks = [...this.disks.values()].some(({ incarnation }) => incarnation === former);
+    if (!hasRemainingDisks) this.rafts.delete(former);
     return json(200, {});
   }
 
-  #takePermit(process: PodProcess, { payload }: SignedPermit): PeerResponse {
+  #acceptPermit(process: PodProcess, { payload }: SignedPermit): PeerResponse {
     const { podUid, clusterUid, disk } = process;
     const permit = JSON.parse(Buffer.from(payload, "base64").toString()) as Permit;
     if (permit.podUid !== podUid) return json(409, { error: "the permit is for another pod" });
     if (permit.clusterUid !== clusterUid) return json(409, { error: "the permit is for another life of the cluster" });
     if (isPrepared(process) && permit.mode === "Restore") {
       delete disk.memberId;
-      Object.assign(disk, { permit, life: clusterUid, isRestored: true, preparedFor: undefined });
+      Object.assign(disk, { permit, incarnation: clusterUid, isRestored: true, preparedFor: undefined });
       return json(200, {});
     }
     if (permit.mode === "Adopt") return this.#adopt(process, permit);
-    if (disk.life !== undefined && disk.life !== clusterUid) return json(409, { error: "the volume has another life" });
+    if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)
+      return json(409, { error: "the volume has another life" });
     if (disk.memberId !== undefined) return json(409, { error: "the volume holds a member's data" });
     if (disk.permit?.podUid === podUid) return json(409, { error: "a permit was taken already" });
     if ((permit.mode === "Restore") !== (disk.isRestored === true))
       return json(409, { error: `the permit is to ${permit.mode}, the volume says otherwise` });
-    Object.assign(disk, { permit, life: clusterUid });
+    Object.assign(disk, { permit, incarnation: clusterUid });
     return json(200, {});
   }
 
   /** Founds the cluster, or joins it; a permit for a member that was removed leads nowhere. */
   #usePermit({ podUid, podName: name, cluster, clusterUid, disk }: PodProcess): boolean {
     const { permit, memberId } = disk;
-    if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.life !== clusterUid) return false;
+    if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
     const raft = this.rafts.get(clusterUid);
     if (permit.mode !== "Join") {
-      if (raft) throw new Breach(`${name} founds ${cluster} a second time`);
-      disk.memberId = this.#found(clusterUid, peerUrl({ name: cluster, namespace: NAMESPACE }, 0));
+      if (raft) throw new InvariantViolation(`${name} founds ${cluster} a second time`);
+      disk.memberId = this.#bootstrap(clusterUid, peerUrl({ name: cluster, namespace: NAMESPACE }, 0));
       return true;
     }
     const member = permit.memberId === undefined ? undefined : raft?.find(permit.memberId);
     if (!member) return false;
-    if (!member.isLearner || member.hasRun) throw new Breach(`${name} gets the id of a member that has run`);
+    if (!member.isLearner || member.hasRun)
+      throw new InvariantViolation(`${name} gets the id of a member that has run`);
     member.hasRun = true;
     disk.memberId = member.id;
     return true;
@@ -191,93 +196,101 @@ export class SimulatedMembers {
 
   /** Runs an etcd of that many members, which the EtcdCluster with that UID may join. */
   startSource(clusterUid: string, size: number, scheme = "http"): SimulatedRaft {
-    const hosts = Array.from({ length: size }, (_, at) => `etcd-${at}.etcd.${NAMESPACE}.svc`);
+    const hosts = Array.from({ length: size }, (_, index) => `etcd-${index}.etcd.${NAMESPACE}.svc`);
     const [first, ...others] = hosts.map((host) => `${scheme}://${host}.cluster.local:2380`);
-    this.#found(clusterUid, first);
+    this.#bootstrap(clusterUid, first);
     const raft = this.rafts.get(clusterUid);
     for (const url of others)
       raft.members.push({ ...raft.members[0], id: hexId(BigInt(raft.members.length)), peerUrl: url });
-    for (const [at, host] of hosts.entries()) this.source.set(host, { id: raft.members[at].id, raft, isUp: true });
+    for (const [index, host] of hosts.entries())
+      this.source.set(host, { id: raft.members[index].id, raft, isUp: true });
     return raft;
   }
 
-  #found(clusterUid: string, url: string): HexId {
+  #bootstrap(clusterUid: string, url: string): HexId {
     const isAlive = (id: HexId): boolean =>
       [...this.source.values()].some((member) => member.id === id && member.isUp) ||
       [...this.processes.values()].some(
-        (process) => process.clusterUid === process.disk.life && process.disk.memberId === id,
+        (process) => process.clusterUid === process.disk.incarnation && process.disk.memberId === id,
       );
     const raft = new SimulatedRaft(this.rafts.size + 1, isAlive, this.#nowMs);
     this.rafts.set(clusterUid, raft);
-    return raft.found(url);
+    return raft.bootstrap(url);
   }
 
   /** Asks the first endpoint whose member runs. */
   #client(endpoints: readonly string[], hasCertificate = false): object {
     // It is root's, and shown only to those who take TLS.
     const isRoot = hasCertificate && endpoints.every((endpoint) => endpoint.startsWith("https:"));
-    const asked = <Request, Answer>(name: string, answer: (member: AskedMember, request: Request) => Answer) => {
-      return async (request: Request): Promise<Answer> => {
+    const rpcMethod = <Request, Result>(name: string, handle: (member: TargetMember, request: Request) => Result) => {
+      return async (request: Request): Promise<Result> => {
         this.calls.push(name);
         const member = endpoints.flatMap((endpoint) => this.#memberAt(endpoint) ?? [])[0];
         if (!member) throw new RpcError(Code.UNAVAILABLE, `no connection to ${endpoints.join(", ")}`);
         // A read is agreed on first, as etcd does it.
-        if (isRoot || !member.raft.isAuthEnabled) return answer(member, request);
-        if (name === "range") served(member.raft, () => {});
+        if (isRoot || !member.raft.isAuthEnabled) return handle(member, request);
+        if (name === "range") requireLeader(member.raft, () => {});
         throw new RpcError(Code.INVALID_ARGUMENT, "etcdserver: user name is empty");
       };
     };
     return {
-      kv: { range: asked("range", ({ raft }) => served(raft, () => ({}))) },
+      kv: { range: rpcMethod("range", ({ raft }) => requireLeader(raft, () => ({}))) },
       maintenance: {
-        status: asked("status", (member) => ({
-          ...statusOf(member),
+        status: rpcMethod("status", (member) => ({
+          ...statusResponse(member),
           ...this.space.status(member.id, member.quotaBytes),
         })),
-        defragment: asked("defragment", ({ id }) => this.space.defragment(id)),
-        alarm: asked("alarm", ({ raft }, request: never) => served(raft, () => this.space.alarm(request))),
-        moveLeader: asked("moveLeader", ({ raft, id }, { targetID }: { readonly targetID: bigint }) => {
+        defragment: rpcMethod("defragment", ({ id }) => this.space.defragment(id)),
+        alarm: rpcMethod("alarm", ({ raft }, request: never) => requireLeader(raft, () => this.space.alarm(request))),
+        moveLeader: rpcMethod("moveLeader", ({ raft, id }, { targetID }: { readonly targetID: bigint }) => {
           if (raft.leader !== id) throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: not leader");
           raft.moveLeader(hexId(targetID));
           return {};
         }),
       },
       cluster: {
-        memberList: asked("memberList", ({ raft }) => served(raft, () => ({ members: raft.members.map(messageOf) }))),
-        memberAdd: asked("memberAdd", ({ raft }, { peerURLs: [url = ""] }: { readonly peerURLs: readonly string[] }) =>
-          served(raft, () => ({ member: messageOf(raft.addLearner(url)) })),
+        memberList: rpcMethod("memberList", ({ raft }) =>
+          requireLeader(raft, () => ({ members: raft.members.map(memberMessage) })),
         ),
-        memberPromote: asked("memberPromote", ({ raft }, { ID }: { readonly ID: bigint }) =>
-          served(raft, () => raft.promote(hexId(ID))),
+        memberAdd: rpcMethod(
+          "memberAdd",
+          ({ raft }, { peerURLs: [url = ""] }: { readonly peerURLs: readonly string[] }) =>
+            requireLeader(raft, () => ({ member: memberMessage(raft.addLearner(url)) })),
         ),
-        memberRemove: asked("memberRemove", ({ raft }, { ID }: { readonly ID: bigint }) =>
-          served(raft, () => raft.remove(hexId(ID))),
+        memberPromote: rpcMethod("memberPromote", ({ raft }, { ID }: { readonly ID: bigint }) =>
+          requireLeader(raft, () => raft.promote(hexId(ID))),
+        ),
+        memberRemove: rpcMethod("memberRemove", ({ raft }, { ID }: { readonly ID: bigint }) =>
+          requireLeader(raft, () => raft.remove(hexId(ID))),
         ),
       },
       auth: new Proxy(
         {},
         {
-          get: (_target, name: keyof ReturnType<typeof authAnswers>) =>
-            asked(name, ({ raft }, request: never) => served(raft, () => authAnswers(raft.users)[name]?.(request))),
+          get: (_target, name: keyof ReturnType<typeof authHandlers>) =>
+            rpcMethod(name, ({ raft }, request: never) =>
+              requireLeader(raft, () => authHandlers(raft.users)[name]?.(request)),
+            ),
         },
       ),
       membership: {
-        replace: asked(
+        replace: rpcMethod(
           "replace",
           ({ raft }, request: { readonly memberId: bigint; readonly peerUrls: readonly string[] }) =>
-            served(raft, () => {
+            requireLeader(raft, () => {
               const { phase, successor } = raft.replace(hexId(request.memberId), request.peerUrls[0] ?? "");
-              return { phase, successor: messageOf(successor) };
+              return { phase, successor: memberMessage(successor) };
             }),
         ),
       },
     };
   }
 
-  #memberAt(endpoint: string): AskedMember | undefined {
+  #memberAt(endpoint: string): TargetMember | undefined {
     const { hostname } = new URL(endpoint);
-    const [, other] = [...this.source].find(([host, { isUp }]) => isUp && `.${host}`.endsWith(`.${hostname}`)) ?? [];
-    if (other) return { ...other, release: "v3.6", quotaBytes: 2 ** 31 };
+    const [, sourceMember] =
+      [...this.source].find(([host, { isUp }]) => isUp && `.${host}`.endsWith(`.${hostname}`)) ?? [];
+    if (sourceMember) return { ...sourceMember, release: "v3.6", quotaBytes: 2 ** 31 };
     const process = this.processes.get(hostname);
     const raft = process && this.rafts.get(process.clusterUid);
     const id = process?.disk.memberId;
@@ -289,22 +302,22 @@ export class SimulatedMembers {
 
 /** Whether a restore in place has made data for the life that the pod is for, and they have yet to take their place. */
 function isPrepared({ clusterUid, disk }: PodProcess): boolean {
-  return disk.preparedFor === clusterUid && disk.life !== clusterUid;
+  return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;
 }
 
-interface AskedMember {
+interface TargetMember {
   readonly raft: SimulatedRaft;
   readonly id: HexId;
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
 }
 
-function served<T>(raft: SimulatedRaft, answer: () => T): T {
+function requireLeader<T>(raft: SimulatedRaft, handle: () => T): T {
   if (!raft.isServing) throw new RpcError(Code.UNAVAILABLE, "etcdserver: no leader");
-  return answer();
+  return handle();
 }
 
-function statusOf({ raft, id, release }: AskedMember): object {
+function statusResponse({ raft, id, release }: TargetMember): object {
   return {
     header: { memberId: parseHexId(id), clusterId: parseHexId(raft.clusterId) },
     leader: raft.isServing ? (parseHexId(raft.leader ?? "") ?? 0n) : 0n,
@@ -315,7 +328,7 @@ function statusOf({ raft, id, release }: AskedMember): object {
   };
 }
 
-function messageOf({ id, peerUrl: url, isLearner, hasRun }: SimulatedRaft["members"][number]): object {
+function memberMessage({ id, peerUrl: url, isLearner, hasRun }: SimulatedRaft["members"][number]): object {
   const host = new URL(url).hostname.split(".")[0] ?? "";
   return {
     ID: parseHexId(id),

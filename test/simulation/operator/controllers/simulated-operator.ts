@@ -25,7 +25,7 @@ import type { SimulatedMembers } from "./simulated-members.ts";
 const SIGNER = new PermitSigner(generatePermitKey());
 
 /** What an operator process is started in. */
-export interface Surroundings {
+export interface OperatorEnvironment {
   readonly kube: MemoryKube;
   readonly members: SimulatedMembers;
   readonly clock: ManualClock;
@@ -37,7 +37,7 @@ export interface Surroundings {
 
 /** One process of the operator with its real controllers: all that it knows goes with it. */
 export class SimulatedOperator {
-  readonly #world: ControllerDependencies;
+  readonly #dependencies: ControllerDependencies;
   readonly #connection: Connection;
   readonly #kube: MemoryKube;
   readonly #controllers: readonly (readonly [
@@ -45,21 +45,21 @@ export class SimulatedOperator {
     controller: { reconcile(key: string): Promise<unknown> },
   ])[];
 
-  private constructor(kube: MemoryKube, connection: Connection, world: ControllerDependencies) {
+  private constructor(kube: MemoryKube, connection: Connection, dependencies: ControllerDependencies) {
     this.#kube = kube;
     this.#connection = connection;
-    this.#world = world;
+    this.#dependencies = dependencies;
     this.#controllers = [
-      ["clusters", new EtcdClusterController(world)],
-      ["backups", new EtcdBackupController(world)],
-      ["schedules", new EtcdBackupScheduleController(world)],
-      ["restores", new EtcdRestoreController(world)],
-      ["users", new EtcdUserController(world)],
+      ["clusters", new EtcdClusterController(dependencies)],
+      ["backups", new EtcdBackupController(dependencies)],
+      ["schedules", new EtcdBackupScheduleController(dependencies)],
+      ["restores", new EtcdRestoreController(dependencies)],
+      ["users", new EtcdUserController(dependencies)],
     ];
   }
 
   static async start(
-    { kube, members, clock, platform, log }: Surroundings,
+    { kube, members, clock, platform, log }: OperatorEnvironment,
     registry = new Registry(),
   ): Promise<SimulatedOperator> {
     const connection = kube.connect();
@@ -74,13 +74,13 @@ export class SimulatedOperator {
     });
     informers.start();
     await informers.synced();
-    const world: ControllerDependencies = {
+    const dependencies: ControllerDependencies = {
       client,
       informers,
       applier: new Applier(client),
       events: new EventRecorder({ client, clock, instance: "simulated", onDropped: () => {} }),
       members: members.clients,
-      requestPeer: members.askPeer,
+      requestPeer: members.requestPeer,
       podVersions: new PodVersionCache(),
       signer: SIGNER,
       platform,
@@ -89,37 +89,37 @@ export class SimulatedOperator {
       clock,
       isLeader: () => true,
     };
-    world.clusterMetrics.setExternal(() => externalSamples(world));
-    return new SimulatedOperator(kube, connection, world);
+    dependencies.clusterMetrics.setExternal(() => externalSamples(dependencies));
+    return new SimulatedOperator(kube, connection, dependencies);
   }
 
   /** Looks at every object once, one after the other; what went wrong in a way that the next turn may mend. */
-  async turn(): Promise<readonly Error[]> {
+  async reconcileAll(): Promise<readonly Error[]> {
     const errors: Error[] = [];
     for (const [kind, controller] of this.#controllers) {
-      for (const object of this.#world.informers[kind].list()) {
+      for (const object of this.#dependencies.informers[kind].list()) {
         try {
           await controller.reconcile(keyOf(object));
         } catch (error) {
           if (!(error instanceof KubeError) && !(error instanceof StepError)) throw error;
           errors.push(error);
         }
-        await this.#caughtUp();
+        await this.#waitForCaches();
       }
     }
-    await this.#world.events.flush();
+    await this.#dependencies.events.flush();
     return errors;
   }
 
   /** As by kill -9: nothing that it was about to do happens. */
   kill(): void {
-    this.#connection.cut();
-    this.#world.informers.stop();
+    this.#connection.close();
+    this.#dependencies.informers.stop();
   }
 
   /** Waits until the caches show what is stored. */
-  async #caughtUp(): Promise<void> {
+  async #waitForCaches(): Promise<void> {
     do await new Promise((resolve) => setImmediate(resolve));
-    while (!this.#kube.isHeard);
+    while (!this.#kube.areWatchesDrained);
   }
 }

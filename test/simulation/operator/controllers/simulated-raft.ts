@@ -5,7 +5,7 @@ import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { hexId, type HexId } from "../../../../operator/types/hex-id.ts";
 
 /** etcd refuses a change while a member has not been in touch for so long: after each one it has to wait. */
-const IN_TOUCH_MS = 5000;
+const MIN_CONNECTED_MS = 5000;
 
 /** A member of a simulated cluster. */
 export interface RaftMember {
@@ -18,7 +18,7 @@ export interface RaftMember {
 }
 
 /** Why a founding or a change is against the rules that no operator may break. */
-export class Breach extends Error {
+export class InvariantViolation extends Error {
   override readonly name = "Breach";
 }
 
@@ -30,9 +30,9 @@ export class SimulatedRaft {
   term = 1;
   readonly users = new AuthStore(new WriteBuffer());
   /** How many members there ever were: a change that is done twice shows here. */
-  everMembers = 0;
+  membersCreated = 0;
   /** How often a second learner was asked for while one was on its way: one operator alone never does. */
-  secondLearners = 0;
+  secondLearnerRequests = 0;
   readonly #isAlive: (id: HexId) => boolean;
   readonly #nowMs: () => number;
   #joinedMs = -Infinity;
@@ -50,7 +50,7 @@ export class SimulatedRaft {
     return this.users.isEnabled;
   }
 
-  found(peerUrl: string): HexId {
+  bootstrap(peerUrl: string): HexId {
     const member = this.#newMember(peerUrl);
     this.members = [{ ...member, isLearner: false, isCaughtUp: true, hasRun: true }];
     this.leader = member.id;
@@ -80,11 +80,11 @@ export class SimulatedRaft {
       this.leader = undefined;
       return "the leader is gone";
     }
-    const [heir] = this.#aliveVoters();
-    if (this.leader === undefined && this.isQuorate && heir) {
-      this.leader = heir.id;
+    const [candidate] = this.#aliveVoters();
+    if (this.leader === undefined && this.isQuorate && candidate) {
+      this.leader = candidate.id;
       this.term++;
-      return `${heir.id} leads`;
+      return `${candidate.id} leads`;
     }
     const learner = this.members.find(({ id, isLearner, isCaughtUp }) => isLearner && !isCaughtUp && this.#isAlive(id));
     if (!learner || !this.isServing) return undefined;
@@ -95,7 +95,7 @@ export class SimulatedRaft {
   addLearner(peerUrl: string): RaftMember {
     if (this.members.some((member) => member.peerUrl === peerUrl))
       throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: Peer URLs already exists");
-    this.#mayAdd();
+    this.#requireCanAddLearner();
     return this.#add(peerUrl);
   }
 
@@ -104,8 +104,8 @@ export class SimulatedRaft {
     if (!member) throw new RpcError(Code.NOT_FOUND, "etcdserver: member not found");
     if (!member.isLearner)
       throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: can only promote a learner member");
-    this.#mustBeInSync(member);
-    this.#mustBeInTouch();
+    this.#requireInSync(member);
+    this.#requireStableConnections();
     member.isLearner = false;
     this.#joinedMs = this.#nowMs();
   }
@@ -113,8 +113,8 @@ export class SimulatedRaft {
   remove(id: HexId): void {
     const member = this.find(id);
     if (!member) throw new RpcError(Code.NOT_FOUND, "etcdserver: member not found");
-    const left = this.#aliveVoters().filter((voter) => voter.id !== id);
-    if (!member.isLearner && left.length <= (this.voters.length - 1) / 2)
+    const remaining = this.#aliveVoters().filter((voter) => voter.id !== id);
+    if (!member.isLearner && remaining.length <= (this.voters.length - 1) / 2)
       throw new RpcError(Code.UNAVAILABLE, "etcdserver: unhealthy cluster");
     this.members = this.members.filter((other) => other.id !== id);
   }
@@ -131,7 +131,7 @@ export class SimulatedRaft {
     if (!voter || voter.isLearner) throw new RpcError(Code.NOT_FOUND, "etcdserver: member not found");
     const successor = this.members.find((member) => member.isLearner && member.peerUrl === peerUrl);
     if (!successor) {
-      this.#mayAdd();
+      this.#requireCanAddLearner();
       return { phase: ReplaceResponse_Phase.LEARNER, successor: this.#add(peerUrl) };
     }
     if (!successor.isCaughtUp) return { phase: ReplaceResponse_Phase.LEARNER, successor };
@@ -148,25 +148,25 @@ export class SimulatedRaft {
   }
 
   #newMember(peerUrl: string): RaftMember {
-    const id = hexId(this.#firstId + BigInt(++this.everMembers));
+    const id = hexId(this.#firstId + BigInt(++this.membersCreated));
     return { id, peerUrl, isLearner: true, isCaughtUp: false, hasRun: false };
   }
 
-  #mayAdd(): void {
+  #requireCanAddLearner(): void {
     if (this.members.some(({ isLearner }) => isLearner)) {
-      this.secondLearners++;
+      this.secondLearnerRequests++;
       throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: too many learner members in cluster");
     }
-    this.#mustBeInTouch();
+    this.#requireStableConnections();
   }
 
-  #mustBeInTouch(): void {
+  #requireStableConnections(): void {
     if (!this.isServing) throw new RpcError(Code.UNAVAILABLE, "etcdserver: request timed out");
-    if (this.#nowMs() - this.#joinedMs < IN_TOUCH_MS)
+    if (this.#nowMs() - this.#joinedMs < MIN_CONNECTED_MS)
       throw new RpcError(Code.UNAVAILABLE, "etcdserver: unhealthy cluster");
   }
 
-  #mustBeInSync({ isCaughtUp }: RaftMember): void {
+  #requireInSync({ isCaughtUp }: RaftMember): void {
     if (isCaughtUp) return;
     const text = "etcdserver: can only promote a learner member which is in sync with leader";
     throw new RpcError(Code.FAILED_PRECONDITION, text);

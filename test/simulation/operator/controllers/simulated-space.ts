@@ -1,6 +1,6 @@
 import type { HexId } from "../../../../operator/types/hex-id.ts";
 import { AlarmRequest_AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
-import { Breach } from "./simulated-raft.ts";
+import { InvariantViolation } from "./simulated-raft.ts";
 
 /** The happenings that one defragmentation lasts. */
 const DEFRAGMENT_STEPS = 4;
@@ -61,7 +61,7 @@ export class SimulatedSpace {
   }
 
   defragment(id: HexId): object {
-    if (this.#running) throw new Breach(`${id} is to defragment while ${this.#running.id} does`);
+    if (this.#running) throw new InvariantViolation(`${id} is to defragment while ${this.#running.id} does`);
     this.#running = { id, steps: DEFRAGMENT_STEPS };
     this.defragmented.push(id);
     return {};
@@ -77,7 +77,7 @@ export class SimulatedSpace {
     alarm?: AlarmType;
   }): object {
     if (action === AlarmRequest_AlarmAction.DEACTIVATE)
-      this.alarms = this.alarms.filter((each) => each.memberID !== memberID || each.alarm !== alarm);
+      this.alarms = this.alarms.filter((active) => active.memberID !== memberID || active.alarm !== alarm);
     return { alarms: this.alarms };
   }
 }

@@ -8,27 +8,27 @@ import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluste
 import { requireChartRole } from "../../../support/chart-role.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
-import { HonestStatus } from "./honest-status.ts";
-import { watchOverChanges } from "./invariants.ts";
+import { StatusChecker } from "./honest-status.ts";
+import { checkMembershipInvariants } from "./invariants.ts";
 import { MemoryKube } from "./memory-kube.ts";
-import { Nature } from "./nature.ts";
+import { SimulatedEnvironment } from "./nature.ts";
 import { SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedOperator } from "./simulated-operator.ts";
 import { StoredObjects } from "./stored-objects.ts";
 
 const START_MS = Date.parse("2026-11-01T10:20:30Z");
-const TURN_MS = 1000;
+const ROUND_MS = 1000;
 /** More turns than any situation takes. */
-const TURNS_MAX = 600;
+const MAX_ROUNDS = 600;
 /** Nothing moves in so many turns: it is over. A new operator takes one for each object that it finds as it should be. */
-const QUIET_TURNS = 7;
+const QUIET_ROUNDS = 7;
 const EVENTS = "events.k8s.io/v1/events";
 
 /** Thrown at the failpoint at which the operator is killed. */
-class Killed extends Error {}
+class OperatorKilledError extends Error {}
 
 /** A place in a course of events: a failpoint, and what was being done when it was passed. */
-export type Moment = `${FailpointName} ${string}`;
+export type KillPoint = `${FailpointName} ${string}`;
 
 /** A Kubernetes cluster in memory with an operator, whose clock stands between two turns. */
 export class Simulation {
@@ -36,47 +36,47 @@ export class Simulation {
   readonly kube = new MemoryKube();
   readonly objects = new StoredObjects(this.kube.store);
   readonly members = new SimulatedMembers(() => this.clock.nowMs);
-  readonly nature = new Nature(this.objects, this.members, () => this.clock.nowMs);
+  readonly environment = new SimulatedEnvironment(this.objects, this.members, () => this.clock.nowMs);
   /** What happened, in words, for whoever has to find out why it went wrong. */
-  readonly story: string[] = [];
+  readonly trace: string[] = [];
   /** What the operators have logged. */
   readonly log: string[] = [];
   /** The moments that were passed, each at its first time. */
-  readonly moments = new Set<Moment>();
+  readonly killPoints = new Set<KillPoint>();
   platform = PLATFORM;
   /** Every object that there ever was, by its UID. */
-  readonly everObjects = new Map<string, string>();
+  readonly objectNamesByUid = new Map<string, string>();
   /** Happenings between two turns of the operator; half of one: one at every other turn. */
-  pace = 1;
+  eventsPerReconcile = 1;
   /** What somebody else does before every turn: then he, too, takes members away, and the operator need not wait for him. */
   disturb: (() => void) | undefined;
   /** Runs before every turn, and leaves all invariants in force. */
-  beforeTurn: (() => void) | undefined;
+  beforeReconcile: (() => void) | undefined;
   /** The life whose quorum the test itself has taken. */
-  lostLife: string | undefined;
-  readonly #honesty = new HonestStatus();
-  readonly #killAt: Moment | undefined;
+  lostIncarnation: string | undefined;
+  readonly #statusChecker = new StatusChecker();
+  readonly #killAt: KillPoint | undefined;
   /** The metrics of the first operator. */
   readonly metrics = new Registry();
   #operator!: SimulatedOperator;
   #version = 0;
   #isKilled = false;
   /** Happenings that may be. */
-  #due = 0;
+  #eventBudget = 0;
 
-  private constructor(killAt: Moment | undefined) {
+  private constructor(killAt: KillPoint | undefined) {
     this.#killAt = killAt;
     this.clock.nowMs = START_MS;
     this.kube.store.onChange(({ resource, type, object, version }) => {
       if (resource === EVENTS) return;
       this.#version = version;
-      this.everObjects.set(object.metadata.uid, `${object.kind} ${object.metadata.name}`);
-      this.story.push(`${type.toLowerCase()} ${object.kind} ${object.metadata.name}`);
+      this.objectNamesByUid.set(object.metadata.uid, `${object.kind} ${object.metadata.name}`);
+      this.trace.push(`${type.toLowerCase()} ${object.kind} ${object.metadata.name}`);
     });
   }
 
   /** Starts one; `killAt`: the operator is killed there, once, and started anew. */
-  static async start(killAt?: Moment): Promise<Simulation> {
+  static async start(killAt?: KillPoint): Promise<Simulation> {
     const simulation = new Simulation(killAt);
     vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
     simulation.#operator = await SimulatedOperator.start(simulation, simulation.metrics);
@@ -101,15 +101,15 @@ export class Simulation {
   }
 
   /** From now on moments are noted, and the one comes at which the operator is killed. */
-  listen(): void {
+  watchFailpoints(): void {
     setFailpointListener((name) => {
-      const moment: Moment = `${name} ${this.#doing()}`;
-      if (this.moments.has(moment)) return;
-      this.story.push(`-- ${moment}`);
-      this.moments.add(moment);
-      if (moment !== this.#killAt || this.#isKilled) return;
+      const killPoint: KillPoint = `${name} ${this.#currentOperations()}`;
+      if (this.killPoints.has(killPoint)) return;
+      this.trace.push(`-- ${killPoint}`);
+      this.killPoints.add(killPoint);
+      if (killPoint !== this.#killAt || this.#isKilled) return;
       this.#isKilled = true;
-      throw new Killed(moment);
+      throw new OperatorKilledError(killPoint);
     });
   }
 
@@ -118,40 +118,42 @@ export class Simulation {
   }
 
   /** What a Secret holds. */
-  dataOf(name: string): SecretData {
+  readSecret(name: string): SecretData {
     return this.objects.get("secrets", name)["data"] as SecretData;
   }
 
   /** Changes the spec of the cluster x, and lets all happen that follows. */
-  async lives(spec: object = {}): Promise<void> {
+  async settle(spec: object = {}): Promise<void> {
     this.objects.patch("clusters", "x", { spec });
-    await this.untilAtRest("that is all", () => true);
+    await this.runUntil("that is all", () => true);
   }
 
   /** Sets the clock, without running the timers of all those days, and lets all happen that follows. */
-  after(days: number): Promise<void> {
+  advanceDays(days: number): Promise<void> {
     this.clock.nowMs += days * DAY_MS;
     this.passTime(0);
-    return this.lives();
+    return this.settle();
   }
 
   /** Lets nature and operator take turns until something is so, and nothing moves any more. */
-  async untilAtRest(what: string, isSo: () => boolean): Promise<void> {
-    let quiet = 0;
-    for (let turn = 0; turn < TURNS_MAX && quiet < QUIET_TURNS; turn++) {
+  async runUntil(description: string, predicate: () => boolean): Promise<void> {
+    let quietRounds = 0;
+    for (let round = 0; round < MAX_ROUNDS && quietRounds < QUIET_ROUNDS; round++) {
       const before = this.#version;
       this.disturb?.();
-      this.beforeTurn?.();
-      const happened = this.#natureActs();
-      await this.#operatorActs();
-      requireChartRole(this.kube.asked);
-      watchOverChanges(this);
-      this.#honesty.look(this, TURN_MS);
-      this.passTime(TURN_MS);
-      quiet = before === this.#version && !happened && isSo() ? quiet + 1 : 0;
+      this.beforeReconcile?.();
+      const hadEvents = this.#stepEnvironment();
+      await this.#stepOperator();
+      requireChartRole(this.kube.requestedPermissions);
+      checkMembershipInvariants(this);
+      this.#statusChecker.check(this, ROUND_MS);
+      this.passTime(ROUND_MS);
+      quietRounds = before === this.#version && !hadEvents && predicate() ? quietRounds + 1 : 0;
     }
-    if (quiet >= QUIET_TURNS) return;
-    throw new Error(`it never came to be that ${what}; the last that happened:\n${this.story.slice(-60).join("\n")}`);
+    if (quietRounds >= QUIET_ROUNDS) return;
+    throw new Error(
+      `it never came to be that ${description}; the last that happened:\n${this.trace.slice(-60).join("\n")}`,
+    );
   }
 
   passTime(ms: number): void {
@@ -159,33 +161,34 @@ export class Simulation {
     vi.setSystemTime(this.clock.nowMs);
   }
 
-  #natureActs(): boolean {
+  #stepEnvironment(): boolean {
     let hasActed = false;
-    for (this.#due += this.pace; this.#due >= 1; this.#due--) {
-      const happened = this.nature.step();
-      if (happened === undefined) this.#due = 1;
+    for (this.#eventBudget += this.eventsPerReconcile; this.#eventBudget >= 1; this.#eventBudget--) {
+      const event = this.environment.step();
+      if (event === undefined) this.#eventBudget = 1;
       else {
         hasActed = true;
-        this.story.push(`   ${happened}`);
-        watchOverChanges(this);
+        this.trace.push(`   ${event}`);
+        checkMembershipInvariants(this);
       }
     }
     return hasActed;
   }
 
-  async #operatorActs(): Promise<void> {
+  async #stepOperator(): Promise<void> {
     try {
-      for (const { message } of await this.#operator.turn()) this.story.push(`!! ${message}`);
+      for (const { message } of await this.#operator.reconcileAll()) this.trace.push(`!! ${message}`);
     } catch (error) {
-      if (!(error instanceof Killed)) throw new Error(`after:\n${this.story.slice(-60).join("\n")}`, { cause: error });
-      this.story.push(`XX killed: ${error.message}`);
+      if (!(error instanceof OperatorKilledError))
+        throw new Error(`after:\n${this.trace.slice(-60).join("\n")}`, { cause: error });
+      this.trace.push(`XX killed: ${error.message}`);
       this.#operator.kill();
       this.#operator = await SimulatedOperator.start(this);
     }
   }
 
   /** What the clusters are at, as their status has it: the same failpoint in another phase is another moment. */
-  #doing(): string {
+  #currentOperations(): string {
     return this.objects
       .list("clusters")
       .flatMap((object) => (object as unknown as EtcdCluster).status?.operation ?? [])

@@ -18,7 +18,7 @@ import {
 import type { Simulation } from "./simulation.ts";
 
 /** Something that a user asks for, or that befalls a cluster. */
-export interface Situation {
+export interface Scenario {
   readonly name: string;
   /** What is there before. */
   readonly prepare: (simulation: Simulation) => Promise<void>;
@@ -30,48 +30,48 @@ const SPEC = { replicas: 3, storage: { size: "1Gi" }, ...PLAIN } as const;
 const HOUR_MS = 3_600_000;
 
 /** Whether a cluster of that size is as its spec says. */
-export function isWell(simulation: Simulation, name = "x"): boolean {
+export function isClusterHealthy(simulation: Simulation, name = "x"): boolean {
   const { metadata, spec, status } = simulation.cluster(name);
   if (!status || status.observedGeneration !== metadata.generation || status.operation) return false;
-  const isWhole = status.voters === spec.replicas && status.readyReplicas === spec.replicas;
-  return isWhole && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
+  const hasAllMembers = status.voters === spec.replicas && status.readyReplicas === spec.replicas;
+  return hasAllMembers && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
 }
 
 /** Founds a cluster and waits until it is well. */
-export async function healthyCluster(simulation: Simulation, spec: EtcdClusterSpecInput = SPEC): Promise<void> {
+export async function createHealthyCluster(simulation: Simulation, spec: EtcdClusterSpecInput = SPEC): Promise<void> {
   simulation.objects.create("stores", etcdBackupStore(BUCKET));
   simulation.objects.create("clusters", etcdCluster(spec));
-  simulation.pace = Infinity;
-  await simulation.untilAtRest("the cluster is well", () => isWell(simulation));
-  simulation.pace = 1;
+  simulation.eventsPerReconcile = Infinity;
+  await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+  simulation.eventsPerReconcile = 1;
 }
 
 async function clusterWithBackup(simulation: Simulation): Promise<void> {
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
   simulation.objects.create("backups", etcdBackup());
-  await simulation.untilAtRest("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
+  await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
 }
 
 /** The first two members lose their disks. */
 export async function loseQuorum(simulation: Simulation, diskless = ["x-0", "x-1"]): Promise<void> {
-  simulation.lostLife = incarnationOf(simulation.cluster());
+  simulation.lostIncarnation = incarnationOf(simulation.cluster());
   for (const pod of ["x-0", "x-1"]) {
     if (diskless.includes(pod)) simulation.objects.delete("claims", `data-${pod}`);
     simulation.objects.delete("pods", pod);
   }
-  await simulation.untilAtRest("the survivor is named", () => {
+  await simulation.runUntil("the survivor is named", () => {
     return findCondition(simulation.cluster().status?.conditions, "RecoveryPossible")?.status === "True";
   });
 }
 
 /** The same, but the second member keeps its disk, and does not start on it any more. */
 export async function loseQuorumByCrash(simulation: Simulation): Promise<void> {
-  simulation.nature.crashing.add(simulation.objects.get("claims", "data-x-1").metadata.uid);
+  simulation.environment.crashing.add(simulation.objects.get("claims", "data-x-1").metadata.uid);
   await loseQuorum(simulation, ["x-0"]);
 }
 
 /** Writes `spec.recovery` for the third member. */
-export function askForRecovery(simulation: Simulation): void {
+export function requestRecovery(simulation: Simulation): void {
   const { quorumLostAt } = simulation.cluster().status ?? {};
   const recovery = { member: "x-2", quorumLostAt, storeRef: { name: "s" }, attempt: 1 };
   simulation.objects.patch("clusters", "x", { spec: { recovery } });
@@ -79,14 +79,14 @@ export function askForRecovery(simulation: Simulation): void {
 
 function moveLeader({ members }: Simulation, ordinal: number): void {
   const [raft] = members.rafts.values();
-  const heir = raft?.voters[ordinal];
-  if (heir) raft.moveLeader(heir.id);
+  const target = raft?.voters[ordinal];
+  if (target) raft.moveLeader(target.id);
 }
 
-function patched(spec: object): Situation["run"] {
+function patchAndWait(spec: object): Scenario["run"] {
   return async (simulation) => {
     simulation.objects.patch("clusters", "x", { spec });
-    await simulation.untilAtRest("the cluster is as its spec says", () => isWell(simulation));
+    await simulation.runUntil("the cluster is as its spec says", () => isClusterHealthy(simulation));
   };
 }
 
@@ -101,121 +101,123 @@ function isUserReady(simulation: Simulation): boolean {
 }
 
 /** Every situation at each of whose steps the operator is killed. */
-export const SITUATIONS: readonly Situation[] = [
+export const SCENARIOS: readonly Scenario[] = [
   {
     name: "a cluster of three is founded",
     prepare: async () => {},
     run: async (simulation) => {
       // So slow that the operator looks at every state on the way.
-      simulation.pace = 1 / 3;
+      simulation.eventsPerReconcile = 1 / 3;
       simulation.objects.create("clusters", etcdCluster(SPEC));
-      await simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+      await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
     },
   },
-  { name: "three become five", prepare: healthyCluster, run: patched({ replicas: 5 }) },
+  { name: "three become five", prepare: createHealthyCluster, run: patchAndWait({ replicas: 5 }) },
   {
     name: "three become one, and the leader leaves",
     prepare: async (simulation) => {
-      await healthyCluster(simulation);
+      await createHealthyCluster(simulation);
       moveLeader(simulation, 2);
     },
-    run: patched({ replicas: 1 }),
+    run: patchAndWait({ replicas: 1 }),
   },
   {
     name: "a disk is lost",
-    prepare: healthyCluster,
+    prepare: createHealthyCluster,
     run: async (simulation) => {
       simulation.objects.delete("claims", "data-x-1");
       simulation.objects.delete("pods", "x-1");
-      await simulation.untilAtRest("the member is replaced", () => {
+      await simulation.runUntil("the member is replaced", () => {
         const [raft] = simulation.members.rafts.values();
-        return raft?.everMembers === 4 && isWell(simulation);
+        return raft?.membersCreated === 4 && isClusterHealthy(simulation);
       });
     },
   },
   {
     name: "a cluster allows the renewal of its volumes",
-    prepare: (simulation) => healthyCluster(simulation, { ...SPEC, replicas: 1 }),
-    run: patched({ storage: { renewal: "Automatic" } }),
+    prepare: (simulation) => createHealthyCluster(simulation, { ...SPEC, replicas: 1 }),
+    run: patchAndWait({ storage: { renewal: "Automatic" } }),
   },
   {
     name: "a full cluster is compacted",
-    prepare: healthyCluster,
+    prepare: createHealthyCluster,
     run: async (simulation) => {
       const { space } = simulation.members;
       space.store(2 ** 29);
       space.raise(AlarmType.NOSPACE);
       space.store(2 ** 20);
-      await simulation.untilAtRest("the alarm is disarmed", () => space.alarms.length === 0);
+      await simulation.runUntil("the alarm is disarmed", () => space.alarms.length === 0);
       // The status shows the new sizes within a minute.
       simulation.passTime(60_000);
-      await simulation.untilAtRest("it is well", () => isWell(simulation));
+      await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
     },
   },
-  { name: "a flag changes", prepare: healthyCluster, run: patched({ server: { snapshotCount: 20_000 } }) },
+  { name: "a flag changes", prepare: createHealthyCluster, run: patchAndWait({ server: { snapshotCount: 20_000 } }) },
   {
     name: "the cluster sleeps and wakes up",
-    prepare: healthyCluster,
+    prepare: createHealthyCluster,
     run: async (simulation) => {
       simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
-      const isAsleep = (): boolean =>
+      const isHibernated = (): boolean =>
         findCondition(simulation.cluster().status?.conditions, "Hibernated")?.status === "True";
-      await simulation.untilAtRest("the cluster sleeps", isAsleep);
-      await patched({ replicas: 3 })(simulation);
+      await simulation.runUntil("the cluster sleeps", isHibernated);
+      await patchAndWait({ replicas: 3 })(simulation);
     },
   },
   {
     name: "a backup is taken",
-    prepare: healthyCluster,
+    prepare: createHealthyCluster,
     run: async (simulation) => {
       simulation.objects.create("backups", etcdBackup());
-      await simulation.untilAtRest("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
+      await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
     },
   },
   {
     name: "a schedule takes backups, and deletes old ones",
-    prepare: healthyCluster,
+    prepare: createHealthyCluster,
     run: async (simulation) => {
       simulation.objects.create("schedules", etcdBackupSchedule({ retention: { keepLast: 1 } }));
       const isTaken = (count: number): boolean =>
-        simulation.nature.jobs.everStored === count &&
-        simulation.nature.jobs.stored.size === 1 &&
+        simulation.environment.jobs.snapshotsUploaded === count &&
+        simulation.environment.jobs.stored.size === 1 &&
         simulation.objects.list("backups").length === 1 &&
         simulation.objects
           .list("backups")
           .every((backup) => phaseOf(simulation, "backups", backup.metadata.name) === "Verified");
       for (const count of [1, 2]) {
-        await simulation.untilAtRest("the schedule is seen", () => true);
+        await simulation.runUntil("the schedule is seen", () => true);
         simulation.passTime(HOUR_MS);
-        await simulation.untilAtRest(`backup ${String(count)} is taken`, () => isTaken(count));
+        await simulation.runUntil(`backup ${String(count)} is taken`, () => isTaken(count));
       }
     },
   },
   {
     name: "a backup is restored into another cluster",
     prepare: async (simulation) => {
-      await healthyCluster(simulation, { ...SPEC, replicas: 1 });
+      await createHealthyCluster(simulation, { ...SPEC, replicas: 1 });
       simulation.objects.create("backups", etcdBackup());
-      await simulation.untilAtRest("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
+      await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
     },
     run: async (simulation) => {
       simulation.objects.create("restores", etcdRestore({ template: SPEC }));
-      const isRestored = (): boolean => phaseOf(simulation, "restores", "r") === "Completed" && isWell(simulation, "y");
-      await simulation.untilAtRest("it is restored", isRestored);
+      const isRestored = (): boolean =>
+        phaseOf(simulation, "restores", "r") === "Completed" && isClusterHealthy(simulation, "y");
+      await simulation.runUntil("it is restored", isRestored);
     },
   },
   {
     name: "the newest backup of a cluster is restored into another one",
     prepare: async (simulation) => {
-      await healthyCluster(simulation, { ...SPEC, replicas: 1 });
+      await createHealthyCluster(simulation, { ...SPEC, replicas: 1 });
       simulation.objects.create("backups", etcdBackup());
-      await simulation.untilAtRest("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
+      await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
     },
     run: async (simulation) => {
       const latest = { storeRef: { name: "s" }, clusterName: "x" };
       simulation.objects.create("restores", etcdRestore({ source: { latest }, template: { ...SPEC, replicas: 1 } }));
-      const isRestored = (): boolean => phaseOf(simulation, "restores", "r") === "Completed" && isWell(simulation, "y");
-      await simulation.untilAtRest("it is restored", isRestored);
+      const isRestored = (): boolean =>
+        phaseOf(simulation, "restores", "r") === "Completed" && isClusterHealthy(simulation, "y");
+      await simulation.runUntil("it is restored", isRestored);
     },
   },
   {
@@ -223,68 +225,71 @@ export const SITUATIONS: readonly Situation[] = [
     prepare: clusterWithBackup,
     run: async (simulation) => {
       simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-      const isRestored = (): boolean => phaseOf(simulation, "restores", "r") === "Completed" && isWell(simulation);
-      await simulation.untilAtRest("it is restored", isRestored);
+      const isRestored = (): boolean =>
+        phaseOf(simulation, "restores", "r") === "Completed" && isClusterHealthy(simulation);
+      await simulation.runUntil("it is restored", isRestored);
     },
   },
   {
     name: "a restore in place fails, and the cluster goes on",
     prepare: clusterWithBackup,
     run: async (simulation) => {
-      simulation.nature.jobs.isFetchDamaged = true;
+      simulation.environment.jobs.isFetchDamaged = true;
       simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-      const isBack = (): boolean => phaseOf(simulation, "restores", "r") === "Failed" && isWell(simulation);
-      await simulation.untilAtRest("the former data serve", isBack);
+      const isRolledBack = (): boolean =>
+        phaseOf(simulation, "restores", "r") === "Failed" && isClusterHealthy(simulation);
+      await simulation.runUntil("the former data serve", isRolledBack);
       if (simulation.cluster().status?.life !== undefined) throw new Error("the cluster has another life");
     },
   },
   {
     name: "a disk is lost, a member crashes, and the cluster is rebuilt from a backup of the third",
     prepare: async (simulation) => {
-      await healthyCluster(simulation);
+      await createHealthyCluster(simulation);
       await loseQuorumByCrash(simulation);
     },
     run: async (simulation) => {
-      askForRecovery(simulation);
-      await simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+      requestRecovery(simulation);
+      await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
     },
   },
   {
     name: "a cluster is deleted by mistake, and its manifest applied again",
     prepare: async (simulation) => {
-      await healthyCluster(simulation);
+      await createHealthyCluster(simulation);
       simulation.objects.delete("clusters", "x");
       const isGone = (): boolean =>
         simulation.objects.list("clusters").length + simulation.objects.list("pods").length === 0;
-      await simulation.untilAtRest("the cluster is gone, and its claims are there", isGone);
+      await simulation.runUntil("the cluster is gone, and its claims are there", isGone);
     },
     run: async (simulation) => {
-      const [former = ""] = simulation.members.rafts.keys();
+      const [formerUid = ""] = simulation.members.rafts.keys();
       simulation.objects.create("clusters", etcdCluster(SPEC));
-      const said = (): string => findCondition(simulation.cluster().status?.conditions, "Degraded")?.message ?? "";
-      await simulation.untilAtRest("it says what to write", () =>
-        said().includes(`set spec.bootstrap.adopt to ${former}`),
+      const degradedMessage = (): string =>
+        findCondition(simulation.cluster().status?.conditions, "Degraded")?.message ?? "";
+      await simulation.runUntil("it says what to write", () =>
+        degradedMessage().includes(`set spec.bootstrap.adopt to ${formerUid}`),
       );
-      simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: former } } });
-      await simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+      simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: formerUid } } });
+      await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
       const [raft, ...others] = simulation.members.rafts.values();
-      if (others.length > 0 || raft?.everMembers !== 3) throw new Error("they are not the members that were left");
+      if (others.length > 0 || raft?.membersCreated !== 3) throw new Error("they are not the members that were left");
       // Who leads is a matter of who came first.
       moveLeader(simulation, 0);
-      await simulation.untilAtRest("x-0 leads", () => simulation.cluster().status?.leader === "x-0");
+      await simulation.runUntil("x-0 leads", () => simulation.cluster().status?.leader === "x-0");
     },
   },
   {
     name: "authentication goes on and off, and a user comes and goes",
-    prepare: (simulation) => healthyCluster(simulation, { ...SPEC, replicas: 1, tls: { mode: "Required" } }),
+    prepare: (simulation) => createHealthyCluster(simulation, { ...SPEC, replicas: 1, tls: { mode: "Required" } }),
     run: async (simulation) => {
       const [raft] = simulation.members.rafts.values();
       const users = (): string => raft?.users.userNames.join() ?? "";
       simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
-      await patched({ auth: { enabled: true } })(simulation);
+      await patchAndWait({ auth: { enabled: true } })(simulation);
       if (users() !== "root,shop" || !isUserReady(simulation)) throw new Error(`the user is not ready: ${users()}`);
       simulation.objects.delete("users", "shop");
-      await patched({ auth: { enabled: false } })(simulation);
+      await patchAndWait({ auth: { enabled: false } })(simulation);
       if (users() !== "root" || simulation.objects.find("users", "shop")) throw new Error("the user is still there");
       if (raft?.isAuthEnabled !== false) throw new Error("authentication is still on");
     },
@@ -292,7 +297,7 @@ export const SITUATIONS: readonly Situation[] = [
   {
     name: "a cluster is deleted after a last backup",
     prepare: (simulation) =>
-      healthyCluster(simulation, {
+      createHealthyCluster(simulation, {
         ...SPEC,
         deletionPolicy: "SnapshotThenDelete",
         finalBackup: { storeRef: { name: "s" } },
@@ -301,7 +306,7 @@ export const SITUATIONS: readonly Situation[] = [
       simulation.objects.delete("clusters", "x");
       const isGone = (): boolean =>
         simulation.objects.list("clusters").length + simulation.objects.list("claims").length === 0;
-      await simulation.untilAtRest("all is gone", isGone);
+      await simulation.runUntil("all is gone", isGone);
     },
   },
 ];

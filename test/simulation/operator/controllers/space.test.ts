@@ -4,9 +4,9 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { BAD_IMAGE, RIGID_CLASS } from "./nature.ts";
+import { BAD_IMAGE, NON_EXPANDING_CLASS } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster, isWell } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
 
 const MEBIBYTE = 2 ** 20;
 const QUOTA = 512 * MEBIBYTE;
@@ -31,29 +31,29 @@ const claimSizes = () =>
 const notes = (reason: string) =>
   events.filter((event) => event["reason"] === reason).map((event) => String(event["note"]));
 
-const grant = (ordinal: number, storage: string) =>
+const setCapacity = (ordinal: number, storage: string) =>
   simulation.objects.setStatus("claims", `data-x-${String(ordinal)}`, { capacity: { storage } });
 
 /** The operator looks at an idle cluster every ten seconds. */
-async function holds(bytes: number): Promise<void> {
+async function setDataSize(bytes: number): Promise<void> {
   space().store(bytes);
   simulation.passTime(10_000);
-  await simulation.lives();
+  await simulation.settle();
 }
 
-async function fillsUp(): Promise<void> {
+async function exhaustQuota(): Promise<void> {
   space().raise(AlarmType.NOSPACE);
-  await holds(QUOTA);
+  await setDataSize(QUOTA);
 }
 
 describe("defragmentation", () => {
   test("a new cluster defragments one member at a time, the leader last, and stays Ready", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     const ready = condition("Ready");
-    await holds(0.85 * QUOTA);
-    await holds(0.7 * QUOTA);
+    await setDataSize(0.85 * QUOTA);
+    await setDataSize(0.7 * QUOTA);
     expect(space().defragmented).toEqual([]);
-    await holds(0.6 * QUOTA);
+    await setDataSize(0.6 * QUOTA);
     const [raft] = simulation.members.rafts.values();
     expect(new Set(space().defragmented).size).toBe(3);
     expect(space().defragmented.slice(2)).toEqual([raft.leader]);
@@ -62,38 +62,38 @@ describe("defragmentation", () => {
   });
 
   test("NOSPACE ends once the data is below 90% of the quota, and CORRUPT stays", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     space().raise(AlarmType.CORRUPT);
-    await fillsUp();
-    await holds(0.92 * QUOTA);
+    await exhaustQuota();
+    await setDataSize(0.92 * QUOTA);
     expect([space().defragmented, condition("Available")?.reason]).toEqual([[], "NoSpace"]);
-    await holds(0.88 * QUOTA);
+    await setDataSize(0.88 * QUOTA);
     expect(space().alarms.map(({ alarm }) => alarm)).toEqual([AlarmType.CORRUPT]);
     expect(notes("AlarmDisarmed")).toHaveLength(1);
   });
 
   test("an alarm that memory caused stays, and the condition names the memory limit", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     space().isMemoryFull = true;
     space().raise(AlarmType.NOSPACE);
-    await holds(0.1 * QUOTA);
+    await setDataSize(0.1 * QUOTA);
     expect(space().alarms).toHaveLength(1);
     expect(condition("Available")?.message).toContain("spec.resources.limits.memory");
   });
 
   test("a rollout that has stalled does not keep writes blocked", async () => {
-    await healthyCluster(simulation, SPEC);
-    await simulation.lives({ image: { repository: BAD_IMAGE } });
-    await fillsUp();
-    await holds(0.1 * QUOTA);
+    await createHealthyCluster(simulation, SPEC);
+    await simulation.settle({ image: { repository: BAD_IMAGE } });
+    await exhaustQuota();
+    await setDataSize(0.1 * QUOTA);
     expect([space().alarms, condition("Ready")?.reason]).toEqual([[], expect.stringMatching(/^Rollout/)]);
   });
 
   test("a defragmentation that has just failed is reported, and not repeated", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     space().hasDefragmentationFailed = true;
-    await fillsUp();
-    await holds(0.1 * QUOTA);
+    await exhaustQuota();
+    await setDataSize(0.1 * QUOTA);
     expect([space().defragmented, condition("Available")?.message]).toEqual([
       [],
       expect.stringContaining("x-0 failed"),
@@ -101,44 +101,44 @@ describe("defragmentation", () => {
   });
 
   test.each([
-    ["is set to Disabled", () => simulation.lives({ maintenance: { defragment: "Disabled" } })],
-    ["is paused", () => simulation.lives({ paused: true })],
+    ["is set to Disabled", () => simulation.settle({ maintenance: { defragment: "Disabled" } })],
+    ["is paused", () => simulation.settle({ paused: true })],
     ["an earlier operator stored", () => simulation.objects.setStatus("clusters", "x", { maintenance: null })],
     ["runs a release without the report", () => (space().isReported = false)],
-  ])("a cluster that %s is left alone", async (_what, change) => {
-    await healthyCluster(simulation, SPEC);
+  ])("a cluster that %s is left alone", async (_label, change) => {
+    await createHealthyCluster(simulation, SPEC);
     await Promise.resolve(change());
-    await fillsUp();
-    await holds(0.1 * QUOTA);
+    await exhaustQuota();
+    await setDataSize(0.1 * QUOTA);
     expect([space().defragmented, space().alarms.length]).toEqual([[], 1]);
   });
 
   test("removing the field keeps the setting, and an adopted cluster starts with Disabled", async () => {
     const mode = () => simulation.cluster().status?.maintenance?.defragment;
-    await healthyCluster(simulation, { ...SPEC, maintenance: { defragment: "Disabled" } });
-    await simulation.lives({ maintenance: null });
+    await createHealthyCluster(simulation, { ...SPEC, maintenance: { defragment: "Disabled" } });
+    await simulation.settle({ maintenance: null });
     expect(mode()).toBe("Disabled");
-    const former = simulation.cluster().metadata.uid;
+    const formerUid = simulation.cluster().metadata.uid;
     simulation.objects.delete("clusters", "x");
-    await simulation.untilAtRest("it is gone", () => simulation.objects.list("pods").length === 0);
+    await simulation.runUntil("it is gone", () => simulation.objects.list("pods").length === 0);
     simulation.objects.create("clusters", etcdCluster(SPEC));
-    await simulation.untilAtRest("it finds the volumes", () => condition("Progressing")?.reason === "ForeignVolume");
-    await simulation.lives({ bootstrap: { adopt: former } });
-    await simulation.untilAtRest("it is well", () => isWell(simulation));
-    await simulation.lives({ bootstrap: null });
+    await simulation.runUntil("it finds the volumes", () => condition("Progressing")?.reason === "ForeignVolume");
+    await simulation.settle({ bootstrap: { adopt: formerUid } });
+    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    await simulation.settle({ bootstrap: null });
     expect(mode()).toBe("Disabled");
   });
 });
 
 describe("the SpaceLow condition", () => {
   test("it warns once at 80%, and ends below 75%", async () => {
-    await healthyCluster(simulation, SPEC);
-    const seen = [];
+    await createHealthyCluster(simulation, SPEC);
+    const observed = [];
     for (const share of [0.79, 0.81, 0.77, 0.82, 0.74]) {
-      await holds(share * QUOTA);
-      seen.push(condition("SpaceLow")?.status);
+      await setDataSize(share * QUOTA);
+      observed.push(condition("SpaceLow")?.status);
     }
-    expect(seen).toEqual(["False", "True", "True", "True", "False"]);
+    expect(observed).toEqual(["False", "True", "True", "True", "False"]);
     expect(notes("ActionNeeded")).toEqual([
       expect.stringMatching(/uses 80% of its quota of 512Mi.*rejects writes.*autoGrow/),
     ]);
@@ -146,17 +146,17 @@ describe("the SpaceLow condition", () => {
   });
 
   test("it has the real figure", async () => {
-    await healthyCluster(simulation, SPEC);
-    await holds(3.155 * QUOTA);
+    await createHealthyCluster(simulation, SPEC);
+    await setDataSize(3.155 * QUOTA);
     expect(condition("SpaceLow")?.message).toContain("uses 315% of its quota of 512Mi");
   });
 
   test("it names autoCompaction if history is the cause", async () => {
-    await healthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, SPEC);
     space().oldRevisions = 1000;
-    await holds(0.85 * QUOTA);
+    await setDataSize(0.85 * QUOTA);
     expect(condition("SpaceLow")?.message).toContain("set spec.server.autoCompaction");
-    await simulation.lives({ server: { autoCompaction: { mode: "Periodic", retention: "24h" } } });
+    await simulation.settle({ server: { autoCompaction: { mode: "Periodic", retention: "24h" } } });
     expect(condition("SpaceLow")?.message).toContain("shorten spec.server.autoCompaction.retention");
   });
 });
@@ -165,15 +165,15 @@ describe("autoGrow", () => {
   const GROWING = { ...SPEC, storage: { size: "1Gi", autoGrow: { limit: "2Gi" } } } as const;
 
   test("the volumes and the quota grow by half, up to the limit, and the spec stays", async () => {
-    await healthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, GROWING);
     expect([quotas(), notes("VolumesGrowing")]).toEqual([[512, 512, 512], []]);
-    await holds(420 * MEBIBYTE);
+    await setDataSize(420 * MEBIBYTE);
     expect([claimSizes(), quotas()]).toEqual([
       ["1536Mi", "1536Mi", "1536Mi"],
       [768, 768, 768],
     ]);
     expect(condition("SpaceLow")?.status).toBe("False");
-    await holds(900 * MEBIBYTE);
+    await setDataSize(900 * MEBIBYTE);
     expect([claimSizes(), quotas()]).toEqual([
       ["2Gi", "2Gi", "2Gi"],
       [1024, 1024, 1024],
@@ -183,67 +183,70 @@ describe("autoGrow", () => {
   });
 
   test("the quota waits until every volume has its new capacity", async () => {
-    await healthyCluster(simulation, { ...GROWING, storage: { ...GROWING.storage, storageClassName: RIGID_CLASS } });
-    await holds(420 * MEBIBYTE);
-    for (const ordinal of [0, 1]) grant(ordinal, "1536Mi");
-    await holds(440 * MEBIBYTE);
+    await createHealthyCluster(simulation, {
+      ...GROWING,
+      storage: { ...GROWING.storage, storageClassName: NON_EXPANDING_CLASS },
+    });
+    await setDataSize(420 * MEBIBYTE);
+    for (const ordinal of [0, 1]) setCapacity(ordinal, "1536Mi");
+    await setDataSize(440 * MEBIBYTE);
     expect([claimSizes()[0], quotas(), condition("SpaceLow")?.reason]).toEqual([
       "1536Mi",
       [512, 512, 512],
       "VolumesGrowing",
     ]);
-    await holds(500 * MEBIBYTE);
+    await setDataSize(500 * MEBIBYTE);
     expect(notes("ActionNeeded")).toEqual([expect.stringContaining("the growth has not finished")]);
-    grant(2, "1536Mi");
-    await simulation.lives();
+    setCapacity(2, "1536Mi");
+    await simulation.settle();
     expect(quotas()).toEqual([768, 768, 768]);
   });
 
   test("the grown quota outlasts autoGrow, a new member, another template and the StatefulSet", async () => {
-    await healthyCluster(simulation, { ...SPEC, storage: { size: "20Gi", autoGrow: { limit: "30Gi" } } });
-    await holds(9000 * MEBIBYTE);
-    const seen = new Set<number>();
-    simulation.disturb = () => quotas().forEach((quota) => seen.add(quota));
-    await simulation.lives({ storage: { autoGrow: null }, replicas: 4, server: { snapshotCount: 500 } });
-    await simulation.untilAtRest("it is well", () => isWell(simulation));
-    await simulation.lives({ replicas: 0 });
+    await createHealthyCluster(simulation, { ...SPEC, storage: { size: "20Gi", autoGrow: { limit: "30Gi" } } });
+    await setDataSize(9000 * MEBIBYTE);
+    const observed = new Set<number>();
+    simulation.disturb = () => quotas().forEach((quota) => observed.add(quota));
+    await simulation.settle({ storage: { autoGrow: null }, replicas: 4, server: { snapshotCount: 500 } });
+    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    await simulation.settle({ replicas: 0 });
     simulation.objects.delete("statefulSets", "x");
-    await simulation.lives({ replicas: 4 });
-    await simulation.untilAtRest("it is well", () => isWell(simulation));
-    expect([[...seen], new Set(claimSizes())]).toEqual([[15 * 1024], new Set(["30Gi"])]);
+    await simulation.settle({ replicas: 4 });
+    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    expect([[...observed], new Set(claimSizes())]).toEqual([[15 * 1024], new Set(["30Gi"])]);
   });
 
   test("a claim that an administrator has enlarged enlarges no other", async () => {
-    await healthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, GROWING);
     simulation.objects.patch("claims", "data-x-0", { spec: { resources: { requests: { storage: "9Gi" } } } });
-    await simulation.lives();
+    await simulation.settle();
     expect(claimSizes()).toEqual(["9Gi", "1Gi", "1Gi"]);
   });
 
   test("a new member's volume has the grown size from the start", async () => {
-    await healthyCluster(simulation, GROWING);
-    await holds(600 * MEBIBYTE);
+    await createHealthyCluster(simulation, GROWING);
+    await setDataSize(600 * MEBIBYTE);
     const sizes = new Set();
     simulation.kube.store.onChange(
       ({ object }) => object.kind === "PersistentVolumeClaim" && sizes.add(object.spec.resources.requests.storage),
     );
-    await simulation.lives({ replicas: 4 });
-    expect([[...sizes], isWell(simulation)]).toEqual([["1536Mi"], true]);
+    await simulation.settle({ replicas: 4 });
+    expect([[...sizes], isClusterHealthy(simulation)]).toEqual([["1536Mi"], true]);
   });
 
   test("a cluster that adopts grown volumes keeps their quota", async () => {
-    await healthyCluster(simulation, GROWING);
-    await holds(600 * MEBIBYTE);
-    const former = simulation.cluster().metadata.uid;
+    await createHealthyCluster(simulation, GROWING);
+    await setDataSize(600 * MEBIBYTE);
+    const formerUid = simulation.cluster().metadata.uid;
     simulation.objects.delete("clusters", "x");
-    await simulation.untilAtRest("it is gone", () => simulation.objects.list("pods").length === 0);
-    simulation.objects.create("clusters", etcdCluster({ ...SPEC, bootstrap: { adopt: former } }));
-    await simulation.untilAtRest("it is well", () => isWell(simulation));
+    await simulation.runUntil("it is gone", () => simulation.objects.list("pods").length === 0);
+    simulation.objects.create("clusters", etcdCluster({ ...SPEC, bootstrap: { adopt: formerUid } }));
+    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
     expect(quotas()).toEqual([768, 768, 768]);
   });
 
   test("a growth that some claims refuse is reported, and ends with autoGrow", async () => {
-    await healthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, GROWING);
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "patch" &&
       kind === "PersistentVolumeClaim" &&
@@ -251,9 +254,9 @@ describe("autoGrow", () => {
       simulation.cluster().spec.storage.autoGrow
         ? new KubeError({ kind: "Forbidden" }, "exceeded quota", { status: 403 })
         : undefined;
-    await holds(420 * MEBIBYTE);
+    await setDataSize(420 * MEBIBYTE);
     expect(condition("Degraded")?.message).toContain("remove spec.storage.autoGrow");
-    await simulation.lives({ storage: { autoGrow: null } });
+    await simulation.settle({ storage: { autoGrow: null } });
     expect([simulation.cluster().status?.autoGrowSize, condition("Ready")?.status]).toEqual(["1Gi", "True"]);
   });
 });

@@ -2,9 +2,9 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { namespaceUrl } from "../../../../operator/etcd/namespace-url.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { course, killedAtEach } from "./course.ts";
+import { runScenario, findDivergingKillPoints } from "./course.ts";
 import { Simulation } from "./simulation.ts";
-import { isWell } from "./situations.ts";
+import { isClusterHealthy } from "./situations.ts";
 
 const ENDPOINTS = ["http://etcd:2379"];
 let simulation;
@@ -14,30 +14,30 @@ const ready = () => findCondition(simulation.cluster().status?.conditions, "Read
 const hostOf = ({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0];
 const hosts = () => raft.members.map(hostOf).toSorted();
 const leader = () => hostOf(raft.find(raft.leader));
-const reaches = (wanted) => simulation.untilAtRest(`it is ${wanted}`, () => phase() === wanted);
-const goOn = (goal) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { goal } } } });
-const blocked = () => simulation.untilAtRest("it is blocked", () => ready()?.reason === "TakeOverBlocked");
+const waitForPhase = (expected) => simulation.runUntil(`it is ${expected}`, () => phase() === expected);
+const setGoal = (goal) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { goal } } } });
+const waitUntilBlocked = () => simulation.runUntil("it is blocked", () => ready()?.reason === "TakeOverBlocked");
 
-function setSource(isUp) {
+function setSourceUp(isUp) {
   for (const member of simulation.members.source.values()) member.isUp = isUp;
 }
 
-function ask({ size = 1, scheme = "http", ...spec } = {}) {
+function requestTakeover({ size = 1, scheme = "http", ...spec } = {}) {
   const bootstrap = { takeOver: { endpoints: ENDPOINTS } };
   simulation.objects.create("clusters", etcdCluster({ replicas: size + 1, bootstrap, ...PLAIN, ...spec }));
   raft = simulation.members.startSource(simulation.cluster().metadata.uid, size, scheme);
 }
 
-async function hold(options) {
-  ask(options);
-  await reaches("Holding");
+async function startAndHold(options) {
+  requestTakeover(options);
+  await waitForPhase("Holding");
 }
 
 async function finish() {
-  goOn("Finish");
-  await reaches("Finishing");
-  setSource(false);
-  await simulation.untilAtRest("it has finished", () => phase() === "Finished" && isWell(simulation));
+  setGoal("Finish");
+  await waitForPhase("Finishing");
+  setSourceUp(false);
+  await simulation.runUntil("it has finished", () => phase() === "Finished" && isClusterHealthy(simulation));
 }
 
 describe("a takeover", () => {
@@ -47,12 +47,12 @@ describe("a takeover", () => {
   afterEach(() => simulation.stop());
 
   test("holds with a majority and the leader, and removes the source's members only once they have stopped", async () => {
-    await hold({ size: 3 });
+    await startAndHold({ size: 3 });
     expect([hosts().length, leader(), ready().status]).toEqual([7, "x-0", "True"]);
     const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
     expect(owners()).toEqual(["EtcdCluster", "ConfigMap"]);
-    goOn("Finish");
-    await simulation.after(0.01);
+    setGoal("Finish");
+    await simulation.advanceDays(0.01);
     expect([hosts().length, ready().message]).toEqual([
       7,
       "waiting for you to stop etcd-0, etcd-1, etcd-2, which are then removed",
@@ -63,41 +63,41 @@ describe("a takeover", () => {
   });
 
   test("gives back, but not to members that are down, and can then begin again", async () => {
-    await hold();
-    setSource(false);
-    goOn("GiveBack");
-    await blocked();
+    await startAndHold();
+    setSourceUp(false);
+    setGoal("GiveBack");
+    await waitUntilBlocked();
     expect(hosts()).toHaveLength(3);
-    setSource(true);
-    await reaches("GivenBack");
+    setSourceUp(true);
+    await waitForPhase("GivenBack");
     expect([hosts(), simulation.objects.list("claims"), simulation.cluster().status.clusterID]).toEqual([
       ["etcd-0"],
       [],
       undefined,
     ]);
-    goOn("Hold");
-    await reaches("Holding");
+    setGoal("Hold");
+    await waitForPhase("Holding");
     expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
   });
 
   test("gives back before a deletion and before hibernation", async () => {
-    await hold();
-    await simulation.lives({ replicas: 0 });
-    await reaches("GivenBack");
+    await startAndHold();
+    await simulation.settle({ replicas: 0 });
+    await waitForPhase("GivenBack");
     expect(hosts()).toEqual(["etcd-0"]);
     simulation.objects.patch("clusters", "x", { spec: { replicas: 2 } });
-    await reaches("Holding");
+    await waitForPhase("Holding");
     simulation.objects.delete("clusters", "x");
-    await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
+    await simulation.runUntil("it is gone", () => !simulation.objects.find("clusters", "x"));
     expect([hosts(), simulation.objects.find("configMaps", "x-takeover")]).toEqual([["etcd-0"], undefined]);
   });
 
   test.each(["Retain", "SnapshotThenDelete"])(
     "a deletion under %s leaves no claims, so it can be applied again",
     async (deletionPolicy) => {
-      await hold({ deletionPolicy, finalBackup: { storeRef: { name: "s" } } });
+      await startAndHold({ deletionPolicy, finalBackup: { storeRef: { name: "s" } } });
       simulation.objects.delete("clusters", "x");
-      await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
+      await simulation.runUntil("it is gone", () => !simulation.objects.find("clusters", "x"));
       const reasons = simulation.objects.list("events").map(({ reason }) => reason);
       expect([hosts(), simulation.objects.list("claims")]).toEqual([["etcd-0"], []]);
       expect(reasons).not.toContain("FinalBackupFailed");
@@ -111,30 +111,30 @@ describe("a takeover", () => {
         "disruptionBudgets",
       ])
         for (const { metadata } of simulation.objects.list(kind)) simulation.objects.delete(kind, metadata.name);
-      await hold();
+      await startAndHold();
       expect(ready().status).toBe("True");
     },
   );
 
   test("with Finish, a deletion still gives back to a source that was only briefly down", async () => {
-    await hold();
-    goOn("Finish");
-    await reaches("Finishing");
-    setSource(false);
+    await startAndHold();
+    setGoal("Finish");
+    await waitForPhase("Finishing");
+    setSourceUp(false);
     simulation.objects.delete("clusters", "x");
-    simulation.beforeTurn = () =>
-      simulation.objects.find("clusters", "x")?.status.operation?.type === "Delete" && setSource(true);
-    await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
+    simulation.beforeReconcile = () =>
+      simulation.objects.find("clusters", "x")?.status.operation?.type === "Delete" && setSourceUp(true);
+    await simulation.runUntil("it is gone", () => !simulation.objects.find("clusters", "x"));
     expect(hosts()).toEqual(["etcd-0"]);
   });
 
   test("stops when something else removes its member, and goes on when that member's claim is deleted", async () => {
-    await hold();
+    await startAndHold();
     raft.remove(raft.members.find((member) => hostOf(member) === "x-1").id);
-    await blocked();
+    await waitUntilBlocked();
     expect(ready().message).toMatch(/removed x-1 .*preUpgradeJob.* data-x-1/);
     simulation.objects.delete("claims", "data-x-1");
-    await simulation.untilAtRest("it holds again", () => ready().status === "True");
+    await simulation.runUntil("it holds again", () => ready().status === "True");
     expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
   });
 
@@ -157,11 +157,11 @@ describe("a takeover", () => {
       { bootstrap: { takeOver: { endpoints: ENDPOINTS, userSecretRef: { name: "root" } } } },
       "the Secret root does not exist",
     ],
-  ])("refuses %s, and changes nothing", async (_what, options, words) => {
-    ask(options);
-    await blocked();
-    expect(ready().message).toContain(words);
-    expect([raft.everMembers, phase(), simulation.objects.list("pods")]).toEqual([1, undefined, []]);
+  ])("refuses %s, and changes nothing", async (_label, options, message) => {
+    requestTakeover(options);
+    await waitUntilBlocked();
+    expect(ready().message).toContain(message);
+    expect([raft.membersCreated, phase(), simulation.objects.list("pods")]).toEqual([1, undefined, []]);
   });
 });
 
@@ -177,27 +177,27 @@ test.each([
   ["http://[::1]:2379", undefined],
   ["http://localhost:2379", undefined],
   ["https://etcd:2379", undefined],
-])("the operator calls %s as %s", (url, called) => {
-  expect(namespaceUrl(url, "ns")).toBe(called);
+])("the operator calls %s as %s", (url, normalized) => {
+  expect(namespaceUrl(url, "ns")).toBe(normalized);
 });
 
-async function prepare(started) {
-  simulation = started;
+async function prepare(newSimulation) {
+  simulation = newSimulation;
 }
 
-const SITUATIONS = {
+const ENDINGS = {
   finishing: finish,
   "giving back": async () => {
-    goOn("GiveBack");
-    await reaches("GivenBack");
+    setGoal("GiveBack");
+    await waitForPhase("GivenBack");
   },
 };
 
-for (const [name, end] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(SITUATIONS) : []) {
+for (const [name, end] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(ENDINGS) : []) {
   test(`${name} ends the same wherever the operator is killed`, { timeout: 900_000 }, async () => {
-    const situation = { name, prepare, run: () => hold().then(end) };
-    const whole = await course(situation);
-    expect(await killedAtEach(situation, whole)).toEqual([]);
-    process.stdout.write(`${name}: killed at ${whole.moments.length} moments\n`);
+    const scenario = { name, prepare, run: () => startAndHold().then(end) };
+    const baseline = await runScenario(scenario);
+    expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
+    process.stdout.write(`${name}: killed at ${baseline.killPoints.length} moments\n`);
   });
 }

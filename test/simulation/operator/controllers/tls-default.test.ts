@@ -3,18 +3,18 @@ import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
 const SPEC = { replicas: 3, storage: { size: "1Gi" } } as const;
 let simulation: Simulation;
 /** All modes that any pod has had. */
-let seen: Set<string>;
+let observedModes: Set<string>;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  seen = new Set();
+  observedModes = new Set();
   simulation.kube.store.onChange(() => {
-    for (const pod of simulation.objects.list("pods")) seen.add(podTlsMode(pod as never));
+    for (const pod of simulation.objects.list("pods")) observedModes.add(podTlsMode(pod as never));
   });
 });
 afterEach(() => simulation.stop());
@@ -22,79 +22,79 @@ afterEach(() => simulation.stop());
 const progressing = () => findCondition(simulation.cluster().status?.conditions, "Progressing");
 
 test("a cluster whose spec says nothing has TLS from its first pod on, and keeps it", async () => {
-  await healthyCluster(simulation, { ...SPEC, replicas: 1 });
-  await simulation.lives({ replicas: 0 });
+  await createHealthyCluster(simulation, { ...SPEC, replicas: 1 });
+  await simulation.settle({ replicas: 0 });
   simulation.objects.delete("statefulSets", "x");
-  await simulation.lives({ replicas: 1 });
-  expect([...seen]).toEqual(["Required"]);
+  await simulation.settle({ replicas: 1 });
+  expect([...observedModes]).toEqual(["Required"]);
   expect(simulation.cluster().status?.endpoints?.client).toBe("https://x-client.ns.svc:2379");
   expect(simulation.objects.find("secrets", "x-connection")).toBeDefined();
 });
 
 test("a cluster that an earlier release made stays without TLS, whatever becomes of its StatefulSet", async () => {
-  await healthyCluster(simulation, { ...SPEC, ...PLAIN });
+  await createHealthyCluster(simulation, { ...SPEC, ...PLAIN });
   const pods = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const before = pods();
   simulation.objects.setStatus("clusters", "x", { tls: null });
-  await simulation.lives({ tls: null });
+  await simulation.settle({ tls: null });
   expect(pods()).toEqual(before);
   simulation.objects.setStatus("clusters", "x", { tls: null });
   simulation.objects.delete("statefulSets", "x");
-  await simulation.lives({ replicas: 1 });
-  expect([...seen]).toEqual(["Disabled"]);
+  await simulation.settle({ replicas: 1 });
+  expect([...observedModes]).toEqual(["Disabled"]);
   expect(simulation.cluster().status?.tls).toEqual({ mode: "Disabled" });
 });
 
 test("one that adopts volumes without a record takes clients of both kinds, for it does not know what theirs were", async () => {
-  await healthyCluster(simulation, { ...SPEC, ...PLAIN });
-  const former = simulation.cluster().metadata.uid;
+  await createHealthyCluster(simulation, { ...SPEC, ...PLAIN });
+  const formerUid = simulation.cluster().metadata.uid;
   simulation.objects.delete("clusters", "x");
-  await simulation.untilAtRest("it is gone", () => simulation.objects.list("pods").length === 0);
+  await simulation.runUntil("it is gone", () => simulation.objects.list("pods").length === 0);
   for (const { metadata } of simulation.objects.list("claims"))
     simulation.objects.patch("claims", metadata.name, { metadata: { annotations: null } });
-  seen.clear();
+  observedModes.clear();
   simulation.objects.create("clusters", etcdCluster(SPEC));
-  await simulation.untilAtRest("it says what was left", () => progressing()?.reason === "ForeignVolume");
-  simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: former } } });
-  await simulation.untilAtRest("it is well", () => progressing()?.reason === "AsWanted");
-  expect([...seen]).toEqual(["Optional"]);
+  await simulation.runUntil("it says what was left", () => progressing()?.reason === "ForeignVolume");
+  simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: formerUid } } });
+  await simulation.runUntil("it is well", () => progressing()?.reason === "AsWanted");
+  expect([...observedModes]).toEqual(["Optional"]);
 });
 
 test("a new cluster of a name has TLS alone from its first pod on, whatever is left of the one before", async () => {
-  await healthyCluster(simulation, { ...SPEC, ...PLAIN, deletionPolicy: "Delete" });
-  const former = simulation.cluster().metadata.uid;
+  await createHealthyCluster(simulation, { ...SPEC, ...PLAIN, deletionPolicy: "Delete" });
+  const formerUid = simulation.cluster().metadata.uid;
   const modes = new Set<string>();
-  let wereSideBySide = false;
+  let hadFormerPods = false;
   simulation.kube.store.onChange(({ resource, object }) => {
     if (resource === "apps/v1/statefulsets")
       modes.add(podTlsMode((object["spec"] as { readonly template: never }).template));
   });
   // So slow that the former pods are still there when its manifest is applied again.
-  simulation.pace = 1 / 3;
+  simulation.eventsPerReconcile = 1 / 3;
   simulation.disturb = () => {
     if (simulation.objects.find("clusters", "x")) return;
-    wereSideBySide = simulation.objects.list("pods").length > 0;
+    hadFormerPods = simulation.objects.list("pods").length > 0;
     modes.clear();
     simulation.objects.create("clusters", etcdCluster(SPEC));
   };
   simulation.objects.delete("clusters", "x");
-  await simulation.untilAtRest("the new one is well", () => {
-    return simulation.cluster().metadata.uid !== former && progressing()?.reason === "AsWanted";
+  await simulation.runUntil("the new one is well", () => {
+    return simulation.cluster().metadata.uid !== formerUid && progressing()?.reason === "AsWanted";
   });
-  expect([wereSideBySide, ...modes]).toEqual([true, "Required"]);
+  expect([hadFormerPods, ...modes]).toEqual([true, "Required"]);
 });
 
 test("authentication needs no word about TLS in a new cluster, and says what is missing in one without TLS", async () => {
-  const isOn = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
-  await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, ...PLAIN });
-  await simulation.lives({ tls: null, auth: { enabled: true } });
-  expect([isOn(), progressing()?.reason]).toEqual([false, "TlsNeeded"]);
+  const isAuthEnabled = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
+  await createHealthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, ...PLAIN });
+  await simulation.settle({ tls: null, auth: { enabled: true } });
+  expect([isAuthEnabled(), progressing()?.reason]).toEqual([false, "TlsNeeded"]);
   expect(progressing()?.message).toContain("set spec.tls.mode to Required");
   // Each question is an entry in the members' log.
   const before = simulation.members.calls.length;
-  await simulation.lives({});
-  const questions = simulation.members.calls.slice(before).filter((name) => name === "authStatus");
-  expect(questions.length).toBeLessThanOrEqual(1);
-  await simulation.lives({ tls: { mode: "Required" } });
-  expect([isOn(), progressing()?.reason]).toEqual([true, "AsWanted"]);
+  await simulation.settle({});
+  const statusCalls = simulation.members.calls.slice(before).filter((name) => name === "authStatus");
+  expect(statusCalls.length).toBeLessThanOrEqual(1);
+  await simulation.settle({ tls: { mode: "Required" } });
+  expect([isAuthEnabled(), progressing()?.reason]).toEqual([true, "AsWanted"]);
 });

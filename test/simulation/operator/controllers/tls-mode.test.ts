@@ -2,13 +2,13 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation);
+  await createHealthyCluster(simulation);
 });
 afterEach(() => simulation.stop());
 
@@ -16,9 +16,9 @@ const modes = (): readonly string[] => simulation.objects.list("pods").map((pod)
 const secrets = (): readonly string[] => simulation.objects.list("secrets").map(({ metadata }) => metadata.name);
 
 test("members go over to TLS by way of both, and back", async () => {
-  const seen = new Set<string>();
-  simulation.kube.store.onChange(() => seen.add([...new Set(modes())].toSorted().join()));
-  await simulation.lives({ tls: { mode: "Required" } });
+  const combinations = new Set<string>();
+  simulation.kube.store.onChange(() => combinations.add([...new Set(modes())].toSorted().join()));
+  await simulation.settle({ tls: { mode: "Required" } });
   expect(new Set(modes())).toEqual(new Set(["Required"]));
   expect(secrets().toSorted()).toEqual([
     "x-connection",
@@ -33,17 +33,19 @@ test("members go over to TLS by way of both, and back", async () => {
     tls: { mode: "Required" },
     endpoints: { client: "https://x-client.ns.svc:2379" },
   });
-  await simulation.lives({ tls: { mode: "Disabled" } });
+  await simulation.settle({ tls: { mode: "Disabled" } });
   expect(new Set(modes())).toEqual(new Set(["Disabled"]));
   expect(simulation.cluster().status).toMatchObject({
     tls: { mode: "Disabled" },
     endpoints: { client: "http://x-client.ns.svc:2379" },
   });
-  expect([...seen].filter((together) => together.includes("Disabled") && together.includes("Required"))).toEqual([]);
+  expect(
+    [...combinations].filter((combination) => combination.includes("Disabled") && combination.includes("Required")),
+  ).toEqual([]);
 });
 
 test("members that are on their way back go on when the wish is taken out of the spec", async () => {
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
   const template = (): string => {
     const { spec } = simulation.objects.get("statefulSets", "x") as { readonly spec?: { readonly template: never } };
     return podTlsMode(spec?.template);
@@ -53,54 +55,54 @@ test("members that are on their way back go on when the wish is taken out of the
     if (templates.at(-1) !== template()) templates.push(template());
     if (template() === "Disabled") simulation.objects.patch("clusters", "x", { spec: { tls: null } });
   };
-  await simulation.lives({ tls: { mode: "Disabled" } });
+  await simulation.settle({ tls: { mode: "Disabled" } });
   expect(templates).toEqual(["Required", "Optional", "Disabled"]);
   expect(new Set(modes())).toEqual(new Set(["Disabled"]));
 });
 
 test("a lost certificate is made anew, and no pod restarts for it", async () => {
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const connection = simulation.objects.get("secrets", "x-connection");
   simulation.objects.delete("secrets", "x-connection");
-  await simulation.lives({});
+  await simulation.settle({});
   expect(simulation.objects.get("secrets", "x-connection").metadata.uid).not.toBe(connection.metadata.uid);
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
 });
 
 test("without a wish it stays as it is, also when an older release has forgotten the status", async () => {
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   simulation.objects.setStatus("clusters", "x", { tls: null });
-  await simulation.lives({ tls: null });
+  await simulation.settle({ tls: null });
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
   expect(simulation.cluster().status?.tls?.mode).toBe("Required");
 });
 
 test("certificates are made as long as a pod uses them", async () => {
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
   // No pod can be restarted meanwhile.
   simulation.kube.refuse = ({ kind }) =>
     kind === "Pod" ? new KubeError({ kind: "Forbidden" }, "no", { status: 403 }) : undefined;
   simulation.objects.patch("clusters", "x", { spec: { tls: { mode: "Disabled" } } });
   simulation.objects.delete("secrets", "x-kvorum-operator");
-  await simulation.untilAtRest("it is there again", () => secrets().includes("x-kvorum-operator"));
+  await simulation.runUntil("it is there again", () => secrets().includes("x-kvorum-operator"));
 });
 
 test("a StatefulSet that is made anew has the TLS that was there", async () => {
-  await simulation.lives({ tls: { mode: "Required" } });
-  await simulation.lives({ tls: null });
+  await simulation.settle({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: null });
   simulation.objects.delete("statefulSets", "x");
-  await simulation.lives({});
+  await simulation.settle({});
   expect(new Set(modes())).toEqual(new Set(["Required"]));
 });
 
 test("a Secret that has lost the operator's label gets it back, and is used as it is", async () => {
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
   const { data } = simulation.objects.get("secrets", "x-kvorum-member-2");
   const labels = { "app.kubernetes.io/managed-by": "somebody" };
   simulation.objects.patch("secrets", "x-kvorum-member-2", { metadata: { labels } });
-  await simulation.lives({});
+  await simulation.settle({});
   const { metadata, data: after } = simulation.objects.get("secrets", "x-kvorum-member-2");
   expect(metadata.labels?.["app.kubernetes.io/managed-by"]).toBe("kvorum-operator");
   expect(after).toEqual(data);
@@ -108,7 +110,7 @@ test("a Secret that has lost the operator's label gets it back, and is used as i
 
 test("members go on taking plain clients while applications cannot be told of TLS", async () => {
   simulation.objects.create("secrets", { apiVersion: "v1", kind: "Secret", metadata: { name: "x-connection" } });
-  await simulation.lives({ tls: { mode: "Required" } });
+  await simulation.settle({ tls: { mode: "Required" } });
   expect(new Set(modes())).toEqual(new Set(["Optional"]));
 });
 
@@ -118,7 +120,7 @@ test.each(["authority", "member-0", "member-2", "operator"])(
     const name = `x-kvorum-${purpose}`;
     const data = { password: "c2VjcmV0" };
     simulation.objects.create("secrets", { apiVersion: "v1", kind: "Secret", metadata: { name }, data });
-    await simulation.lives({ replicas: 5, tls: { mode: "Required" } });
+    await simulation.settle({ replicas: 5, tls: { mode: "Required" } });
     expect(simulation.objects.get("secrets", name)).toMatchObject({ data });
     expect(modes()).toEqual(Array.from({ length: 5 }, () => "Disabled"));
     expect(JSON.stringify(simulation.cluster().status?.conditions)).toContain(`Secret ${name} already exists`);

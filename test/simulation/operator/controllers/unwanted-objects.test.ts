@@ -1,25 +1,25 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { BROUGHT, broughtSecret, company } from "../../../support/brought-secrets.ts";
+import { PROVIDED_SECRETS, providedTlsSecret, createCompanyCA } from "../../../support/brought-secrets.ts";
 import { etcdUser } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { healthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./situations.ts";
 
-const HELD = { metadata: { finalizers: ["example.com/keep"] } };
-const SPARE = "x-kvorum-member-2";
-const CLIENTS = ["x-kvorum-operator", "x-kvorum-backup", "x-connection"];
+const WITH_FINALIZER = { metadata: { finalizers: ["example.com/keep"] } };
+const UNUSED_SECRET = "x-kvorum-member-2";
+const CLIENT_SECRETS = ["x-kvorum-operator", "x-kvorum-backup", "x-connection"];
 
 let simulation: Simulation;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  await healthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, tls: { mode: "Required" } });
+  await createHealthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, tls: { mode: "Required" } });
 });
 afterEach(() => simulation.stop());
 
-const trusted = (secret: string) =>
-  secretTrustedCAs(simulation.dataOf(secret)).map(({ fingerprint256 }) => fingerprint256);
+const trustedCAs = (secret: string) =>
+  secretTrustedCAs(simulation.readSecret(secret)).map(({ fingerprint256 }) => fingerprint256);
 
 function refuseToDeleteSecrets(): void {
   const refusal = new KubeError({ kind: "Forbidden" }, "the role lacks it", { status: 403 });
@@ -27,49 +27,50 @@ function refuseToDeleteSecrets(): void {
 }
 
 test.each([
-  ["secrets", SPARE, { replicas: 2 }],
+  ["secrets", UNUSED_SECRET, { replicas: 2 }],
   ["networkPolicies", "x-kvorum", { access: { networkPolicy: "None" } }],
   ["disruptionBudgets", "x-kvorum", { disruption: { podDisruptionBudget: "None" } }],
 ] as const)("one of the %s that somebody's finalizer keeps holds nothing up", async (kind, name, spec) => {
-  simulation.objects.patch(kind, name, HELD);
-  await simulation.lives(spec);
+  simulation.objects.patch(kind, name, WITH_FINALIZER);
+  await simulation.settle(spec);
   expect(simulation.objects.get(kind, name).metadata.deletionTimestamp).toBeDefined();
   simulation.objects.delete("services", "x-client");
-  await simulation.lives({ tls: { mode: "Optional" } });
+  await simulation.settle({ tls: { mode: "Optional" } });
   expect(simulation.objects.find("services", "x-client")).toBeDefined();
   expect(simulation.cluster().status?.tls?.mode).toBe("Optional");
 });
 
 test("a spare Secret that cannot be deleted holds up neither a new authority nor the certificates of users", async () => {
   refuseToDeleteSecrets();
-  await simulation.lives({ replicas: 2 });
+  await simulation.settle({ replicas: 2 });
   simulation.objects.delete("secrets", "x-kvorum-authority");
   simulation.objects.create("users", etcdUser());
-  await simulation.after(1);
+  await simulation.advanceDays(1);
   expect.soft(simulation.cluster().status?.tls?.authorityChange).toBe("Introducing");
   expect.soft(simulation.objects.find("secrets", "shop")).toBeDefined();
-  for (const days of [250, 250]) await simulation.after(days);
+  for (const days of [250, 250]) await simulation.advanceDays(days);
   expect(simulation.cluster().status?.tls?.authorityChange).toBeUndefined();
-  expect(trusted("x-kvorum-member-0")).toEqual(trusted("x-kvorum-authority"));
+  expect(trustedCAs("x-kvorum-member-0")).toEqual(trustedCAs("x-kvorum-authority"));
 });
 
 test("a stolen authority does not come back from a spare Secret that a finalizer keeps", async () => {
-  simulation.objects.patch("secrets", SPARE, HELD);
-  await simulation.lives({ replicas: 2 });
-  for (const name of ["x-kvorum-authority", "x-kvorum-member-0", "x-kvorum-member-1", ...CLIENTS])
+  simulation.objects.patch("secrets", UNUSED_SECRET, WITH_FINALIZER);
+  await simulation.settle({ replicas: 2 });
+  for (const name of ["x-kvorum-authority", "x-kvorum-member-0", "x-kvorum-member-1", ...CLIENT_SECRETS])
     simulation.objects.delete("secrets", name);
-  await simulation.lives();
-  for (const name of ["x-kvorum-member-0", ...CLIENTS]) expect(trusted(name)).toEqual(trusted("x-kvorum-authority"));
+  await simulation.settle();
+  for (const name of ["x-kvorum-member-0", ...CLIENT_SECRETS])
+    expect(trustedCAs(name)).toEqual(trustedCAs("x-kvorum-authority"));
 });
 
 test("Secrets that members had before TLS went off do not stand in the way of those that are brought", async () => {
-  await simulation.lives({ tls: { mode: "Disabled" } });
-  const by = await company("first");
-  for (const name of Object.keys(BROUGHT) as (keyof typeof BROUGHT)[])
-    simulation.objects.create("secrets", await broughtSecret({ name, namespace: "ns" }, by));
-  for (const name of CLIENTS) simulation.objects.delete("secrets", name);
-  await simulation.lives({ tls: { mode: "Required", secrets: BROUGHT } });
+  await simulation.settle({ tls: { mode: "Disabled" } });
+  const issuer = await createCompanyCA("first");
+  for (const name of Object.keys(PROVIDED_SECRETS) as (keyof typeof PROVIDED_SECRETS)[])
+    simulation.objects.create("secrets", await providedTlsSecret({ name, namespace: "ns" }, issuer));
+  for (const name of CLIENT_SECRETS) simulation.objects.delete("secrets", name);
+  await simulation.settle({ tls: { mode: "Required", secrets: PROVIDED_SECRETS } });
   expect(simulation.cluster().status?.tls?.mode).toBe("Required");
-  expect(simulation.dataOf("x-kvorum-members")).toEqual(simulation.dataOf("members"));
-  expect(simulation.objects.find("secrets", SPARE)).toBeUndefined();
+  expect(simulation.readSecret("x-kvorum-members")).toEqual(simulation.readSecret("members"));
+  expect(simulation.objects.find("secrets", UNUSED_SECRET)).toBeUndefined();
 });

@@ -7,7 +7,7 @@ import { BAD_IMAGE } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
 
 const NAMES = ["x", "y", "z"] as const;
-const NEW = "localhost/kvorum:new";
+const NEW_IMAGE = "localhost/kvorum:new";
 
 let simulation: Simulation;
 /** The clusters that were seen with pods of two releases, or without all of their pods, each time that there was one. */
@@ -16,17 +16,17 @@ let changing: string[][];
 beforeEach(async () => {
   simulation = await Simulation.start();
   changing = [];
-  simulation.pace = Infinity;
+  simulation.eventsPerReconcile = Infinity;
   for (const name of NAMES) simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }, name));
-  await simulation.untilAtRest("all are founded", () => NAMES.every((name) => reasonOf(name) === "AsWanted"));
-  simulation.pace = 1;
+  await simulation.runUntil("all are founded", () => NAMES.every((name) => reasonOf(name) === "AsWanted"));
+  simulation.eventsPerReconcile = 1;
   simulation.kube.store.onChange(({ resource }) => {
     if (resource !== "v1/pods") return;
-    const now = NAMES.filter((name) => {
+    const upgrading = NAMES.filter((name) => {
       const images = imagesOf(name);
       return images.length < 3 || new Set(images).size > 1;
     });
-    if (now.length > 0) changing.push(now);
+    if (upgrading.length > 0) changing.push(upgrading);
   });
 });
 afterEach(() => simulation.stop());
@@ -46,26 +46,30 @@ function imagesOf(name: string): readonly string[] {
     .map((pod) => (pod["spec"] as { readonly containers: readonly [{ readonly image: string }] }).containers[0].image);
 }
 
-function isOn(name: string, image: string): boolean {
-  return imagesOf(name).length === 3 && imagesOf(name).every((each) => each === image) && reasonOf(name) === "AsWanted";
+function isRunningImage(name: string, image: string): boolean {
+  return (
+    imagesOf(name).length === 3 &&
+    imagesOf(name).every((podImage) => podImage === image) &&
+    reasonOf(name) === "AsWanted"
+  );
 }
 
 /** Those that were in the middle of it, in their order. */
-function order(): readonly string[] {
+function upgradeOrder(): readonly string[] {
   return [...new Set(changing.flat())];
 }
 
 test("an upgrade of the operator rolls one cluster at a time", async () => {
-  await simulation.upgrade(NEW);
-  await simulation.untilAtRest("all are upgraded", () => NAMES.every((name) => isOn(name, NEW)));
+  await simulation.upgrade(NEW_IMAGE);
+  await simulation.runUntil("all are upgraded", () => NAMES.every((name) => isRunningImage(name, NEW_IMAGE)));
   expect(changing.filter((names) => names.length > 1)).toEqual([]);
-  expect(order()).toEqual(["x", "y", "z"]);
+  expect(upgradeOrder()).toEqual(["x", "y", "z"]);
 });
 
 test("a release that does not start harms one cluster; the others say what they wait for", async () => {
   await simulation.upgrade(`localhost/${BAD_IMAGE}:new`);
-  await simulation.untilAtRest("the first is stalled", () => reasonOf("x") === "RolloutStalled");
-  expect(order()).toEqual(["x"]);
+  await simulation.runUntil("the first is stalled", () => reasonOf("x") === "RolloutStalled");
+  expect(upgradeOrder()).toEqual(["x"]);
   for (const name of ["y", "z"])
     expect(progressing(name)).toMatchObject({
       status: "True",
@@ -74,46 +78,52 @@ test("a release that does not start harms one cluster; the others say what they 
     });
   // Back to the old release: nothing else was touched, and x heals.
   await simulation.upgrade("localhost/kvorum:dev");
-  await simulation.untilAtRest("all are well", () => NAMES.every((name) => isOn(name, "localhost/kvorum:dev")));
-  expect(order()).toEqual(["x"]);
+  await simulation.runUntil("all are well", () => NAMES.every((name) => isRunningImage(name, "localhost/kvorum:dev")));
+  expect(upgradeOrder()).toEqual(["x"]);
 });
 
 test("what a spec asks for waits for nobody, and neither does a cluster's size", async () => {
   await simulation.upgrade(`localhost/${BAD_IMAGE}:new`);
-  await simulation.untilAtRest("the first is stalled", () => reasonOf("x") === "RolloutStalled");
+  await simulation.runUntil("the first is stalled", () => reasonOf("x") === "RolloutStalled");
   simulation.objects.patch("clusters", "y", { spec: { replicas: 1 } });
-  await simulation.untilAtRest("y is smaller, with its old pods", () => imagesOf("y").length === 1);
+  await simulation.runUntil("y is smaller, with its old pods", () => imagesOf("y").length === 1);
   expect(imagesOf("y")).toEqual(["localhost/kvorum:dev"]);
   simulation.objects.patch("clusters", "z", { spec: { image: { repository: "localhost/other" } } });
-  await simulation.untilAtRest("z is rolled", () => isOn("z", "localhost/other:new"));
+  await simulation.runUntil("z is rolled", () => isRunningImage("z", "localhost/other:new"));
   expect(imagesOf("y")).toEqual(["localhost/kvorum:dev"]);
 });
 
 test("nobody waits for a cluster that is paused", async () => {
   simulation.objects.patch("clusters", "x", { spec: { paused: true } });
-  await simulation.upgrade(NEW);
-  await simulation.untilAtRest("the others are upgraded", () => isOn("y", NEW) && isOn("z", NEW));
-  expect(order()).toEqual(["y", "z"]);
+  await simulation.upgrade(NEW_IMAGE);
+  await simulation.runUntil(
+    "the others are upgraded",
+    () => isRunningImage("y", NEW_IMAGE) && isRunningImage("z", NEW_IMAGE),
+  );
+  expect(upgradeOrder()).toEqual(["y", "z"]);
   simulation.objects.patch("clusters", "x", { spec: { paused: false } });
-  await simulation.untilAtRest("x is upgraded", () => isOn("x", NEW));
+  await simulation.runUntil("x is upgraded", () => isRunningImage("x", NEW_IMAGE));
 });
 
 test("nobody waits for a cluster that does not get on", async () => {
   let isTemplateRefused = false;
   simulation.kube.refuse = ({ verb, kind, name }) => {
-    const isOfX = kind === "PersistentVolumeClaim" ? name === "data-x-0" : isTemplateRefused && name === "x";
-    if (!isOfX || (verb !== "patch" && verb !== "apply")) return undefined;
+    const belongsToX = kind === "PersistentVolumeClaim" ? name === "data-x-0" : isTemplateRefused && name === "x";
+    if (!belongsToX || (verb !== "patch" && verb !== "apply")) return undefined;
     return new KubeError({ kind: "Forbidden" }, "only dynamically provisioned pvc can be resized", { status: 403 });
   };
   // Its larger size is refused; later, its new template is, too.
   simulation.objects.patch("clusters", "x", { spec: { storage: { size: "20Gi" } } });
-  await simulation.untilAtRest("it is told", () => reasonOf("x") === "ObjectRefused");
+  await simulation.runUntil("it is told", () => reasonOf("x") === "ObjectRefused");
   isTemplateRefused = true;
-  await simulation.upgrade(NEW);
-  await simulation.untilAtRest("the others are upgraded", () => isOn("y", NEW) && isOn("z", NEW));
-  expect(order()).toEqual(["y", "z"]);
+  await simulation.upgrade(NEW_IMAGE);
+  await simulation.runUntil(
+    "the others are upgraded",
+    () => isRunningImage("y", NEW_IMAGE) && isRunningImage("z", NEW_IMAGE),
+  );
+  expect(upgradeOrder()).toEqual(["y", "z"]);
   isTemplateRefused = false;
-  await simulation.untilAtRest("x is upgraded, too", () => imagesOf("x").every((image) => image === NEW));
+  await simulation.runUntil("x is upgraded, too", () => imagesOf("x").every((image) => image === NEW_IMAGE));
   expect(reasonOf("x")).toBe("ObjectRefused");
   expect(changing.filter((names) => names.length > 1)).toEqual([]);
 });

@@ -16,24 +16,24 @@ import { permissionFor, requireChartRole } from "../../../support/chart-role.ts"
 import type { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
-import { Nature } from "./nature.ts";
+import { SimulatedEnvironment } from "./nature.ts";
 import { SimulatedMembers } from "./simulated-members.ts";
 import { StoredObjects } from "./stored-objects.ts";
 
 const START_MS = Date.parse("2026-11-01T10:20:30Z");
 /** Time that passes between two looks at what has happened. */
 const TICK_MS = 100;
-const LIMIT_MS = 900_000;
+const TIMEOUT_MS = 900_000;
 const GRACE_MS = 1000;
 
 /**
  * The operator as it runs, queues, retries and caches included, against an API server over HTTP that tests make ill, and
  * against simulated members. Only time is not real.
  */
-export class WholeOperator {
+export class OperatorHarness {
   readonly objects: StoredObjects;
   readonly members: SimulatedMembers;
-  readonly nature: Nature;
+  readonly environment: SimulatedEnvironment;
   readonly #harness: KubeHarness;
   readonly #running: Controllers[] = [];
   readonly #signer = new PermitSigner(generatePermitKey());
@@ -43,15 +43,15 @@ export class WholeOperator {
     const nowMs = (): number => harness.clock.nowMs;
     this.objects = new StoredObjects(harness.kube.store);
     this.members = new SimulatedMembers(nowMs);
-    this.nature = new Nature(this.objects, this.members, nowMs);
+    this.environment = new SimulatedEnvironment(this.objects, this.members, nowMs);
   }
 
-  static async start(): Promise<WholeOperator> {
+  static async start(): Promise<OperatorHarness> {
     vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
     const harness = await KubeHarness.start();
     harness.clock.nowMs = START_MS;
-    const operator = new WholeOperator(harness);
-    await operator.another();
+    const operator = new OperatorHarness(harness);
+    await operator.startProcess();
     return operator;
   }
 
@@ -64,7 +64,7 @@ export class WholeOperator {
   }
 
   /** One more process of the operator, beside those that there are. */
-  async another(): Promise<void> {
+  async startProcess(): Promise<void> {
     const { clock } = this.#harness;
     const client = this.#harness.client();
     const settings = {
@@ -72,7 +72,7 @@ export class WholeOperator {
       namespaces: undefined,
       resyncPeriodMs: 600_000,
       clock,
-      random: longest,
+      random: maxJitter,
       onProblem: () => {},
     };
     const controllers = new Controllers(
@@ -82,7 +82,7 @@ export class WholeOperator {
         applier: new Applier(client),
         events: new EventRecorder({ client, clock, instance: "whole", onDropped: () => {} }),
         members: this.members.clients,
-        requestPeer: this.members.askPeer,
+        requestPeer: this.members.requestPeer,
         podVersions: new PodVersionCache(),
         signer: this.#signer,
         platform: PLATFORM,
@@ -91,7 +91,7 @@ export class WholeOperator {
         clock,
         isLeader: () => true,
       },
-      { concurrency: 4, metrics: new OperatorMetrics(new Registry()), random: longest },
+      { concurrency: 4, metrics: new OperatorMetrics(new Registry()), random: maxJitter },
     );
     this.#running.push(controllers);
     await controllers.start();
@@ -102,21 +102,21 @@ export class WholeOperator {
   }
 
   /** Whether x is as its spec says, with nothing in flight. */
-  get isWell(): boolean {
+  get isHealthy(): boolean {
     const { metadata, spec, status } = this.cluster();
     if (!status || status.observedGeneration !== metadata.generation || status.operation) return false;
-    const isWhole = status.voters === spec.replicas && status.readyReplicas === spec.replicas;
-    return isWhole && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
+    const hasAllMembers = status.voters === spec.replicas && status.readyReplicas === spec.replicas;
+    return hasAllMembers && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
   }
 
   /** Lets that much time pass. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) await this.#tick();
   }
 
-  async until(what: string, isSo: () => boolean): Promise<void> {
-    for (const endMs = this.nowMs + LIMIT_MS; this.nowMs < endMs; await this.#tick()) if (isSo()) return;
-    throw new Error(`it never came to be that ${what}: ${JSON.stringify(this.cluster().status, undefined, 1)}`);
+  async until(description: string, predicate: () => boolean): Promise<void> {
+    for (const endMs = this.nowMs + TIMEOUT_MS; this.nowMs < endMs; await this.#tick()) if (predicate()) return;
+    throw new Error(`it never came to be that ${description}: ${JSON.stringify(this.cluster().status, undefined, 1)}`);
   }
 
   async stop(): Promise<void> {
@@ -129,7 +129,7 @@ export class WholeOperator {
   }
 
   async #tick(): Promise<void> {
-    this.nature.step();
+    this.environment.step();
     this.#harness.clock.advance(TICK_MS);
     vi.setSystemTime(this.nowMs);
     // The network is real: give it its time.
@@ -138,6 +138,6 @@ export class WholeOperator {
 }
 
 /** Waits are the longest that they can be. */
-function longest(): number {
+function maxJitter(): number {
   return 1;
 }

@@ -11,18 +11,18 @@ import type { StreamCall } from "../../../../server/rpc/service.ts";
 const request = (service: string) => ({ service }) as HealthCheckRequest;
 
 /** A client that asks for one service and listens. */
-function listener(service: string) {
-  const heard: ServingStatus[] = [];
-  const gone = Promise.withResolvers<void>();
+function watchClient(service: string) {
+  const statuses: ServingStatus[] = [];
+  const cancelled = Promise.withResolvers<void>();
   async function* requests(): AsyncGenerator<HealthCheckRequest> {
     yield request(service);
   }
   const call = {
     requests: requests(),
-    send: ({ status }: HealthCheckResponse) => heard.push(status),
-    onCancelled: (run: () => void) => void gone.promise.then(run),
+    send: ({ status }: HealthCheckResponse) => statuses.push(status),
+    onCancelled: (run: () => void) => void cancelled.promise.then(run),
   } as unknown as StreamCall<HealthCheckRequest, HealthCheckResponse>;
-  return { call, heard, leave: gone.resolve };
+  return { call, statuses, leave: cancelled.resolve };
 }
 
 function settle(): Promise<void> {
@@ -31,20 +31,20 @@ function settle(): Promise<void> {
 
 test("who watches is told how it is, and of every change, until it leaves", async () => {
   const serving = new ServingState();
-  const { call, heard, leave } = listener("");
+  const { call, statuses, leave } = watchClient("");
   const watching = healthService(serving).watch(call);
   await settle();
-  expect(heard).toEqual([ServingStatus.SERVING]);
+  expect(statuses).toEqual([ServingStatus.SERVING]);
   await serving.suspendDuring(async () => {
     await settle();
-    expect(heard).toEqual([ServingStatus.SERVING, ServingStatus.NOT_SERVING]);
+    expect(statuses).toEqual([ServingStatus.SERVING, ServingStatus.NOT_SERVING]);
     expect(healthService(serving).check(request(""), call)).toMatchObject({ status: ServingStatus.NOT_SERVING });
   });
-  expect(heard.at(-1)).toBe(ServingStatus.SERVING);
+  expect(statuses.at(-1)).toBe(ServingStatus.SERVING);
   leave();
   await watching;
   await serving.suspendDuring(() => Promise.resolve());
-  expect(heard).toHaveLength(3);
+  expect(statuses).toHaveLength(3);
 });
 
 test("a task that fails brings the clients back", async () => {
@@ -54,10 +54,10 @@ test("a task that fails brings the clients back", async () => {
 });
 
 test("a service that nobody knows is said to be unknown, and refused where one asks once", async () => {
-  const { call, heard, leave } = listener("other");
+  const { call, statuses, leave } = watchClient("other");
   const watching = healthService(new ServingState()).watch(call);
   await settle();
-  expect(heard).toEqual([ServingStatus.SERVICE_UNKNOWN]);
+  expect(statuses).toEqual([ServingStatus.SERVICE_UNKNOWN]);
   leave();
   await watching;
   expect(() => healthService(new ServingState()).check(request("other"), call)).toThrow("unknown service");

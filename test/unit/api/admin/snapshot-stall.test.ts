@@ -7,28 +7,28 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 test("a client that takes nothing of a snapshot for 30 s is ended", async () => {
   const clock = new ManualClock();
   let isReleased = false;
-  const taken = {
+  const snapshot = {
     sizeBytes: 4096,
     async *read() {
       yield new Uint8Array(4096);
     },
     release: async () => void (isReleased = true),
   };
-  const node = { clock, machine: { storageVersion: {} }, takeSnapshot: async () => taken } as unknown as Node;
+  const node = { clock, machine: { storageVersion: {} }, takeSnapshot: async () => snapshot } as unknown as Node;
   const access = { requireAdmin: async () => undefined } as unknown as Access;
-  const isStalled = Promise.withResolvers<void>();
+  const stalled = Promise.withResolvers<void>();
   const call = {
     isCancelled: false,
     consumer: {},
     send: () => false,
     drained: () => {
-      isStalled.resolve();
+      stalled.resolve();
       return new Promise(() => {});
     },
   };
   const sending = maintenanceService(node, access, undefined).snapshot(call as never);
   sending.catch(() => {});
-  await isStalled.promise;
+  await stalled.promise;
   clock.advance(29_000);
   await new Promise(setImmediate);
   expect(isReleased).toBe(false);

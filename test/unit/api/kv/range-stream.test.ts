@@ -14,34 +14,40 @@ import { Pins } from "../../../../server/replica/store/pins.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
-const KEYS = Array.from({ length: 30 }, (_, at) => `k${String(at + 10)}`);
+const KEYS = Array.from({ length: 30 }, (_, index) => `k${String(index + 10)}`);
 
 /** Two keys fill a piece. By every other target than the key their order is the reverse within each piece. */
 function filledMachine(): TestMachine {
-  const m = new TestMachine();
-  for (const [at, key] of KEYS.toReversed().entries()) {
-    if (at % 2 === 1) m.put(key, "");
-    m.put(key, String(at + 10).repeat(200_000));
+  const member = new TestMachine();
+  for (const [index, key] of KEYS.toReversed().entries()) {
+    if (index % 2 === 1) member.put(key, "");
+    member.put(key, String(index + 10).repeat(200_000));
   }
-  return m;
+  return member;
 }
 
-function nodeOf(m: TestMachine, clock: ManualClock, pins: Pins): Node {
+function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins): Node {
   const holdReads = () => ({
     release: pins.pin(),
     isBlockingOthers: () => pins.isAwaited,
-    run: async <T>(work: Fetching<T>) => m.run(work),
+    run: async <T>(work: Fetching<T>) => member.run(work),
   });
-  const parts = { machine: m.machine, clock, stats: new NodeStats(), holdReads, reserveMemory: () => undefined };
-  return { ...parts, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
+  const components = {
+    machine: member.machine,
+    clock,
+    stats: new NodeStats(),
+    holdReads,
+    reserveMemory: () => undefined,
+  };
+  return { ...components, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
 }
 
 /** A stream of all keys to root, who takes a message only when it is told to. */
-function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, m = filledMachine()) {
+function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, member = filledMachine()) {
   const [clock, pins] = [new ManualClock(), new Pins()];
-  const node = nodeOf(m, clock, pins);
+  const node = fakeNode(member, clock, pins);
   const keys: string[] = [];
-  let taken = Promise.withResolvers<void>();
+  let drained = Promise.withResolvers<void>();
   const call = {
     requests: [create(RangeRequestSchema, { key: bytes("k"), rangeEnd: bytes("l"), serializable: true, ...init })],
     isCancelled: false,
@@ -51,24 +57,24 @@ function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, m = 
       keys.push(...rangeResponse!.kvs.map(({ key }) => text(key)));
       return false;
     },
-    drained: () => (taken = Promise.withResolvers()).promise,
+    drained: () => (drained = Promise.withResolvers()).promise,
   };
   const access = new Access({ node, tokens: { kind: "none" }, trustsCertificates: true });
-  let end: string | undefined;
+  let outcome: string | undefined;
   rangeStream(node, access, call as never).then(
-    () => (end = "ok"),
-    (error: Error) => (end = error.message),
+    () => (outcome = "ok"),
+    (error: Error) => (outcome = error.message),
   );
   /** Lets time pass, and tells how the stream has ended, if it has. */
   const wait = async (ms: number): Promise<string | undefined> => {
     await new Promise(setImmediate);
     clock.advance(ms);
     await new Promise(setImmediate);
-    return end;
+    return outcome;
   };
   const readAll = async (msPerMessage = 0): Promise<string | undefined> => {
-    while ((await wait(msPerMessage)) === undefined) taken.resolve();
-    return end;
+    while ((await wait(msPerMessage)) === undefined) drained.resolve();
+    return outcome;
   };
   return { pins, keys, wait, readAll };
 }
@@ -105,14 +111,17 @@ test("a slow reader keeps a compaction waiting for five minutes, and no longer",
 });
 
 test("when roles change during a stream all messages arrive, and its end says so, as in etcd", async () => {
-  const m = filledMachine();
-  m.apply({ authUserAdd: { name: "root", options: { noPassword: true } } });
-  m.apply({ authUserGrantRole: { user: "root", role: "root" } });
-  m.apply({ authEnable: {} });
-  const stream = openStream({}, m);
+  const member = filledMachine();
+  member.apply({ authUserAdd: { name: "root", options: { noPassword: true } } });
+  member.apply({ authUserGrantRole: { user: "root", role: "root" } });
+  member.apply({ authEnable: {} });
+  const stream = openStream({}, member);
   await stream.wait(0);
   expect(stream.keys).toHaveLength(2);
-  m.apply({ header: { username: "root", authRevision: BigInt(m.machine.auth.revision) }, authRoleAdd: { name: "r" } });
+  member.apply({
+    header: { username: "root", authRevision: BigInt(member.machine.auth.revision) },
+    authRoleAdd: { name: "r" },
+  });
   expect(await stream.readAll()).toBe("auth-old-revision");
   expect(stream.keys).toEqual(KEYS);
 });

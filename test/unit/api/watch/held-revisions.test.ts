@@ -12,55 +12,56 @@ import { bytes } from "../../../support/test-machine.ts";
 test("a revision counts once, for as long as any stream holds it, and each copy of it again", () => {
   const revision = Array.from({ length: 1000 }, () => create(EventSchema));
   const copy = [...revision];
-  const counted = [0, 0, 0];
-  const [first, second, third] = counted.map(
-    (_, at) => new HeldRevisions({ setBacklog: (all: number) => void (counted[at] = all) } as CallMemory),
+  const backlogBytes = [0, 0, 0];
+  const [first, second, third] = backlogBytes.map(
+    (_, index) =>
+      new HeldRevisions({ setBacklog: (totalBytes: number) => void (backlogBytes[index] = totalBytes) } as CallMemory),
   ) as [HeldRevisions, HeldRevisions, HeldRevisions];
   for (const stream of [first, first, second]) stream.add(revision);
   third.add(copy);
   first.remove(revision);
-  expect(counted).toEqual([364_000, 0, 364_000]);
+  expect(backlogBytes).toEqual([364_000, 0, 364_000]);
   first.remove(revision);
-  expect(counted).toEqual([0, 364_000, 364_000]);
+  expect(backlogBytes).toEqual([0, 364_000, 364_000]);
   second.clear();
   third.remove(revision);
-  expect(counted).toEqual([0, 0, 364_000]);
+  expect(backlogBytes).toEqual([0, 0, 364_000]);
 });
 
 /** What a pass over one revision of so many keys gives to so many overlapping ranges. */
 function readByRanges(keys: number, ranges: number) {
   const lists: (readonly Event[])[] = [];
-  let leftOut = 0;
-  const readers = Array.from({ length: ranges }, (_, at) => ({
+  let deferredCount = 0;
+  const readers = Array.from({ length: ranges }, (_, index) => ({
     key: bytes("a"),
-    rangeEnd: bytes(`z${at}`),
+    rangeEnd: bytes(`z${index}`),
     noPut: false,
     noDelete: false,
   }));
   const history = new HistoryEvents(
     readers,
     (_, events) => lists.push(events),
-    () => leftOut++,
+    () => deferredCount++,
   );
   const record = encodeTombstone(bytes("key"));
   runToCompletion(
     history.addRows(Array.from({ length: keys }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record])),
   );
   history.finish();
-  return { lists, leftOut };
+  return { lists, deferredCount };
 }
 
 test("overlapping ranges that are read in one pass count their events once", () => {
-  const counted = readByRanges(2000, 3).lists.map((events) => {
-    let held = 0;
-    new HeldRevisions({ setBacklog: (all: number) => void (held = all) } as CallMemory).add(events);
-    return held;
+  const backlogBytes = readByRanges(2000, 3).lists.map((events) => {
+    let heldBytes = 0;
+    new HeldRevisions({ setBacklog: (totalBytes: number) => void (heldBytes = totalBytes) } as CallMemory).add(events);
+    return heldBytes;
   });
-  expect(counted).toEqual([2000 * 305, 0, 0]);
+  expect(backlogBytes).toEqual([2000 * 305, 0, 0]);
 });
 
 test("a pass leaves ranges for the next one where their lists would take too much", () => {
-  const { lists, leftOut } = readByRanges(5000, 512);
-  expect([lists.length, leftOut]).toEqual([256, 256]);
+  const { lists, deferredCount } = readByRanges(5000, 512);
+  expect([lists.length, deferredCount]).toEqual([256, 256]);
   expect(lists.every(({ length }) => length === 5000)).toBe(true);
 });

@@ -6,15 +6,15 @@ import { CallAccount } from "../../../../server/memory/call-account.ts";
 import { ClientMemory } from "../../../../server/memory/client-memory.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-const responseOf = (bytes: number) =>
+const responseOfSize = (bytes: number) =>
   create(WatchResponseSchema, { events: [{ kv: { value: new Uint8Array(bytes - 64) } }] });
 
 test("events count while they wait for room, shared ones once, and their streams take no more", async () => {
   const memory = new ClientMemory({ responseBudgetBytes: 100_000, maxClientBytes: Infinity }, new ManualClock());
   const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
   account.setBuffered(100_000, 0);
-  const shared = responseOf(1000);
-  const sent = [shared, shared, responseOf(200)].map(async (response) => {
+  const shared = responseOfSize(1000);
+  const sent = [shared, shared, responseOfSize(200)].map(async (response) => {
     const call = { consumer: { memory: new CallAccount(memory, account) }, send: () => true };
     const sender = new WatchSender({ node: {} as never, call: call as never, fragmentBytes: Infinity });
     const sending = sender.send(response, 1000, undefined);

@@ -24,7 +24,7 @@ const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
 
 /** What the key was before each event. */
-const BEFORE = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
+const PREVIOUS_RECORD = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
   createRevision: 1,
   modRevision: 1,
   version: 1,
@@ -34,10 +34,10 @@ const BEFORE = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 /** A stream with watchers of one key, whose client reads only once it is let. */
 function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
   const sinks: WatchSink[] = [];
-  const state = { isSynced: true, asked: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
+  const state = { isSynced: true, syncChecks: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
   const memory = {
-    keep: (more: number) => void (state.keptBytes += more),
-    setBacklog: (all: number) => void (state.heldBytes = all),
+    keep: (addedBytes: number) => void (state.keptBytes += addedBytes),
+    setBacklog: (totalBytes: number) => void (state.heldBytes = totalBytes),
     hasBudget: () => true,
     reserve: () => undefined,
   };
@@ -49,9 +49,9 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
       compatibility: COMPATIBILITIES["3.7"],
       mvcc: {
         currentRevision: 2,
-        revisionAt: () => ({ main: 1, sub: 0, rowBytes: BEFORE.length }),
-        peek: () => BEFORE,
-        record: () => BEFORE,
+        revisionAt: () => ({ main: 1, sub: 0, rowBytes: PREVIOUS_RECORD.length }),
+        peek: () => PREVIOUS_RECORD,
+        record: () => PREVIOUS_RECORD,
         countLookups: () => undefined,
       },
     },
@@ -68,7 +68,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
       sinks.push(sink);
       return {
         get isSynced() {
-          state.asked++;
+          state.syncChecks++;
           return state.isSynced;
         },
         remove: () => void state.removed++,
@@ -85,7 +85,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   };
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
   const stream = new WatchStream(node as unknown as Node, call as never, limits);
-  for (let at = 0; at < watchers; at++)
+  for (let index = 0; index < watchers; index++)
     stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
   return {
     clock: node.clock,
@@ -93,7 +93,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     sinks,
     sent,
     state,
-    tallies: stats.watches,
+    watchStats: stats.watches,
     sending: stats.watchSending,
     read: reading.resolve,
   };
@@ -140,10 +140,10 @@ test("the id of a watcher that a compaction has ended counts until it is cancell
 
 test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
   const reads = countQueueReads();
-  const { stream, sinks, sent, tallies, sending, read } = watchedStream();
+  const { stream, sinks, sent, watchStats, sending, read } = watchedStream();
   await Promise.resolve();
   for (let event = 0; event < 25; event++) for (const sink of sinks) sink.deliver([EVENT], 2, 2);
-  expect(tallies.pendingEvents).toBe(25 * WATCHERS);
+  expect(watchStats.pendingEvents).toBe(25 * WATCHERS);
   expect(reads.count).toBeGreaterThanOrEqual(WATCHERS);
   reads.count = 0;
   const tookMs = cpuMsOf(() => {
@@ -152,7 +152,7 @@ test("thousands of watchers that are cancelled with thousands of events unread h
   // To look through the whole queue for each of them takes ten seconds.
   expect(tookMs).toBeLessThan(timeLimit(500));
   expect(reads.count).toBeLessThan(100 * WATCHERS);
-  expect(tallies.pendingEvents).toBe(25);
+  expect(watchStats.pendingEvents).toBe(25);
   read();
   await new Promise(setImmediate);
   // The one that is left has its events, in one answer; of the others there is the word that they are cancelled.
@@ -162,7 +162,7 @@ test("thousands of watchers that are cancelled with thousands of events unread h
   expect(withEvents.flatMap(({ events }) => events)).toHaveLength(25);
   expect(sent.filter(({ canceled }) => canceled)).toHaveLength(WATCHERS - 1);
   stream.close();
-  expect(tallies.pendingEvents).toBe(0);
+  expect(watchStats.pendingEvents).toBe(0);
   const batches = sent.filter(({ events }) => events.length > 0).length;
   const { eventsSeconds, perEventSeconds, controlSeconds } = sending;
   expect([eventsSeconds.count, perEventSeconds.count, controlSeconds.count]).toEqual([
@@ -182,29 +182,31 @@ const delivery = fc.record({
 test("watchers that share what waits for them are each told their own events, in order", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(delivery, { maxLength: 20 }), async (deliveries) => {
-      const { stream, sinks, sent, tallies, read } = watchedStream({ watchers: 5 });
-      const wanted = sinks.map((): string[] => []);
+      const { stream, sinks, sent, watchStats, read } = watchedStream({ watchers: 5 });
+      const expected = sinks.map((): string[] => []);
       read();
-      for (const [at, { to, events: length, after }] of deliveries.entries()) {
-        const names = Array.from({ length }, (_, sub) => `${String(at)}.${String(sub)}`);
-        const events = names.map((name) => create(EventSchema, { kv: { key: bytes(name), modRevision: BigInt(at) } }));
+      for (const [index, { to, events: length, after }] of deliveries.entries()) {
+        const names = Array.from({ length }, (_, sub) => `${String(index)}.${String(sub)}`);
+        const events = names.map((name) =>
+          create(EventSchema, { kv: { key: bytes(name), modRevision: BigInt(index) } }),
+        );
         for (const id of to) {
-          sinks[id]!.deliver(events, at, at);
-          wanted[id]!.push(...names);
+          sinks[id]!.deliver(events, index, index);
+          expected[id]!.push(...names);
         }
         if (after === "turn") await new Promise(setImmediate);
         if (after === "progress") stream.requestProgress();
       }
       await new Promise(setImmediate);
-      const told = sinks.map((): string[] => []);
+      const received = sinks.map((): string[] => []);
       for (const response of sent.filter(({ events }) => events.length > 0)) {
         const { header, watchId, events } = fromBinary(WatchResponseSchema, encodeWatchResponse(response));
         expect(header?.revision).toBe(events.at(-1)?.kv?.modRevision);
         expect(events.length).toBeLessThanOrEqual(1000);
-        told[Number(watchId)]!.push(...events.map(({ kv }) => text(kv!.key)));
+        received[Number(watchId)]!.push(...events.map(({ kv }) => text(kv!.key)));
       }
-      expect(told).toEqual(wanted);
-      expect(tallies.pendingEvents).toBe(0);
+      expect(received).toEqual(expected);
+      expect(watchStats.pendingEvents).toBe(0);
       stream.close();
     }),
     { numRuns: 40 },
@@ -226,7 +228,7 @@ test("a request for progress asks only those watchers that may be behind", async
   const { stream, sinks, sent, state, read } = watchedStream();
   const progress = (): number => sent.filter(({ created, canceled }) => !created && !canceled).length;
   for (let i = 0; i < 100; i++) stream.requestProgress();
-  expect(state.asked).toBeLessThan(WATCHERS + 200);
+  expect(state.syncChecks).toBeLessThan(WATCHERS + 200);
   sinks[7]?.onBehind?.();
   state.isSynced = false;
   stream.requestProgress();
@@ -241,20 +243,22 @@ test("a request for progress asks only those watchers that may be behind", async
 test("previous values that make a joined answer too large for its client go out in several, each of whole revisions", async () => {
   const { stream, sinks, sent, read } = watchedStream({ watchers: 1, prevKv: true });
   await Promise.resolve();
-  const revisions = Array.from({ length: 20 }, (_, at) => [at + 2, at + 2]).flat();
-  for (let at = 0; at < revisions.length; at += 2) {
+  const revisions = Array.from({ length: 20 }, (_, index) => [index + 2, index + 2]).flat();
+  for (let index = 0; index < revisions.length; index += 2) {
     const events = [0, 1].map(() =>
-      create(EventSchema, { kv: { key: bytes("key"), modRevision: BigInt(revisions[at] ?? 0) } }),
+      create(EventSchema, { kv: { key: bytes("key"), modRevision: BigInt(revisions[index] ?? 0) } }),
     );
     sinks[0]?.deliver(events, 2, 2);
   }
   read();
   await new Promise(setImmediate);
-  const answers = sent.filter(({ events }) => events.length > 0);
-  const told = answers.map(({ events }) => events.map(({ kv }) => Number(kv?.modRevision)));
-  expect(told.flat()).toEqual(revisions);
-  expect(told.every((each) => each.length === 2)).toBe(true);
-  expect(answers.flatMap(({ events }) => events).every(({ prevKv }) => prevKv?.value.length === 1_000_000)).toBe(true);
+  const responses = sent.filter(({ events }) => events.length > 0);
+  const received = responses.map(({ events }) => events.map(({ kv }) => Number(kv?.modRevision)));
+  expect(received.flat()).toEqual(revisions);
+  expect(received.every((batch) => batch.length === 2)).toBe(true);
+  expect(responses.flatMap(({ events }) => events).every(({ prevKv }) => prevKv?.value.length === 1_000_000)).toBe(
+    true,
+  );
   stream.close();
 });
 
@@ -268,8 +272,8 @@ test("what a client was told to have seen is sent before the word that its watch
   stream.cancel(1n);
   read();
   await new Promise(setImmediate);
-  const answers = sent.filter(({ created }) => !created);
-  expect(answers.map(({ watchId, events, canceled }) => [watchId, events.length, canceled])).toEqual([
+  const responses = sent.filter(({ created }) => !created);
+  expect(responses.map(({ watchId, events, canceled }) => [watchId, events.length, canceled])).toEqual([
     [0n, 1, false],
     [-1n, 0, false],
     [0n, 0, true],
@@ -283,27 +287,27 @@ test.each([
   { watchers: 100, everyMs: 5, least: 100, most: 105 },
   { watchers: 100, everyMs: 200, least: 1000, most: 1000 },
   { watchers: 10, everyMs: 1, least: 1000, most: 1000 },
-])("$watchers watchers get 1000 revisions, one each $everyMs ms, in at most $most responses each", async (one) => {
-  const { clock, sinks, sent, read } = watchedStream({ watchers: one.watchers });
+])("$watchers watchers get 1000 revisions, one each $everyMs ms, in at most $most responses each", async (scenario) => {
+  const { clock, sinks, sent, read } = watchedStream({ watchers: scenario.watchers });
   read();
   for (let revision = 2; revision < 1102; revision++) {
     if (revision < 1002) for (const sink of sinks) sink.deliver([EVENT], revision, revision);
     await new Promise(setImmediate);
-    clock.advance(one.everyMs);
+    clock.advance(scenario.everyMs);
   }
   await new Promise(setImmediate);
   const counts = sent.filter(({ watchId, created }) => watchId === 0n && !created).map(({ events }) => events.length);
   expect(counts.reduce((a, b) => a + b)).toBe(1000);
-  expect(counts.length).toBeGreaterThanOrEqual(one.least);
-  expect(counts.length).toBeLessThanOrEqual(one.most);
+  expect(counts.length).toBeGreaterThanOrEqual(scenario.least);
+  expect(counts.length).toBeLessThanOrEqual(scenario.most);
 });
 
 test("the watchers of a client that is gone are removed in many turns, and nothing is held for them meanwhile", async () => {
-  const { stream, sinks, state, tallies } = watchedStream();
+  const { stream, sinks, state, watchStats } = watchedStream();
   stream.close();
   expect(state.removed).toBeLessThan(WATCHERS / 4);
   for (const sink of sinks) sink.deliver([EVENT], 2, 2);
-  expect(tallies.pendingEvents).toBe(0);
+  expect(watchStats.pendingEvents).toBe(0);
   await expect.poll(() => state.removed).toBe(WATCHERS);
 });
 
@@ -327,6 +331,6 @@ test("periodic progress reaches every watcher of a large stream, in slices", asy
   // New watchers skip the first interval.
   await passProgressInterval(clock);
   clock.advance(67_000);
-  expect(state.asked).toBeLessThan(WATCHERS / 4);
-  await expect.poll(() => state.asked).toBe(WATCHERS);
+  expect(state.syncChecks).toBeLessThan(WATCHERS / 4);
+  await expect.poll(() => state.syncChecks).toBe(WATCHERS);
 });

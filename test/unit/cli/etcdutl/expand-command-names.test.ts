@@ -22,6 +22,6 @@ test.each([
     ["hash", "version"],
     ["hashkv", "version"],
   ],
-])("%j is taken for %j", (given, whole) => {
-  expect(expandCommandNames(etcdutlCommand(), given)).toEqual(whole);
+])("%j is taken for %j", (args, expanded) => {
+  expect(expandCommandNames(etcdutlCommand(), args)).toEqual(expanded);
 });

@@ -3,14 +3,14 @@ import { GATEWAY } from "../../../../server/cli/proxy/gateway-options.ts";
 import { GRPC_PROXY } from "../../../../server/cli/proxy/grpc-proxy-options.ts";
 import { parseProxyArguments, type FlagValues } from "../../../../server/cli/proxy/proxy-arguments.ts";
 
-function flagsOf(...args: string[]): FlagValues {
+function parseFlags(...args: string[]): FlagValues {
   const parsed = parseProxyArguments(GATEWAY, args);
   if (parsed.kind !== "run") throw new Error(JSON.stringify(parsed));
   return parsed.flags;
 }
 
 test("flags may stand before and after start, with the value behind or with a sign between", () => {
-  const flags = flagsOf(
+  const flags = parseFlags(
     "--endpoints=a:1,b:2",
     "--retry-delay",
     "3s",
@@ -26,7 +26,7 @@ test("flags may stand before and after start, with the value behind or with a si
 });
 
 test("what is not given has etcd's default", () => {
-  const flags = flagsOf("start");
+  const flags = parseFlags("start");
   expect([flags.list("endpoints"), flags.number("retry-delay"), flags.optionalText("discovery-srv")]).toEqual([
     ["127.0.0.1:2379"],
     60_000,

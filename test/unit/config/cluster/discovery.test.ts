@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { refused, run } from "../load.ts";
+import { loadRefusal, loadValid } from "../load.ts";
 
 const V3 = "--discovery-token t --discovery-endpoints http://a:1,http://b:2";
 
 describe("v3 discovery", () => {
   test("takes the token for the cluster's and knows this member alone", () => {
-    const { discovery, initialCluster, initialClusterToken } = run(`${V3} --name n`);
+    const { discovery, initialCluster, initialClusterToken } = loadValid(`${V3} --name n`);
     expect(discovery).toMatchObject({
       kind: "v3",
       token: "t",
@@ -26,14 +26,14 @@ describe("v3 discovery", () => {
     ["--discovery-cert c --discovery-key k", { certFile: "c", keyFile: "k", isVerified: true }],
     ["--discovery-cacert ca", { trustedCaFile: "ca" }],
   ])("speaks TLS with %s", (flags, tls) => {
-    expect(run(`${V3} ${flags}`).discovery).toMatchObject({ tls });
+    expect(loadValid(`${V3} ${flags}`).discovery).toMatchObject({ tls });
   });
 
   test.each([
     ["--discovery-user u:p:q", { name: "u", password: "p:q" }],
     ["--discovery-user u --discovery-password p", { name: "u", password: "p" }],
   ])("logs in with %s", (flags, user) => {
-    expect(run(`${V3} ${flags}`).discovery).toMatchObject({ user });
+    expect(loadValid(`${V3} ${flags}`).discovery).toMatchObject({ user });
   });
 });
 
@@ -41,39 +41,39 @@ describe("v2 discovery", () => {
   const URL = "http://a:1/v2/keys/t";
 
   test("takes the whole URL for the cluster's token and knows this member alone", () => {
-    const { discovery, initialCluster, initialClusterToken } = run(`--discovery ${URL} --name n`);
+    const { discovery, initialCluster, initialClusterToken } = loadValid(`--discovery ${URL} --name n`);
     expect(discovery).toEqual({ kind: "v2", url: URL, proxy: undefined });
     expect(initialCluster).toMatchObject([{ name: "n", peerUrls: [{ text: "http://localhost:2380" }] }]);
     expect(initialClusterToken).toBe(URL);
   });
 
   test("may go through a proxy, which means nothing without it", () => {
-    expect(run(`--discovery ${URL} --discovery-proxy p:3128`).discovery).toMatchObject({ proxy: "p:3128" });
-    expect(run("--discovery-proxy p:3128").discovery).toBeUndefined();
+    expect(loadValid(`--discovery ${URL} --discovery-proxy p:3128`).discovery).toMatchObject({ proxy: "p:3128" });
+    expect(loadValid("--discovery-proxy p:3128").discovery).toBeUndefined();
   });
 });
 
 describe("DNS discovery", () => {
   test("asks a domain", () => {
-    expect(run("--discovery-srv example.org --discovery-srv-name blue").discovery).toEqual({
+    expect(loadValid("--discovery-srv example.org --discovery-srv-name blue").discovery).toEqual({
       kind: "dns",
       domain: "example.org",
       serviceName: "blue",
     });
-    expect(run("--discovery-srv example.org").initialClusterToken).toBe("etcd-cluster");
+    expect(loadValid("--discovery-srv example.org").initialClusterToken).toBe("etcd-cluster");
   });
 });
 
-const SEVERAL =
+const MULTIPLE_FLAGS_ERROR =
   "multiple discovery or bootstrap flags are set. " +
   'Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"';
 
 test.each([
-  [`${V3} --initial-cluster default=http://localhost:2380`, SEVERAL],
-  [`${V3} --discovery-srv example.org`, SEVERAL],
-  [`${V3} --discovery http://a:1/t`, SEVERAL],
-  ["--discovery http://a:1/t --initial-cluster default=http://localhost:2380", SEVERAL],
-  ["--discovery http://a:1/t --discovery-srv example.org", SEVERAL],
+  [`${V3} --initial-cluster default=http://localhost:2380`, MULTIPLE_FLAGS_ERROR],
+  [`${V3} --discovery-srv example.org`, MULTIPLE_FLAGS_ERROR],
+  [`${V3} --discovery http://a:1/t`, MULTIPLE_FLAGS_ERROR],
+  ["--discovery http://a:1/t --initial-cluster default=http://localhost:2380", MULTIPLE_FLAGS_ERROR],
+  ["--discovery http://a:1/t --discovery-srv example.org", MULTIPLE_FLAGS_ERROR],
   ["--discovery http://a:1/t --discovery-token t", "both --discovery-token and --discovery-endpoints must be set"],
   ["--discovery-token t", "both --discovery-token and --discovery-endpoints must be set"],
   ["--discovery-endpoints http://a:1", "both --discovery-token and --discovery-endpoints must be set"],
@@ -85,7 +85,7 @@ test.each([
   [`${V3} --discovery-cert c`, "KeyFile and CertFile must both be present[key: , cert: c]"],
   [`${V3} --discovery-proxy http://p`, /^both v2 discovery settings/],
 ])("%s is refused", (line, message) => {
-  const refusal = refused(line);
+  const refusal = loadRefusal(line);
   expect(refusal.exitCode).toBe(1);
   if (typeof message === "string") expect(refusal.message).toBe(message);
   else expect(refusal.message).toMatch(message);

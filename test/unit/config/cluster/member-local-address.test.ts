@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { memberLocalAddress } from "../../../../server/config/cluster/member-local-address.ts";
-import { run } from "../load.ts";
+import { loadValid } from "../load.ts";
 
 const GATE = "--feature-gates SetMemberLocalAddr=true";
 
@@ -11,7 +11,7 @@ test.each([
   ["http://m0.example.org:2380", undefined],
   ["http://[::1]:2380,http://localhost:2380", undefined],
 ])("of %s peers are called from %s", (urls, address) => {
-  const config = run(`--initial-advertise-peer-urls ${urls} --name m0`);
+  const config = loadValid(`--initial-advertise-peer-urls ${urls} --name m0`);
   expect(memberLocalAddress(config)).toBeUndefined();
-  expect(memberLocalAddress(run(`--initial-advertise-peer-urls ${urls} --name m0 ${GATE}`))).toBe(address);
+  expect(memberLocalAddress(loadValid(`--initial-advertise-peer-urls ${urls} --name m0 ${GATE}`))).toBe(address);
 });

@@ -3,7 +3,7 @@ import { verifyBootstrap } from "../../../../server/config/cluster/verify-bootst
 import { sameUrlsByAddress } from "../../../../server/data-dir/bootstrap/same-urls.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
-import { run } from "../load.ts";
+import { loadValid } from "../load.ts";
 
 const ADDRESSES: Readonly<Record<string, string>> = { vm: "127.0.0.1", a: "10.0.0.1" };
 const sameUrls = sameUrlsByAddress({
@@ -23,7 +23,7 @@ describe("founding a cluster", () => {
     "--name a --initial-cluster a=http://vm:2380 --initial-advertise-peer-urls http://127.0.0.1:2380",
     "--name a --initial-cluster a=http://vm:2380",
   ])("is possible with: %s", async (line) => {
-    expect(await verifyBootstrap(run(line), sameUrls)).toBeUndefined();
+    expect(await verifyBootstrap(loadValid(line), sameUrls)).toBeUndefined();
   });
 
   test.each([
@@ -46,6 +46,6 @@ describe("founding a cluster", () => {
       "--initial-cluster has a=http://vm:2380 but missing from --initial-advertise-peer-urls=http://a:2380",
     ],
   ])("is refused with %s", async (line, message) => {
-    expect(await verifyBootstrap(run(line), sameUrls)).toBe(message);
+    expect(await verifyBootstrap(loadValid(line), sameUrls)).toBe(message);
   });
 });

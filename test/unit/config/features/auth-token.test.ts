@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { refused, run, warningsOf } from "../load.ts";
+import { loadRefusal, loadValid, loadWarnings } from "../load.ts";
 
 describe("--auth-token", () => {
   test.each([
@@ -22,7 +22,7 @@ describe("--auth-token", () => {
       { kind: "jwt", signMethod: "HS256", publicKeyFile: undefined, ttlMs: 300_000, unknownOptions: ["other"] },
     ],
   ])("%j", (line, authToken) => {
-    expect(run(line).authToken).toMatchObject(authToken);
+    expect(loadValid(line).authToken).toMatchObject(authToken);
   });
 
   test.each([
@@ -32,14 +32,14 @@ describe("--auth-token", () => {
     ["jwt,sign-method=a=b", '"sign-method=a=b" must have the form name=value'],
     ["jwt,sign-method=a,sign-method=b", "sign-method is set twice"],
     ["jwt,sign-method=RS256,ttl=5", 'ttl must be a duration such as 5m, not "5"'],
-  ])("%j is refused", (text, why) => {
-    const message = `--auth-token: auth: invalid auth options: ${why}`;
-    expect(refused(`--auth-token=${text}`)).toEqual({ exitCode: 1, message });
+  ])("%j is refused", (text, reason) => {
+    const message = `--auth-token: auth: invalid auth options: ${reason}`;
+    expect(loadRefusal(`--auth-token=${text}`)).toEqual({ exitCode: 1, message });
   });
 
   test("an option that means nothing is warned of", () => {
     const line = "--auth-token=jwt,sign-method=RS256,priv-key=/k,other=x";
-    expect(warningsOf(line)).toContain("unknown JWT options | other");
+    expect(loadWarnings(line)).toContain("unknown JWT options | other");
   });
 });
 
@@ -50,11 +50,11 @@ describe("--bcrypt-cost", () => {
     ["3", 10],
     ["32", 10],
   ])("%s works as %i", (text, cost) => {
-    expect(run(`--bcrypt-cost=${text}`).bcryptCost).toBe(cost);
+    expect(loadValid(`--bcrypt-cost=${text}`).bcryptCost).toBe(cost);
   });
 
   test("a cost that bcrypt does not have is warned of", () => {
     const warning = "use default bcrypt cost instead of the invalid given cost | 99 | 10";
-    expect(warningsOf("--bcrypt-cost=99")).toContain(warning);
+    expect(loadWarnings("--bcrypt-cost=99")).toContain(warning);
   });
 });

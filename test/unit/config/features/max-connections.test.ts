@@ -7,6 +7,9 @@ test.each([
   [1024, { clientConnections: 637, peerConnections: 102 }],
   [1_048_576, { clientConnections: 837_756, peerConnections: 1024 }],
   [64, { clientConnections: 16, peerConnections: 16 }],
-])("of %i open files clients and peers have their shares, and the log and the store the rest", (max, shares) => {
-  expect(computeMaxConnections(max)).toEqual(shares);
-});
+])(
+  "of %i open files clients and peers have their shares, and the log and the store the rest",
+  (maxOpenFiles, expected) => {
+    expect(computeMaxConnections(maxOpenFiles)).toEqual(expected);
+  },
+);

@@ -9,16 +9,16 @@ const listed = OPTION_GROUPS.flatMap(({ options }) => options);
 describe("the help", () => {
   test("shows every flag with its default", () => {
     const text = helpText();
-    for (const { name, default: byDefault, defaultShown } of listed) {
-      expect(text).toContain(`\n  --${name} '${defaultShown ?? byDefault}'\n`);
+    for (const { name, default: defaultValue, defaultShown } of listed) {
+      expect(text).toContain(`\n  --${name} '${defaultShown ?? defaultValue}'\n`);
     }
   });
 
   test("keeps the headings in order", () => {
     const text = helpText();
-    const places = OPTION_GROUPS.map(({ title }) => text.indexOf(`\n${title}:\n`));
-    expect(places).not.toContain(-1);
-    expect(places).toEqual(places.toSorted((a, b) => a - b));
+    const positions = OPTION_GROUPS.map(({ title }) => text.indexOf(`\n${title}:\n`));
+    expect(positions).not.toContain(-1);
+    expect(positions).toEqual(positions.toSorted((a, b) => a - b));
   });
 
   test("says where a flag does nothing", () => {

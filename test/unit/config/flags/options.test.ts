@@ -36,8 +36,8 @@ describe("the table of options", () => {
   test("gives an old name the kind, the default and the status of what replaced it", () => {
     expect(ALIASES).toHaveLength(23);
     for (const alias of ALIASES.filter((row) => "flag" in row)) {
-      const { kind, default: byDefault, status } = findFlag(alias.flag)!;
-      expect(findFlag(alias.name)).toMatchObject({ kind, default: byDefault, status });
+      const { kind, default: defaultValue, status } = findFlag(alias.flag)!;
+      expect(findFlag(alias.name)).toMatchObject({ kind, default: defaultValue, status });
     }
   });
 

@@ -11,41 +11,45 @@ function load(release: string, flags: string, env: Record<string, string> = {}) 
 }
 
 const RUNS = { kind: "run" };
-const USAGE = { kind: "refused", exitCode: 2 };
+const USAGE_ERROR = { kind: "refused", exitCode: 2 };
 
-function saying(words: string): object {
-  return { kind: "refused", message: expect.stringContaining(words) };
+function refusedWith(text: string): object {
+  return { kind: "refused", message: expect.stringContaining(text) };
 }
 
-function warningWith(words: string): unknown {
-  return expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining(words) })]);
+function warningWith(text: string): unknown {
+  return expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining(text) })]);
 }
 
 type Case = readonly [flags: string, older: object, newer: object];
 
 /** The compiler refuses a difference without a case. */
-const BY_ROW: Readonly<Record<FlagRow, Case>> = {
-  removedFlags: ["--discovery-proxy=http://a:1", RUNS, { ...USAGE, ...saying("removed with --compatibility=3.7") }],
+const CASE_BY_DIFFERENCE: Readonly<Record<FlagRow, Case>> = {
+  removedFlags: [
+    "--discovery-proxy=http://a:1",
+    RUNS,
+    { ...USAGE_ERROR, ...refusedWith("removed with --compatibility=3.7") },
+  ],
   refusesBothNames: [
     "--watch-progress-notify-interval=7s --experimental-watch-progress-notify-interval=5s",
-    saying("at the same time"),
+    refusedWith("at the same time"),
     { config: { watchProgressNotifyIntervalMs: 7000 }, warnings: warningWith("is ignored, because") },
   ],
   bootstrapFlags: [
     "--initial-cluster=default=http://localhost:2380 --discovery-srv=a",
-    saying('Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'),
-    saying('Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"'),
+    refusedWith('Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'),
+    refusedWith('Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"'),
   ],
   unknownGates: [
     "--feature-gates=PriorityRequest=true",
-    USAGE,
+    USAGE_ERROR,
     { config: { featureGates: { PriorityRequest: true } } },
   ],
   advertisesSockets: ["--advertise-client-urls=unix:///run/etcd.sock", { kind: "refused" }, RUNS],
 };
 
 test.each<Case>([
-  ...Object.values(BY_ROW),
+  ...Object.values(CASE_BY_DIFFERENCE),
   ["--version", { version: "3.6.16" }, { version: "3.7.4" }],
   [
     "--name=default",
@@ -54,12 +58,12 @@ test.each<Case>([
   ],
   [
     "--advertise-client-urls=http://:1",
-    saying('must be "host:port" (unexpected empty host'),
-    saying(
+    refusedWith('must be "host:port" (unexpected empty host'),
+    refusedWith(
       'must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (unexpected empty host',
     ),
   ],
-  ["--compatibility=3.5", USAGE, USAGE],
+  ["--compatibility=3.5", USAGE_ERROR, USAGE_ERROR],
 ])("%s as 3.6 and as 3.7", (flags, older, newer) => {
   expect([load("3.6", flags), load("3.7", flags)]).toMatchObject([older, newer]);
 });

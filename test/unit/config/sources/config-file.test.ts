@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { decodeYaml } from "../../../../server/config/sources/go-yaml.ts";
-import { refused, run, warningsOf } from "../load.ts";
+import { loadRefusal, loadValid, loadWarnings } from "../load.ts";
 
 /** What is odd about the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */
 const LIKE_THE_SAMPLE = `
@@ -32,8 +32,8 @@ function withFile(text: string) {
 
 describe("the configuration file", () => {
   test("may be what etcd ships as a sample", () => {
-    const surroundings = withFile(LIKE_THE_SAMPLE);
-    expect(run("--config-file /etcd.yml", surroundings)).toMatchObject({
+    const options = withFile(LIKE_THE_SAMPLE);
+    expect(loadValid("--config-file /etcd.yml", options)).toMatchObject({
       name: "default",
       dataDir: "default.etcd",
       strictReconfigCheck: false,
@@ -41,25 +41,25 @@ describe("the configuration file", () => {
       logOutputs: ["stderr"],
       autoCompaction: { mode: "periodic", retentionMs: 3_600_000 },
     });
-    expect(warningsOf("--config-file /etcd.yml", surroundings)).toEqual(
+    expect(loadWarnings("--config-file /etcd.yml", options)).toEqual(
       expect.arrayContaining(["unrecognized key in the configuration file | /etcd.yml | proxy"]),
     );
   });
 
   test("makes all other flags and the environment count for nothing", () => {
-    const surroundings = { ...withFile("name: from-file"), env: { ETCD_NAME: "c", ETCD_ODD: "d" } };
-    expect(run("--name from-flag --config-file /etcd.yml --data-dir x", surroundings)).toMatchObject({
+    const options = { ...withFile("name: from-file"), env: { ETCD_NAME: "c", ETCD_ODD: "d" } };
+    expect(loadValid("--name from-flag --config-file /etcd.yml --data-dir x", options)).toMatchObject({
       name: "from-file",
       dataDir: "from-file.etcd",
     });
   });
 
   test("is also found by ETCD_CONFIG_FILE", () => {
-    expect(run("", { ...withFile("name: a"), env: { ETCD_CONFIG_FILE: "/etcd.yml" } }).name).toBe("a");
+    expect(loadValid("", { ...withFile("name: a"), env: { ETCD_CONFIG_FILE: "/etcd.yml" } }).name).toBe("a");
   });
 
   test("may be JSON", () => {
-    expect(run("--config-file /etcd.yml", withFile('{"name": "a", "snapshot-count": 5}'))).toMatchObject({
+    expect(loadValid("--config-file /etcd.yml", withFile('{"name": "a", "snapshot-count": 5}'))).toMatchObject({
       name: "a",
       snapshotCount: 5,
     });
@@ -71,7 +71,7 @@ listen-client-urls: https://127.0.0.1:1
 client-transport-security: {cert-file: c, key-file: k, trusted-ca-file: t, client-cert-auth: true}
 peer-transport-security: {cert-file: pc, key-file: pk, auto-tls: false}
 `;
-    expect(run("--config-file /etcd.yml", withFile(text))).toMatchObject({
+    expect(loadValid("--config-file /etcd.yml", withFile(text))).toMatchObject({
       clientTls: { certFile: "c", keyFile: "k", trustedCaFile: "t", clientCertAuth: true },
       peerTls: { certFile: "pc", keyFile: "pk", clientCertAuth: false },
     });
@@ -91,7 +91,7 @@ discovery-config:
     secure: {cert: c, key: k, cacert: t, server-name: s, insecure-transport: false, insecure-skip-tls-verify: true}
     auth: {username: root, password: secret}
 `;
-    const { discovery, initialClusterToken } = run("--config-file /etcd.yml", withFile(text));
+    const { discovery, initialClusterToken } = loadValid("--config-file /etcd.yml", withFile(text));
     expect(initialClusterToken).toBe("abc");
     expect(discovery).toEqual({
       kind: "v3",
@@ -107,14 +107,17 @@ discovery-config:
 
   test("may leave parts of v3 discovery empty", () => {
     const text = "discovery-config: {token: abc, client: {endpoints: [http://a:1], secure: , auth: {username: }}}";
-    expect(run("--config-file /etcd.yml", withFile(text)).discovery).toMatchObject({ tls: undefined, user: undefined });
+    expect(loadValid("--config-file /etcd.yml", withFile(text)).discovery).toMatchObject({
+      tls: undefined,
+      user: undefined,
+    });
   });
 
   test("may name the discovery service, which changes nothing", () => {
     const text = "discovery-config: {token: abc, client: {endpoints: [a:1], secure: {server-name: s}}}";
-    const surroundings = withFile(text);
-    expect(run("--config-file /etcd.yml", surroundings).discovery).toMatchObject({ tls: undefined });
-    expect(warningsOf("--config-file /etcd.yml", surroundings)).toContain(
+    const options = withFile(text);
+    expect(loadValid("--config-file /etcd.yml", options).discovery).toMatchObject({ tls: undefined });
+    expect(loadWarnings("--config-file /etcd.yml", options)).toContain(
       "discovery-config.client.secure.server-name is accepted and has no effect | /etcd.yml | " +
         "As in etcd, the discovery service's certificate must be valid for the endpoint's host.",
     );
@@ -122,14 +125,14 @@ discovery-config:
 
   test("holds v2 discovery under the flags' names", () => {
     const text = "discovery: http://a:1/t\ndiscovery-proxy: http://p:1\ndiscovery-fallback: proxy";
-    const { discovery } = run("--config-file /etcd.yml", withFile(text));
+    const { discovery } = loadValid("--config-file /etcd.yml", withFile(text));
     expect(discovery).toEqual({ kind: "v2", url: "http://a:1/t", proxy: "http://p:1" });
   });
 
   test("passes over v3 discovery outside of its section, as etcd does", () => {
-    const surroundings = withFile("discovery-token: abc\ndiscovery-endpoints: [http://a:1]");
-    expect(run("--config-file /etcd.yml", surroundings).discovery).toBeUndefined();
-    expect(warningsOf("--config-file /etcd.yml", surroundings)).toEqual(
+    const options = withFile("discovery-token: abc\ndiscovery-endpoints: [http://a:1]");
+    expect(loadValid("--config-file /etcd.yml", options).discovery).toBeUndefined();
+    expect(loadWarnings("--config-file /etcd.yml", options)).toEqual(
       expect.arrayContaining([
         "unrecognized key in the configuration file | /etcd.yml | discovery-token",
         "unrecognized key in the configuration file | /etcd.yml | discovery-endpoints",
@@ -141,11 +144,14 @@ discovery-config:
     ["grpc-keepalive-timeout: 5000000000", 5000],
     ["grpc-keepalive-timeout: 7s", 7000],
   ])("reads a bare number for a duration as nanoseconds: %s", (text, ms) => {
-    expect(run("--config-file /etcd.yml", withFile(text)).grpcKeepaliveTimeoutMs).toBe(ms);
+    expect(loadValid("--config-file /etcd.yml", withFile(text)).grpcKeepaliveTimeoutMs).toBe(ms);
   });
 
   test("may listen without advertising, unlike flags", () => {
-    const { advertiseClientUrls } = run("--config-file /etcd.yml", withFile("listen-client-urls: http://127.0.0.1:1"));
+    const { advertiseClientUrls } = loadValid(
+      "--config-file /etcd.yml",
+      withFile("listen-client-urls: http://127.0.0.1:1"),
+    );
     expect(advertiseClientUrls).toMatchObject([{ text: "http://localhost:2379" }]);
   });
 
@@ -175,7 +181,7 @@ discovery-config:
     ],
     ["name: [", /^cannot read the configuration file \/etcd.yml: /],
   ])("is refused where it says %s", (text, message) => {
-    const refusal = refused("--config-file /etcd.yml", withFile(text));
+    const refusal = loadRefusal("--config-file /etcd.yml", withFile(text));
     expect(refusal.exitCode).toBe(1);
     expect(refusal.message).toMatch(message);
   });
@@ -203,7 +209,7 @@ discovery-config:
     ["\uFEFFdata-dir: d\r\nname: a\r\n", { dataDir: "d", name: "a" }],
     ["# comment\rdata-dir: d\r", { dataDir: "d" }],
   ])("may say %j", (text, config) => {
-    expect(run("--config-file /etcd.yml", withFile(text))).toMatchObject(config);
+    expect(loadValid("--config-file /etcd.yml", withFile(text))).toMatchObject(config);
   });
 
   test("may be UTF-16 with a byte-order mark", () => {
@@ -214,15 +220,15 @@ discovery-config:
   test.each([
     ["Data-Dir: d", "default.etcd", "d"],
     ["data-dir: 007", "7", "007"],
-  ])("with %j does not abandon the data that an older release kept in %s", (text, former, current) => {
-    const files = { "/etcd.yml": text, [`${former}/member/format`]: "1" };
-    expect(refused("--config-file /etcd.yml", { files }).message).toContain(`set data-dir: "${former}"`);
-    const moved = { ...files, [`${current}/member/format`]: "1" };
-    expect(run("--config-file /etcd.yml", { files: moved }).dataDir).toBe(current);
+  ])("with %j does not abandon the data that an older release kept in %s", (text, formerDir, currentDir) => {
+    const files = { "/etcd.yml": text, [`${formerDir}/member/format`]: "1" };
+    expect(loadRefusal("--config-file /etcd.yml", { files }).message).toContain(`set data-dir: "${formerDir}"`);
+    const moved = { ...files, [`${currentDir}/member/format`]: "1" };
+    expect(loadValid("--config-file /etcd.yml", { files: moved }).dataDir).toBe(currentDir);
   });
 
   test("is refused where it is missing", () => {
-    expect(refused("--config-file /none")).toEqual({
+    expect(loadRefusal("--config-file /none")).toEqual({
       exitCode: 1,
       message: "cannot read the configuration file /none: ENOENT: no such file or directory, open '/none'",
     });

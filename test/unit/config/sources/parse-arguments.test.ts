@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { parseArguments } from "../../../../server/config/sources/parse-arguments.ts";
-import { load, refused, run } from "../load.ts";
+import { load, loadRefusal, loadValid } from "../load.ts";
 
 describe("a command line in Go's syntax", () => {
   test.each([
@@ -15,16 +15,16 @@ describe("a command line in Go's syntax", () => {
     ["--auto-tls --name a", { "auto-tls": "true", name: "a" }],
     ["-auto-tls=F", { "auto-tls": "F" }],
     ["--name a --", { name: "a" }],
-  ])("%s becomes %j", (line, given) => {
-    expect(parseArguments(line.split(" "))).toEqual({ kind: "parsed", rawSettings: new Map(Object.entries(given)) });
+  ])("%s becomes %j", (line, expected) => {
+    expect(parseArguments(line.split(" "))).toEqual({ kind: "parsed", rawSettings: new Map(Object.entries(expected)) });
   });
 
   test("lets the later of two win", () => {
-    expect(run("--name a --name=b").name).toBe("b");
+    expect(loadValid("--name a --name=b").name).toBe("b");
   });
 
   test("adds feature gates up", () => {
-    const { featureGates } = run("--feature-gates=LeaseCheckpoint=true --feature-gates=CompactHashCheck=true");
+    const { featureGates } = loadValid("--feature-gates=LeaseCheckpoint=true --feature-gates=CompactHashCheck=true");
     expect(featureGates).toMatchObject({ LeaseCheckpoint: true, CompactHashCheck: true });
   });
 
@@ -36,7 +36,7 @@ describe("a command line in Go's syntax", () => {
     ["--quota-backend-bytes=-1", -1],
     ["--quota-backend-bytes=9223372036854775807", 2 ** 63],
   ])("reads the number of %s as %d", (line, bytes) => {
-    expect(run(line).quotaBackendBytes).toBe(bytes);
+    expect(loadValid(line).quotaBackendBytes).toBe(bytes);
   });
 
   test.each([
@@ -49,7 +49,7 @@ describe("a command line in Go's syntax", () => {
     ["-1s", -1000],
     ["1us", 0.001],
   ])("reads the duration %s as %d ms", (text, ms) => {
-    expect(run(`--grpc-keepalive-interval=${text}`).grpcKeepaliveIntervalMs).toBe(ms);
+    expect(loadValid(`--grpc-keepalive-interval=${text}`).grpcKeepaliveIntervalMs).toBe(ms);
   });
 
   test.each([
@@ -88,14 +88,14 @@ describe("a command line in Go's syntax", () => {
       'invalid value "AllAlpha=x" for flag -feature-gates: invalid value of AllAlpha=x, err: strconv.ParseBool: parsing "x": invalid syntax',
     ],
   ])("refuses %s as etcd does, with exit code 2", (line, message) => {
-    expect(refused(line)).toEqual({ exitCode: 2, message });
+    expect(loadRefusal(line)).toEqual({ exitCode: 2, message });
   });
 
   test.each(["xyz", "--name a xyz", "--auto-tls true", "-- xyz", "-"])(
     "refuses the word that belongs to no flag in: %s",
     (line) => {
       const word = line.split(" ").at(-1);
-      expect(refused(line)).toEqual({ exitCode: 1, message: `"${word}" is not a valid flag` });
+      expect(loadRefusal(line)).toEqual({ exitCode: 1, message: `"${word}" is not a valid flag` });
     },
   );
 
@@ -113,6 +113,6 @@ describe("a command line in Go's syntax", () => {
   });
 
   test("never repeats a secret", () => {
-    expect(refused("--discovery-password hunter2 --discovery-token t").message).not.toContain("hunter2");
+    expect(loadRefusal("--discovery-password hunter2 --discovery-token t").message).not.toContain("hunter2");
   });
 });

@@ -6,20 +6,20 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 
 /** A member that has started just now; `claimants`: those in its mark. */
-function started(reporters: readonly NodeId[] | undefined) {
+function startMember(reporters: readonly NodeId[] | undefined) {
   const clock = new ManualClock();
   const warn = vi.fn<(message: string) => void>();
-  const world = { hasHadLeader: false };
+  const state = { hasHadLeader: false };
   const electionHold = new ElectionHold({
     clock,
     logger: { ...silentLogger, warn },
     pastRemoval: reporters && { reporters, advice: "ask a person" },
-    hasHadLeader: () => world.hasHadLeader,
+    hasHadLeader: () => state.hasHadLeader,
   });
   clock.every(100, () => {
     electionHold.tick();
   });
-  return { clock, warn, world, electionHold };
+  return { clock, warn, state, electionHold };
 }
 
 const HOUR_MS = 3_600_000;
@@ -30,13 +30,13 @@ test.each<[string, readonly NodeId[] | undefined, boolean, number, boolean]>([
   ["has a leader, whom others have elected", [2n], true, 100, false],
   ["has a mark that somebody has damaged", [], false, HOUR_MS, true],
   ["has such a mark, and a leader", [], true, 100, false],
-])("a member that %s", (_, claimants, hasHadLeader, afterMs, isOn) => {
-  const { clock, world, electionHold } = started(claimants);
-  world.hasHadLeader = hasHadLeader;
+])("a member that %s", (_, reporters, hasHadLeader, afterMs, isActive) => {
+  const { clock, state, electionHold } = startMember(reporters);
+  state.hasHadLeader = hasHadLeader;
   clock.advance(afterMs);
-  expect(electionHold.isActive).toBe(isOn);
+  expect(electionHold.isActive).toBe(isActive);
   for (const type of [MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]) {
-    expect(electionHold.shouldDrop(type)).toBe(isOn);
+    expect(electionHold.shouldDrop(type)).toBe(isActive);
   }
   for (const type of [MessageType.App, MessageType.Heartbeat, MessageType.Snap]) {
     expect(electionHold.shouldDrop(type), "it can be led").toBe(false);
@@ -44,15 +44,15 @@ test.each<[string, readonly NodeId[] | undefined, boolean, number, boolean]>([
 });
 
 test("a member that ends elects nobody any more, though it has a leader", () => {
-  const { clock, world, electionHold } = started(undefined);
-  world.hasHadLeader = true;
+  const { clock, state, electionHold } = startMember(undefined);
+  state.hasHadLeader = true;
   electionHold.holdUntilExit();
   clock.advance(HOUR_MS);
   expect(electionHold.isActive).toBe(true);
 });
 
 test("the log says what is waited for and what to do, once a minute", () => {
-  const { clock, warn } = started([2n]);
+  const { clock, warn } = startMember([2n]);
   clock.advance(4900);
   expect(warn).not.toHaveBeenCalled();
   clock.advance(10 * 60_000);

@@ -5,21 +5,25 @@ import type { DataMismatch } from "../../../../server/ports/peer-handlers.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { RawNodeGroup } from "../../raft/raw-node-group.ts";
 
-function told(voters: readonly NodeId[], notes: readonly (readonly [NodeId, DataMismatch])[], mayBeSuperseded = true) {
+function reportMismatches(
+  voters: readonly NodeId[],
+  mismatches: readonly (readonly [NodeId, DataMismatch])[],
+  mayBeSuperseded = true,
+) {
   const client = { onOriginMismatch: vi.fn<(isOutvoted: boolean) => void>() };
-  const onSuperseded = vi.fn<(by: readonly NodeId[]) => void>();
+  const onSuperseded = vi.fn<(supersedingPeers: readonly NodeId[]) => void>();
   const logger = { ...silentLogger, error: vi.fn<typeof silentLogger.error>() };
-  const data = new IncompatiblePeers({
+  const incompatiblePeers = new IncompatiblePeers({
     logger,
     raft: new RawNodeGroup({ voters }).node(1n),
     client,
     mayBeSuperseded,
     onSuperseded,
   });
-  for (const [peer, difference] of notes) data.report(peer, difference);
+  for (const [peer, mismatch] of mismatches) incompatiblePeers.report(peer, mismatch);
   return {
     verdicts: client.onOriginMismatch.mock.calls.map(([isOutvoted]) => isOutvoted),
-    outlivedBy: onSuperseded.mock.calls.flat(),
+    supersededBy: onSuperseded.mock.calls.flat(),
     lines: logger.error.mock.calls.length,
   };
 }
@@ -30,7 +34,7 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
   ["the other of two: nobody can tell", [1n, 2n], [2n], [true]],
   ["one that says it again", [1n, 2n, 3n], [2n, 2n, 2n], [false]],
 ])("other data at %s", (_, voters, peers, expected) => {
-  const { verdicts } = told(
+  const { verdicts } = reportMismatches(
     voters,
     peers.map((peer) => [peer, "origin"]),
   );
@@ -39,8 +43,11 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
 
 // Six differences, and that this member holds the data alone.
 test("peers that have lost their disks never end this member, nor do those that know it with another one and do not work", () => {
-  const notes = [2n, 3n, 77n].flatMap((peer) => [[peer, "peer-lost-disk"] as const, [peer, "self-lost-disk"] as const]);
-  expect(told([1n, 2n, 3n], notes)).toEqual({ verdicts: [], outlivedBy: [], lines: 7 });
+  const mismatches = [2n, 3n, 77n].flatMap((peer) => [
+    [peer, "peer-lost-disk"] as const,
+    [peer, "self-lost-disk"] as const,
+  ]);
+  expect(reportMismatches([1n, 2n, 3n], mismatches)).toEqual({ verdicts: [], supersededBy: [], lines: 7 });
 });
 
 test.each<[string, readonly NodeId[], readonly NodeId[], boolean, readonly (readonly NodeId[])[]]>([
@@ -48,12 +55,19 @@ test.each<[string, readonly NodeId[], readonly NodeId[], boolean, readonly (read
   ["one of three may have been forced", [1n, 2n, 3n], [2n], true, []],
   ["both others of three end it", [1n, 2n, 3n], [2n, 3n], true, [[2n, 3n]]],
   ["a member that has been in service goes on, whoever says it", [1n], [2n, 3n], false, []],
-])("clusters that work without this member, and know it with another disk: %s", (_, voters, peers, may, outlivedBy) => {
-  const notes = peers.map((peer) => [peer, "superseded"] as const);
-  expect(told(voters, notes, may)).toEqual({ verdicts: [], outlivedBy, lines: peers.length });
-});
+])(
+  "clusters that work without this member, and know it with another disk: %s",
+  (_, voters, peers, mayBeSuperseded, supersededBy) => {
+    const mismatches = peers.map((peer) => [peer, "superseded"] as const);
+    expect(reportMismatches(voters, mismatches, mayBeSuperseded)).toEqual({
+      verdicts: [],
+      supersededBy,
+      lines: peers.length,
+    });
+  },
+);
 
 test("strangers by any number of names are told of a hundred times", () => {
-  const notes = Array.from({ length: 1000 }, (_, i) => [BigInt(i + 2), "self-lost-disk"] as const);
-  expect(told([1n], notes).lines).toBe(100);
+  const mismatches = Array.from({ length: 1000 }, (_, i) => [BigInt(i + 2), "self-lost-disk"] as const);
+  expect(reportMismatches([1n], mismatches).lines).toBe(100);
 });

@@ -9,13 +9,13 @@ import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 const WITNESS = 9n;
 
 /** Voters of which 1 alone has a write, and of which some are told that they had more. */
-function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
+function groupWithOlderCopies(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
   const group = new RawNodeGroup({ voters }, { preVote });
   const removed = new Set<NodeId>();
   const guards = new Map<NodeId, OlderCopyGuard>();
-  const run = (without: readonly NodeId[]): readonly NodeId[] => {
+  const run = (unreachable: readonly NodeId[]): readonly NodeId[] => {
     group.cutOff.clear();
-    for (const id of without) group.cutOff.add(id);
+    for (const id of unreachable) group.cutOff.add(id);
     for (let tick = 0; tick < 300; tick++) {
       for (const guard of guards.values()) guard.tick();
       for (const id of voters) if (guards.get(id)?.mayCampaign ?? true) group.tick(id, 1);
@@ -53,7 +53,7 @@ test.each([
 ])(
   "older copies elect nobody without the newest log, and count again once they have it: %s",
   (_, voters, copies, preVote) => {
-    const { group, guards, run } = rolledBack(voters, copies, preVote);
+    const { group, guards, run } = groupWithOlderCopies(voters, copies, preVote);
     expect(run([1n])).toEqual([]);
     expect(guards.get(2n)?.appliedIndexToReport()).toBe(0);
     expect(run([])).toEqual([1n]);
@@ -64,14 +64,14 @@ test.each([
 );
 
 test("a copy of a lone voter does not lead before those who know better are removed", () => {
-  const { removed, run } = rolledBack([1n], [1n]);
+  const { removed, run } = groupWithOlderCopies([1n], [1n]);
   expect(run([])).toEqual([]);
   removed.add(WITNESS);
   expect(run([])).toEqual([1n]);
 });
 
 test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
-  const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
+  const { guards, run } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
   expect(run([3n])).toEqual([]);
   guards.get(2n)?.onFirstContact(3n, { ...emptyLog.end(), index: 2, term: 2 });
   expect(run([3n])).toEqual([1n]);
@@ -82,27 +82,30 @@ test.each([
   ["is one still", { appliedIndex: 3, voters: [1n, 2n, 3n] }, []],
   ["had not joined yet", { appliedIndex: 1, voters: [1n, 2n] }, []],
   ["is not spoken of", { appliedIndex: 3, voters: [] }, []],
-])("a copy waits for a voter that is away, unless a peer has applied its removal: one that %s", (_, said, leaders) => {
-  const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
-  guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...said });
-  expect(run([3n])).toEqual(leaders);
-});
+])(
+  "a copy waits for a voter that is away, unless a peer has applied its removal: one that %s",
+  (_, reportedEnd, leaders) => {
+    const { guards, run } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
+    guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...reportedEnd });
+    expect(run([3n])).toEqual(leaders);
+  },
+);
 
 test("a copy has not caught up while its leader has committed more", () => {
-  const { group, guards } = rolledBack([1n, 2n], [2n]);
+  const { group, guards } = groupWithOlderCopies([1n, 2n], [2n]);
   const guard = guards.get(2n)!;
   group.cutOff.clear();
   group.elect(1n);
-  const told = (commit: number): number => {
+  const reportedIndexAt = (commit: number): number => {
     guard.shouldDrop(makeMessage({ type: MessageType.App, to: 2n, commit }));
     guard.tick();
     return guard.appliedIndexToReport();
   };
-  expect([told(50), told(4)]).toEqual([0, 4]);
+  expect([reportedIndexAt(50), reportedIndexAt(4)]).toEqual([0, 4]);
 });
 
 test("another request contradicts a log only under the same index and term", () => {
-  const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
+  const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   const end = guard.end();
   const changes = [
     {},
@@ -115,7 +118,7 @@ test("another request contradicts a log only under the same index and term", () 
 });
 
 test("a leader takes back the heartbeat that would end a follower on an older copy", () => {
-  const { group, guards, run } = rolledBack([1n, 2n], [1n]);
+  const { group, guards, run } = groupWithOlderCopies([1n, 2n], [1n]);
   run([]);
   group.tick(1n, 1);
   expect([4, 2].map((index) => guards.get(1n)?.onFirstContact(2n, { ...emptyLog.end(), index, term: 2 }))).toEqual([
@@ -127,7 +130,7 @@ test("a leader takes back the heartbeat that would end a follower on an older co
 });
 
 test("another term contradicts a log only where both have committed", () => {
-  const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
+  const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   expect([2, 3].map((appliedIndex) => guard.contradicts({ ...guard.end(), appliedIndex, appliedTerm: 9 }))).toEqual([
     true,
     false,
@@ -135,14 +138,14 @@ test("another term contradicts a log only where both have committed", () => {
 });
 
 test("a copy that has elected itself alone ends when a member calls that it has never known", () => {
-  const { guards, removed, failures, run } = rolledBack([1n], [1n]);
+  const { guards, removed, failures, run } = groupWithOlderCopies([1n], [1n]);
   removed.add(WITNESS);
   run([]);
-  for (const [by, applied] of [
+  for (const [peer, applied] of [
     [WITNESS, 100],
     [7n, 0],
     [8n, 1],
   ] as const)
-    guards.get(1n)?.onRecordedIndex(by, applied);
+    guards.get(1n)?.onRecordedIndex(peer, applied);
   expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has since joined") }]);
 });

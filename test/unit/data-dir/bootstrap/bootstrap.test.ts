@@ -12,7 +12,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unused = (): Promise<never> => Promise.reject(new Error("not asked"));
 
-const HOME = ["http://x-1:2380"];
+const OWN_URLS = ["http://x-1:2380"];
 const member = (id: bigint, peerUrls: readonly string[], change: Partial<RemoteMember> = {}): RemoteMember => ({
   id,
   peerUrls,
@@ -21,13 +21,13 @@ const member = (id: bigint, peerUrls: readonly string[], change: Partial<RemoteM
   isLearner: false,
   ...change,
 });
-const RUNS = member(1n, ["http://x-0:2380"], { name: "x-0", clientUrls: ["http://x-0:2379"] });
-const DEAD = member(2n, HOME, { name: "x-1", clientUrls: ["http://x-1:2379"] });
-const LEARNER = member(3n, HOME, { isLearner: true });
-const ELSEWHERE = member(4n, ["http://x-2:2380"]);
+const RUNNING = member(1n, ["http://x-0:2380"], { name: "x-0", clientUrls: ["http://x-0:2379"] });
+const DEAD = member(2n, OWN_URLS, { name: "x-1", clientUrls: ["http://x-1:2379"] });
+const LEARNER = member(3n, OWN_URLS, { isLearner: true });
+const UNRELATED = member(4n, ["http://x-2:2380"]);
 
 /** Nobody waits: time passes as soon as it is waited for. */
-class HurriedClock extends ManualClock {
+class AutoAdvancingClock extends ManualClock {
   override after(delayMs: number, run: () => void) {
     const timer = super.after(delayMs, run);
     setImmediate(() => {
@@ -43,9 +43,9 @@ function join(
   joinsAs?: InitialCluster["joinsAs"],
   sameUrls?: SameUrls,
   readable: readonly RemoteMember[] = [],
-  named: InitialCluster["members"] = [
-    { name: "x-0", peerUrls: RUNS.peerUrls },
-    { name: "x-1", peerUrls: HOME },
+  initialMembers: InitialCluster["members"] = [
+    { name: "x-0", peerUrls: RUNNING.peerUrls },
+    { name: "x-1", peerUrls: OWN_URLS },
   ],
 ) {
   const calls: PeerCalls = {
@@ -62,18 +62,18 @@ function join(
   const cluster = {
     selfName: "x-1",
     token: "t",
-    members: named,
+    members: initialMembers,
     joinsAs,
   };
-  return bootstrapExisting(cluster, { calls, logger, sameUrls, clock: new HurriedClock() });
+  return bootstrapExisting(cluster, { calls, logger, sameUrls, clock: new AutoAdvancingClock() });
 }
 
 describe("joining a running cluster as the member that one was told to be", () => {
   test("succeeds as the learner at the own URL, also while a voter has that too, and whoever else there is", async () => {
     for (const members of [
-      [RUNS, LEARNER],
-      [RUNS, DEAD, LEARNER],
-      [RUNS, DEAD, LEARNER, ELSEWHERE],
+      [RUNNING, LEARNER],
+      [RUNNING, DEAD, LEARNER],
+      [RUNNING, DEAD, LEARNER, UNRELATED],
     ]) {
       const { selfId, clusterId, entries } = await join(members, { selfId: 3n, clusterId: 9n });
       expect([selfId, clusterId, entries]).toEqual([3n, 9n, []]);
@@ -81,56 +81,68 @@ describe("joining a running cluster as the member that one was told to be", () =
   });
 
   test.each<[string, readonly RemoteMember[], { selfId: bigint; clusterId: bigint }, string, boolean]>([
-    ["another cluster answers", [RUNS, LEARNER], { selfId: 3n, clusterId: 8n }, "has ID 9, but 8 was expected", true],
-    ["nobody was added", [RUNS], { selfId: 3n, clusterId: 9n }, "add it as a learner", false],
-    ["the old member was meant", [RUNS, DEAD, LEARNER], { selfId: 2n, clusterId: 9n }, "has ID 3, not 2", false],
-    ["the learner has not been seen here yet", [RUNS, DEAD], { selfId: 3n, clusterId: 9n }, "has ID 2, not 3", false],
-    ["the member votes", [RUNS, DEAD], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
+    [
+      "another cluster answers",
+      [RUNNING, LEARNER],
+      { selfId: 3n, clusterId: 8n },
+      "has ID 9, but 8 was expected",
+      true,
+    ],
+    ["nobody was added", [RUNNING], { selfId: 3n, clusterId: 9n }, "add it as a learner", false],
+    ["the old member was meant", [RUNNING, DEAD, LEARNER], { selfId: 2n, clusterId: 9n }, "has ID 3, not 2", false],
+    [
+      "the learner has not been seen here yet",
+      [RUNNING, DEAD],
+      { selfId: 3n, clusterId: 9n },
+      "has ID 2, not 3",
+      false,
+    ],
+    ["the member votes", [RUNNING, DEAD], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
     [
       "the learner has run",
-      [RUNS, { ...LEARNER, clientUrls: ["http://x-1:2379"] }],
+      [RUNNING, { ...LEARNER, clientUrls: ["http://x-1:2379"] }],
       { selfId: 3n, clusterId: 9n },
       "member 3 has run before",
       true,
     ],
-  ])("fails if %s", async (_what, members, joinsAs, sentence, isFinal) => {
+  ])("fails if %s", async (_what, members, joinsAs, message, isFinal) => {
     const error: unknown = await join(members, joinsAs).catch((reason: unknown) => reason);
-    expect(String(error)).toContain(sentence);
+    expect(String(error)).toContain(message);
     expect(error instanceof WrongMemberError).toBe(isFinal);
   });
 
   test("without being told, the flags have to name all members", async () => {
-    expect((await join([RUNS, DEAD, LEARNER])).selfId).toBe(3n);
-    await expect(join([RUNS, LEARNER, ELSEWHERE])).rejects.toThrow("member count is unequal");
-    await expect(join([RUNS, ELSEWHERE])).rejects.toThrow("has no member with the peer URLs http://x-1:2380");
+    expect((await join([RUNNING, DEAD, LEARNER])).selfId).toBe(3n);
+    await expect(join([RUNNING, LEARNER, UNRELATED])).rejects.toThrow("member count is unequal");
+    await expect(join([RUNNING, UNRELATED])).rejects.toThrow("has no member with the peer URLs http://x-1:2380");
   });
 
   test("the flags may name a member by another name of the same address", async () => {
-    const asked: string[] = [];
+    const resolvedHosts: string[] = [];
     const resolveHost = async (host: string): Promise<string> => {
-      asked.push(host);
+      resolvedHosts.push(host);
       return host.replace("x-", "10.0.0.");
     };
     const sameUrls = sameUrlsByAddress({ resolveHost, clock: new ManualClock(), logger });
     const byAddress = member(5n, ["http://10.0.0.1:2380"], { isLearner: true });
-    expect((await join([RUNS, byAddress], undefined, sameUrls)).selfId).toBe(5n);
-    expect(asked.toSorted()).toEqual(["10.0.0.1", "x-1"]);
-    await expect(join([RUNS, ELSEWHERE], undefined, sameUrls)).rejects.toThrow("has no member with the peer URLs");
-    asked.length = 0;
-    expect((await join([RUNS, DEAD], undefined, sameUrls)).selfId).toBe(2n);
-    expect(asked).toEqual([]);
+    expect((await join([RUNNING, byAddress], undefined, sameUrls)).selfId).toBe(5n);
+    expect(resolvedHosts.toSorted()).toEqual(["10.0.0.1", "x-1"]);
+    await expect(join([RUNNING, UNRELATED], undefined, sameUrls)).rejects.toThrow("has no member with the peer URLs");
+    resolvedHosts.length = 0;
+    expect((await join([RUNNING, DEAD], undefined, sameUrls)).selfId).toBe(2n);
+    expect(resolvedHosts).toEqual([]);
   });
 });
 
 describe("a voter that has run before may come back with an empty disk", () => {
-  const others = [RUNS, ELSEWHERE, member(5n, ["http://x-3:2380"]), member(6n, ["http://x-4:2380"])];
+  const others = [RUNNING, UNRELATED, member(5n, ["http://x-3:2380"]), member(6n, ["http://x-4:2380"])];
   const joinWith = (size: number, readable: readonly RemoteMember[], self = DEAD) => {
     const members = [...others.slice(0, size - 1), self];
-    const named = members.map(({ peerUrls }, i) => ({
-      name: peerUrls === HOME ? "x-1" : `other-${String(i)}`,
+    const initialMembers = members.map(({ peerUrls }, i) => ({
+      name: peerUrls === OWN_URLS ? "x-1" : `other-${String(i)}`,
       peerUrls,
     }));
-    return join(members, undefined, undefined, readable, named);
+    return join(members, undefined, undefined, readable, initialMembers);
   };
 
   test.each<[string, number, number]>([
@@ -146,17 +158,17 @@ describe("a voter that has run before may come back with an empty disk", () => {
     [3, 0, "only 0 of"],
     [4, 2, "and 3 are needed"],
     [5, 2, "only 2 of"],
-  ])("but not one of %d if %d others can be read from", async (size, readable, sentence) => {
-    await expect(joinWith(size, others.slice(0, readable))).rejects.toThrow(sentence);
+  ])("but not one of %d if %d others can be read from", async (size, readable, message) => {
+    await expect(joinWith(size, others.slice(0, readable))).rejects.toThrow(message);
   });
 
   test("while the others elect a leader it waits", async () => {
     const readable: RemoteMember[] = [];
-    const electIn = (turns: number): void => {
-      if (turns === 0) readable.push(...others.slice(0, 2));
-      else setImmediate(electIn, turns - 1);
+    const electAfter = (iterations: number): void => {
+      if (iterations === 0) readable.push(...others.slice(0, 2));
+      else setImmediate(electAfter, iterations - 1);
     };
-    electIn(5);
+    electAfter(5);
     expect((await joinWith(3, readable)).selfId).toBe(2n);
   });
 

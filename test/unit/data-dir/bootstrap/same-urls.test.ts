@@ -17,7 +17,7 @@ async function resolveHost(host: string): Promise<string> {
 }
 
 /** Lets seconds pass, with all that happens in each. */
-async function pass(clock: ManualClock, seconds: number): Promise<void> {
+async function advanceSeconds(clock: ManualClock, seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     await new Promise(setImmediate);
     clock.advance(1000);
@@ -48,26 +48,29 @@ test.each([
 
 test("a name without an address is asked for again, until it has one", async () => {
   const clock = new ManualClock();
-  let asked = 0;
-  const late = async (host: string): Promise<string> => {
-    asked += 1;
-    return resolveHost(asked < 4 ? "nobody" : host);
+  let lookups = 0;
+  const resolveLate = async (host: string): Promise<string> => {
+    lookups += 1;
+    return resolveHost(lookups < 4 ? "nobody" : host);
   };
-  const isSame = sameUrlsByAddress({ resolveHost: late, clock, logger })(["http://vm:1"], ["http://localhost:1"]);
-  await pass(clock, 3);
+  const isSame = sameUrlsByAddress({ resolveHost: resolveLate, clock, logger })(
+    ["http://vm:1"],
+    ["http://localhost:1"],
+  );
+  await advanceSeconds(clock, 3);
   expect(await isSame).toBe(true);
 });
 
 test.each([
   ["has no address", resolveHost],
   ["is never answered for", () => new Promise<string>(() => {})],
-])("a name that %s is like no other after 30 s, and nobody waits longer", async (_what, ask) => {
+])("a name that %s is like no other after 30 s, and nobody waits longer", async (_what, resolver) => {
   const clock = new ManualClock();
-  const sameUrls = sameUrlsByAddress({ resolveHost: ask, clock, logger });
-  const answers: boolean[] = [];
-  void sameUrls(["http://nobody:1"], ["http://localhost:1"]).then((isSame) => answers.push(isSame));
-  await pass(clock, 29);
-  expect(answers).toEqual([]);
-  await pass(clock, 2);
-  expect(answers).toEqual([false]);
+  const sameUrls = sameUrlsByAddress({ resolveHost: resolver, clock, logger });
+  const results: boolean[] = [];
+  void sameUrls(["http://nobody:1"], ["http://localhost:1"]).then((isSame) => results.push(isSame));
+  await advanceSeconds(clock, 29);
+  expect(results).toEqual([]);
+  await advanceSeconds(clock, 2);
+  expect(results).toEqual([false]);
 });

@@ -6,11 +6,11 @@ import { discardData, readVolume, writeOwnerFile } from "../../../../server/data
 import type { VolumeContents } from "../../../../server/data-dir/permits/volume-verdict.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { SimulatedDisk } from "../../../support/simulated-disk.ts";
-import { JOIN, NEW, RAN_HERE } from "../permit-table.ts";
+import { JOIN, NEW, PREVIOUS_MEMBER } from "../permit-table.ts";
 
 const folder = dataFolder("/data", undefined);
 const GRANTED: OwnerFile = { state: "granted", permit: NEW };
-const STARTED: OwnerFile = { state: "started", permit: NEW, member: RAN_HERE };
+const STARTED: OwnerFile = { state: "started", permit: NEW, member: PREVIOUS_MEMBER };
 
 const text = fc.string({ minLength: 1 });
 const id = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n });
@@ -44,9 +44,13 @@ const permit = fc.oneof(
 );
 const member = fc.record({ selfId: id, clusterId: id });
 const owner: fc.Arbitrary<OwnerFile> = fc.oneof(
-  permit.map((taken) => ({ state: "granted" as const, permit: taken })),
-  fc.tuple(permit, member).map(([taken, before]) => ({ state: "granted" as const, permit: taken, before })),
-  fc.tuple(permit, member).map(([taken, who]) => ({ state: "started" as const, permit: taken, member: who })),
+  permit.map((issuedPermit) => ({ state: "granted" as const, permit: issuedPermit })),
+  fc
+    .tuple(permit, member)
+    .map(([issuedPermit, before]) => ({ state: "granted" as const, permit: issuedPermit, before })),
+  fc
+    .tuple(permit, member)
+    .map(([issuedPermit, identity]) => ({ state: "started" as const, permit: issuedPermit, member: identity })),
 );
 
 describe("an owner file", () => {
@@ -77,16 +81,20 @@ describe("an owner file", () => {
     ["with another state", JSON.stringify({ ...rest, format: 1, state: "running" }), `unknown state "running"`],
     ["without a permit", JSON.stringify({ ...rest, format: 1, permit: undefined }), "the permit is not a JSON object"],
     ["that started nobody", JSON.stringify({ ...rest, format: 1, memberId: "0" }), "memberId"],
-  ])("%s is refused", (_what, content, sentence) => {
-    expect(() => parseOwnerFile(content)).toThrow(sentence);
+  ])("%s is refused", (_what, content, message) => {
+    expect(() => parseOwnerFile(content)).toThrow(message);
   });
 });
 
 /** Runs until the disk's `dieAt`-th call, which fails, as do all after it. */
-async function until(disk: SimulatedDisk, dieAt: number, run: (disk: Disk) => Promise<void>): Promise<number> {
+async function runUntilCrash(
+  disk: SimulatedDisk,
+  crashAt: number,
+  run: (disk: Disk) => Promise<void>,
+): Promise<number> {
   let calls = 0;
   disk.hook = () => {
-    if (++calls >= dieAt) throw new Error("the process is dead");
+    if (++calls >= crashAt) throw new Error("the process is dead");
   };
   await run(disk).catch(() => undefined);
   disk.hook = undefined;
@@ -106,7 +114,7 @@ function writeStarted(disk: Disk): Promise<void> {
 }
 
 /** What is found where a restore has left this marker. */
-async function marked(content: string): Promise<VolumeContents["restored"]> {
+async function readMarker(content: string): Promise<VolumeContents["restored"]> {
   const disk = await freshDisk();
   const file = await disk.open("/data/restored.json", "create");
   await file.write([Buffer.from(content)], 0);
@@ -115,15 +123,15 @@ async function marked(content: string): Promise<VolumeContents["restored"]> {
 
 describe("a volume's files", () => {
   test("after a crash or a power cut at any call the owner file is the old one or the new one, and whole", async () => {
-    const all = await until(await freshDisk(), Infinity, writeStarted);
-    for (let dieAt = 1; dieAt <= all + 1; dieAt++) {
+    const totalCalls = await runUntilCrash(await freshDisk(), Infinity, writeStarted);
+    for (let crashAt = 1; crashAt <= totalCalls + 1; crashAt++) {
       for (const isPowerCut of [false, true]) {
         const disk = await freshDisk();
         await writeOwnerFile(disk, folder, GRANTED);
-        await until(disk, dieAt, writeStarted);
+        await runUntilCrash(disk, crashAt, writeStarted);
         const { owner: found } = await readVolume(isPowerCut ? disk.cutPower() : disk, folder);
         const state = found.kind === "present" ? found.content.state : found.kind;
-        expect(dieAt > all ? ["started"] : ["granted", "started"]).toContain(state);
+        expect(crashAt > totalCalls ? ["started"] : ["granted", "started"]).toContain(state);
       }
     }
   });
@@ -148,13 +156,13 @@ describe("a volume's files", () => {
   });
 
   test("the marker of a restore is read, and one that is none is damage", async () => {
-    expect(await marked(`{"clusterUid":"u","backup":"nightly","revision":7}`)).toEqual({
+    expect(await readMarker(`{"clusterUid":"u","backup":"nightly","revision":7}`)).toEqual({
       kind: "present",
       content: { clusterUid: "u", backup: "nightly" },
     });
-    expect(await marked(`{"clusterUid":"u"}`)).toMatchObject({ content: { backup: "an unnamed backup" } });
+    expect(await readMarker(`{"clusterUid":"u"}`)).toMatchObject({ content: { backup: "an unnamed backup" } });
     for (const damaged of ["", "null", "{}", `{"clusterUid":7}`]) {
-      expect(await marked(damaged)).toMatchObject({ kind: "unreadable" });
+      expect(await readMarker(damaged)).toMatchObject({ kind: "unreadable" });
     }
   });
 

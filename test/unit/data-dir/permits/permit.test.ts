@@ -8,7 +8,7 @@ import {
 import { isSameMember, permittedMember } from "../../../../server/data-dir/permits/permitted-member.ts";
 import { ADOPT, JOIN, NEW } from "../permit-table.ts";
 
-const written = (change: Readonly<Record<string, unknown>> = {}): string =>
+const permitText = (change: Readonly<Record<string, unknown>> = {}): string =>
   JSON.stringify({ ...permitJson(JOIN), ...change });
 
 describe("a permit", () => {
@@ -28,35 +28,35 @@ describe("a permit", () => {
 
   test("may name members that have no name yet", () => {
     const initialCluster = [{ name: "", peerUrls: ["http://x-1:2380"] }];
-    expect(parsePermit(written({ initialCluster })).initialCluster).toEqual(initialCluster);
+    expect(parsePermit(permitText({ initialCluster })).initialCluster).toEqual(initialCluster);
   });
 
   test.each([
     ["that is not JSON", "{", "the permit is not JSON"],
     ["that is a list", "[]", "the permit is not a JSON object"],
-    ["for no pod", written({ podName: undefined }), "podName is missing"],
-    ["for an empty UID", written({ podUid: "" }), "podUid is missing"],
-    ["for a number", written({ clusterUid: 7 }), "clusterUid is missing or is not a string"],
+    ["for no pod", permitText({ podName: undefined }), "podName is missing"],
+    ["for an empty UID", permitText({ podUid: "" }), "podUid is missing"],
+    ["for a number", permitText({ clusterUid: 7 }), "clusterUid is missing or is not a string"],
     [
       "of another mode",
-      written({ mode: "Existing" }),
+      permitText({ mode: "Existing" }),
       `the permit's mode is "Existing": it must be New, Join, Restore or Adopt`,
     ],
-    ["that joins as nobody", written({ memberId: undefined }), "memberId is undefined"],
-    ["that joins as 0", written({ memberId: "0" }), "must be a 64-bit ID in lower-case hex"],
-    ["with an id of 65 bits", written({ memberId: "1ffffffffffffffff" }), "64-bit ID"],
-    ["with an id in capitals", written({ etcdClusterId: "C" }), "etcdClusterId"],
-    ["with 0x", written({ memberId: "0xb" }), "64-bit ID"],
-    ["without members", written({ initialCluster: [] }), "initialCluster must be a list"],
-    ["with a member without URLs", written({ initialCluster: [{ name: "a", peerUrls: [] }] }), "a list of peerUrls"],
+    ["that joins as nobody", permitText({ memberId: undefined }), "memberId is undefined"],
+    ["that joins as 0", permitText({ memberId: "0" }), "must be a 64-bit ID in lower-case hex"],
+    ["with an id of 65 bits", permitText({ memberId: "1ffffffffffffffff" }), "64-bit ID"],
+    ["with an id in capitals", permitText({ etcdClusterId: "C" }), "etcdClusterId"],
+    ["with 0x", permitText({ memberId: "0xb" }), "64-bit ID"],
+    ["without members", permitText({ initialCluster: [] }), "initialCluster must be a list"],
+    ["with a member without URLs", permitText({ initialCluster: [{ name: "a", peerUrls: [] }] }), "a list of peerUrls"],
     [
       "with a member that is a text",
-      written({ initialCluster: ["a"] }),
+      permitText({ initialCluster: ["a"] }),
       "a member of initialCluster is not a JSON object",
     ],
-    ["of no time", written({ issuedAt: "yesterday" }), `issuedAt is "yesterday": it must be a timestamp`],
-  ])("%s is refused", (_what, text, sentence) => {
-    expect(() => parsePermit(text)).toThrow(sentence);
+    ["of no time", permitText({ issuedAt: "yesterday" }), `issuedAt is "yesterday": it must be a timestamp`],
+  ])("%s is refused", (_what, text, message) => {
+    expect(() => parsePermit(text)).toThrow(message);
   });
 
   test("is the same as another one only if all of it is", () => {

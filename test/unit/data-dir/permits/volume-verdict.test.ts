@@ -10,9 +10,9 @@ import {
   NOW_MS,
   OWNERS,
   PERMITS,
-  SENTENCES,
+  REJECTION_MESSAGES,
   TABLE,
-  TAKER,
+  TARGET_POD,
   USED,
 } from "../permit-table.ts";
 
@@ -35,7 +35,7 @@ const lines = rows.map(([owner = "", data = "", restored = "", becomes = "", ...
   permits: Object.fromEntries(codes.map((code, i) => [header[i + 4], code])),
 }));
 
-const fits = (pattern: string, value: string): boolean => pattern === "*" || pattern.split("|").includes(value);
+const matches = (pattern: string, value: string): boolean => pattern === "*" || pattern.split("|").includes(value);
 
 const volumes = Object.keys(OWNERS).flatMap((owner) =>
   DATA.flatMap((data) => Object.keys(MARKERS).map((restored) => ({ owner, data, restored }))),
@@ -45,55 +45,60 @@ function contentsOf({ owner, data, restored }: (typeof volumes)[number]): Volume
   return { owner: OWNERS[owner]!, data, restored: MARKERS[restored]! };
 }
 
-function lineOf({ owner, data, restored }: (typeof volumes)[number]): Line {
-  const line = lines.find((one) => fits(one.owner, owner) && fits(one.data, data) && fits(one.restored, restored));
+function findLine({ owner, data, restored }: (typeof volumes)[number]): Line {
+  const line = lines.find(
+    (candidate) =>
+      matches(candidate.owner, owner) && matches(candidate.data, data) && matches(candidate.restored, restored),
+  );
   if (!line) throw new Error(`no line of the table fits ${owner} ${data} ${restored}`);
   return line;
 }
 
 test("the table is about every owner file, and every line of it is needed", () => {
   expect(volumes).toHaveLength(156);
-  expect(new Set(volumes.map((volume) => lineOf(volume))).size).toBe(lines.length);
+  expect(new Set(volumes.map((volume) => findLine(volume))).size).toBe(lines.length);
 });
 
 describe.each(volumes)("a volume with owner file $owner, data $data, restored marker $restored", (volume) => {
   const contents = contentsOf(volume);
-  const line = lineOf(volume);
+  const line = findLine(volume);
 
   test(`becomes ${line.becomes}`, () => {
-    const verdict = decideVolumeAction(TAKER, contents);
+    const verdict = decideVolumeAction(TARGET_POD, contents);
     expect(verdict.kind === "wait" ? verdict.volume : verdict.kind).toBe(line.becomes);
   });
 
   test.each(Object.entries(line.permits))("answers a %s permit with %s", (name, code) => {
-    const refusal = validatePermit(PERMITS[name]!, TAKER, contents, NOW_MS);
-    const sentence = SENTENCES[code];
-    if (sentence === undefined) expect(refusal).toBeUndefined();
-    else expect(refusal).toContain(sentence);
+    const rejection = validatePermit(PERMITS[name]!, TARGET_POD, contents, NOW_MS);
+    const expectedMessage = REJECTION_MESSAGES[code];
+    if (expectedMessage === undefined) expect(rejection).toBeUndefined();
+    else expect(rejection).toContain(expectedMessage);
   });
 });
 
 test.each(DATA)("the permit that started a member is used up, with data %s", (data) => {
   const contents = { owner: OWNERS["started"]!, data, restored: MARKERS["none"]! };
-  expect(validatePermit(USED, TAKER, contents, NOW_MS)).toContain("the permit has been used");
+  expect(validatePermit(USED, TARGET_POD, contents, NOW_MS)).toContain("the permit has been used");
 });
 
-function message(owner: string): string {
-  const verdict = decideVolumeAction(TAKER, { owner: OWNERS[owner]!, data: "none", restored: MARKERS["none"]! });
+function waitMessage(owner: string): string {
+  const verdict = decideVolumeAction(TARGET_POD, { owner: OWNERS[owner]!, data: "none", restored: MARKERS["none"]! });
   return verdict.kind === "wait" ? verdict.message : verdict.kind;
 }
 
 test("whoever waits says for what, and whose a foreign volume is", () => {
-  expect(message("none")).toBe("the volume is empty; waiting for a permit from the operator");
-  expect(message("granted-before")).toContain("was issued to pod p0, which never joined the cluster; this is pod p1");
-  expect(message("started")).toContain("member a of cluster c ran here and its WAL is lost");
-  expect(message("other-cluster")).toContain("belongs to pod x-0 of cluster v, but this is pod x-0 of cluster u");
-  expect(message("other-pod")).toContain("belongs to pod x-1 of cluster u, but this is pod x-0 of cluster u");
+  expect(waitMessage("none")).toBe("the volume is empty; waiting for a permit from the operator");
+  expect(waitMessage("granted-before")).toContain(
+    "was issued to pod p0, which never joined the cluster; this is pod p1",
+  );
+  expect(waitMessage("started")).toContain("member a of cluster c ran here and its WAL is lost");
+  expect(waitMessage("other-cluster")).toContain("belongs to pod x-0 of cluster v, but this is pod x-0 of cluster u");
+  expect(waitMessage("other-pod")).toContain("belongs to pod x-1 of cluster u, but this is pod x-0 of cluster u");
 });
 
 const EMPTY: VolumeContents = { owner: { kind: "absent" }, restored: { kind: "absent" }, data: "none" };
 const other = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
-const own = { name: "x-0", peerUrls: [TAKER.peerUrl] };
+const own = { name: "x-0", peerUrls: [TARGET_POD.peerUrl] };
 
 test.each([
   ["of another cluster", { ...NEW, clusterUid: "v" }, "the permit is for cluster v, but this pod belongs to u"],
@@ -105,12 +110,12 @@ test.each([
   [
     "with another URL",
     { ...NEW, initialCluster: [{ ...own, peerUrls: ["http://x-0:1"] }] },
-    `with the peer URL ${TAKER.peerUrl}`,
+    `with the peer URL ${TARGET_POD.peerUrl}`,
   ],
   ["that founds a cluster of two", { ...NEW, initialCluster: [own, other] }, "is for one member"],
   ["that joins nobody", { ...JOIN, initialCluster: [own] }, "must list the running members in initialCluster"],
-])("a permit %s is refused on any volume", (_, permit, sentence) => {
-  expect(validatePermit(permit, TAKER, EMPTY, NOW_MS)).toContain(sentence);
+])("a permit %s is refused on any volume", (_, permit, expectedMessage) => {
+  expect(validatePermit(permit, TARGET_POD, EMPTY, NOW_MS)).toContain(expectedMessage);
 });
 
 test.each([
@@ -125,9 +130,9 @@ test.each([
     "belongs to member a of cluster c, but the permit is for member b",
   ],
   ["of another cluster", { ...ADOPT, etcdClusterId: 0xdn }, "but the permit is for member a of cluster d"],
-])("a member that was left behind is not taken for that %s", (_, permit, sentence) => {
+])("a member that was left behind is not taken for that %s", (_, permit, expectedMessage) => {
   const contents = { owner: OWNERS["left-behind"]!, data: "whole", restored: MARKERS["none"]! } as const;
-  expect(validatePermit(permit, TAKER, contents, NOW_MS)).toContain(sentence);
+  expect(validatePermit(permit, TARGET_POD, contents, NOW_MS)).toContain(expectedMessage);
 });
 
 test.each([
@@ -136,8 +141,8 @@ test.each([
   [15 * 60, true],
   [-15 * 60 - 1, false],
   [15 * 60 + 1, false],
-])("a permit that is %d s old counts: %s", (ageSeconds, counts) => {
-  const refusal = validatePermit(NEW, TAKER, EMPTY, NOW_MS + 1000 * ageSeconds);
-  if (counts) expect(refusal).toBeUndefined();
-  else expect(refusal).toContain("the permit was issued at 2026-01-01T00:00:00Z, but the time here is");
+])("a permit that is %d s old counts: %s", (ageSeconds, isValid) => {
+  const rejection = validatePermit(NEW, TARGET_POD, EMPTY, NOW_MS + 1000 * ageSeconds);
+  if (isValid) expect(rejection).toBeUndefined();
+  else expect(rejection).toContain("the permit was issued at 2026-01-01T00:00:00Z, but the time here is");
 });

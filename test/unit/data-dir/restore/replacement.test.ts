@@ -15,7 +15,7 @@ function write(folder: string, names: readonly string[], content: string): void 
 }
 
 /** A volume with a member's data, and others beside them. */
-function volume(): string {
+function createDataDir(): string {
   const root = tempFolder();
   for (const name of ["lost+found", "lock"]) mkdirSync(join(root, name));
   write(root, ["owner.json", "restored.json", "member/wal/0.wal"], "old");
@@ -34,7 +34,7 @@ function expectReplaced(root: string): void {
 }
 
 test("new data take the place of the former ones, which lie aside until a member serves", async () => {
-  const root = volume();
+  const root = createDataDir();
   const folder = dataFolder(root, undefined);
   expect(await finishReplacement(nodeDisk, folder)).toBe(false);
   await replaceData(nodeDisk, folder, { keepsFormer: true });
@@ -47,7 +47,7 @@ test("new data take the place of the former ones, which lie aside until a member
 test.each([true, false])(
   "data that have never served go, started or not, and the last that did stay aside",
   async (keepsFormer) => {
-    const root = volume();
+    const root = createDataDir();
     const folder = dataFolder(root, undefined);
     await replaceData(nodeDisk, folder, { keepsFormer: true });
     write(join(root, "restoring.new"), ["restored.json", "member/wal/0.wal"], "newer");
@@ -58,11 +58,11 @@ test.each([true, false])(
 );
 
 /** A disk that is gone at the n-th change of what lies directly in the volume, or in `former`. */
-function dyingDisk(root: string, at: number): { readonly disk: Disk; readonly hasDied: () => boolean } {
+function crashingDisk(root: string, crashAt: number): { readonly disk: Disk; readonly hasDied: () => boolean } {
   let changes = 0;
   const change = (path: string): void => {
-    const isNear = dirname(path) === root || basename(dirname(path)) === "former";
-    if (isNear && ++changes >= at) throw new Error("the process is killed");
+    const isCounted = dirname(path) === root || basename(dirname(path)) === "former";
+    if (isCounted && ++changes >= crashAt) throw new Error("the process is killed");
   };
   const disk: Disk = {
     ...nodeDisk,
@@ -79,16 +79,16 @@ function dyingDisk(root: string, at: number): { readonly disk: Disk; readonly ha
       await nodeDisk.makeFolder(path);
     },
   };
-  return { disk, hasDied: () => changes >= at };
+  return { disk, hasDied: () => changes >= crashAt };
 }
 
 test("wherever the process is killed, the next one finds all as it was, or comes to the end", async () => {
   const outcomes = { begun: 0, untouched: 0 };
-  for (let at = 1; ; at++) {
-    const root = volume();
+  for (let crashAt = 1; ; crashAt++) {
+    const root = createDataDir();
     const before = namesIn(root);
     const folder = dataFolder(root, undefined);
-    const { disk, hasDied } = dyingDisk(root, at);
+    const { disk, hasDied } = crashingDisk(root, crashAt);
     await replaceData(disk, folder, { keepsFormer: true }).catch(() => undefined);
     if (!hasDied()) break;
     if (await finishReplacement(nodeDisk, folder)) {

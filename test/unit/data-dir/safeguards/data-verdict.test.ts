@@ -19,8 +19,8 @@ const contents: FoundLog["contents"] = {
   termAt: (index) => (index > 20 ? undefined : 5),
 };
 const log: FoundLog = { identity, contents };
-const storeMark = { ...identity, bornAt: 0, walFolder: "/logs/a" };
-const store: FoundStore = { folder: "/data/member/store-0", identity: storeMark, indexInName: 0 };
+const storeMarker = { ...identity, bornAt: 0, walFolder: "/logs/a" };
+const store: FoundStore = { folder: "/data/member/store-0", identity: storeMarker, indexInName: 0 };
 const survey: DataSurvey = {
   root: "/data",
   isPrepared: true,
@@ -29,7 +29,7 @@ const survey: DataSurvey = {
   store,
   logElsewhere: undefined,
 };
-const later = { index: 10, term: 5, confState: undefined };
+const snapshotMarker = { index: 10, term: 5, confState: undefined };
 
 describe("what a start finds", () => {
   test.each<[what: string, found: Partial<DataSurvey>, verdict: "begin" | "resume" | RegExp]>([
@@ -54,7 +54,7 @@ describe("what a start finds", () => {
     ["a store whose log is elsewhere", { log: undefined, logElsewhere: "/logs/a" }, /start with --wal-dir=\/logs\/a$/],
     [
       "a copy of a data dir without its log, which the other one still has",
-      { log: undefined, store: { ...store, identity: { ...storeMark, walFolder: "/other/member/wal" } } },
+      { log: undefined, store: { ...store, identity: { ...storeMarker, walFolder: "/other/member/wal" } } },
       /has lost its WAL, which is not in \/wal: mount .* --wal-dir to its directory\./,
     ],
     [
@@ -79,17 +79,17 @@ describe("what a start finds", () => {
     ],
     [
       "an earlier release's log from a snapshot on, without a store",
-      { store: undefined, log: { identity: undefined, contents: { ...contents, markers: [later] } } },
+      { store: undefined, log: { identity: undefined, contents: { ...contents, markers: [snapshotMarker] } } },
       /its store is missing/,
     ],
     [
       "another member's store",
-      { store: { ...store, identity: { ...storeMark, selfId: 9n } } },
+      { store: { ...store, identity: { ...storeMarker, selfId: 9n } } },
       /member 9 .* member 1 .* its own/,
     ],
     [
       "another cluster's store",
-      { store: { ...store, identity: { ...storeMark, clusterId: 9n } } },
+      { store: { ...store, identity: { ...storeMarker, clusterId: 9n } } },
       /cluster 9, but the WAL/,
     ],
     [
@@ -108,13 +108,13 @@ describe("what a start finds", () => {
       /its marker file names member 9/,
     ],
   ])("%s", (_, found, verdict) => {
-    const judged = checkDataIdentity({ ...survey, ...found });
-    if (typeof verdict === "string") expect(judged.kind).toBe(verdict);
-    else expect(judged).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
+    const result = checkDataIdentity({ ...survey, ...found });
+    if (typeof verdict === "string") expect(result.kind).toBe(verdict);
+    else expect(result).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
   });
 
-  const installed = { ...store, identity: { ...storeMark, bornAt: 30 } };
-  const released = { ...contents, firstIndex: 10, markers: [later] };
+  const installed = { ...store, identity: { ...storeMarker, bornAt: 30 } };
+  const released = { ...contents, firstIndex: 10, markers: [snapshotMarker] };
   test.each<
     [what: string, of: FoundLog["contents"], FoundStore, index: number, term: number, verdict: string | RegExp]
   >([
@@ -125,7 +125,7 @@ describe("what a start finds", () => {
     [
       "a snapshot's store over entries that were never committed",
       contents,
-      { ...installed, identity: { ...storeMark, bornAt: 15 } },
+      { ...installed, identity: { ...storeMarker, bornAt: 15 } },
       15,
       6,
       "installed",
@@ -148,7 +148,7 @@ describe("what a start finds", () => {
     ],
     [
       "an empty store beside a log that goes on from a snapshot",
-      { ...contents, markers: [...contents.markers, later] },
+      { ...contents, markers: [...contents.markers, snapshotMarker] },
       store,
       0,
       0,
@@ -164,9 +164,9 @@ describe("what a start finds", () => {
     ],
     ["the same after a snapshot that the log knew of", contents, installed, 31, 6, /the WAL is an older copy/],
     ["log and store with different entries", contents, store, 15, 4, /term 5 in the WAL and term 4 in the store/],
-  ])("%s", (_, found, place, index, term, verdict) => {
-    const judged = checkLogPositions({ identity, contents: found }, place, { index, term });
-    if (typeof verdict === "string") expect(judged.kind).toBe(verdict);
-    else expect(judged).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
+  ])("%s", (_, found, foundStore, index, term, verdict) => {
+    const result = checkLogPositions({ identity, contents: found }, foundStore, { index, term });
+    if (typeof verdict === "string") expect(result.kind).toBe(verdict);
+    else expect(result).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
   });
 });

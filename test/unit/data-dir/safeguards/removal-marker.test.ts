@@ -31,40 +31,40 @@ class Machine {
   }
 }
 
-async function marked(): Promise<Machine> {
+async function machineWithMarker(): Promise<Machine> {
   const machine = new Machine();
-  const mark = await machine.start();
-  expect(mark.pastRemoval).toBeUndefined();
-  await Promise.all([mark.recordRemoval([2n, 0xabcn]), mark.recordRemoval([3n])]);
+  const marker = await machine.start();
+  expect(marker.pastRemoval).toBeUndefined();
+  await Promise.all([marker.recordRemoval([2n, 0xabcn]), marker.recordRemoval([3n])]);
   return machine;
 }
 
 test("the next start knows who said that this member was removed, and what a person can do", async () => {
-  const { pastRemoval } = await (await marked()).start();
+  const { pastRemoval } = await (await machineWithMarker()).start();
   expect(pastRemoval?.reporters).toEqual([2n, 0xabcn]);
   expect(pastRemoval?.advice).toMatch(/--force-new-cluster, or delete \/member\/removed\.json/);
 });
 
 test("a leader who stays removes the mark, one who is gone soon does not", async () => {
-  const machine = await marked();
-  const mark = await machine.start();
-  mark.onLeader(2n);
+  const machine = await machineWithMarker();
+  const marker = await machine.start();
+  marker.onLeader(2n);
   await machine.advance(59_000);
-  mark.onLeader(NO_NODE);
+  marker.onLeader(NO_NODE);
   await machine.advance(60_000);
   expect((await machine.start()).pastRemoval).toBeDefined();
-  const again = await machine.start();
-  again.onLeader(2n);
+  const afterRestart = await machine.start();
+  afterRestart.onLeader(2n);
   await machine.advance(60_000);
   expect((await machine.start()).pastRemoval).toBeUndefined();
 });
 
 test("the mark of a member that ends stays, whoever leads it then", async () => {
-  const machine = await marked();
-  const mark = await machine.start();
-  mark.onLeader(2n);
-  await mark.recordRemoval([3n]);
-  mark.onLeader(4n);
+  const machine = await machineWithMarker();
+  const marker = await machine.start();
+  marker.onLeader(2n);
+  await marker.recordRemoval([3n]);
+  marker.onLeader(4n);
   await machine.advance(60_000);
   expect((await machine.start()).pastRemoval?.reporters).toEqual([3n]);
 });
@@ -83,31 +83,31 @@ test("whoever loses power while it asks itself whether it was removed knows so a
   const machine = new Machine();
   (await machine.start()).recordDispute({ unconfirmed: [2n], refuted: [] });
   await machine.advance(0);
-  const again = await machine.start();
-  expect([again.pastRemoval?.reporters, again.refuted]).toEqual([[2n], []]);
+  const afterRestart = await machine.start();
+  expect([afterRestart.pastRemoval?.reporters, afterRestart.refuted]).toEqual([[2n], []]);
 });
 
 test("who was refuted is remembered, and the doubt is not", async () => {
   const machine = new Machine();
-  const mark = await machine.start();
-  mark.recordDispute({ unconfirmed: [2n], refuted: [] });
-  mark.recordDispute({ unconfirmed: [], refuted: [2n] });
-  await mark.stop();
-  const again = await machine.start();
-  expect([again.pastRemoval, again.refuted]).toEqual([undefined, [2n]]);
-  await again.clear();
+  const marker = await machine.start();
+  marker.recordDispute({ unconfirmed: [2n], refuted: [] });
+  marker.recordDispute({ unconfirmed: [], refuted: [2n] });
+  await marker.stop();
+  const afterRestart = await machine.start();
+  expect([afterRestart.pastRemoval, afterRestart.refuted]).toEqual([undefined, [2n]]);
+  await afterRestart.clear();
   expect((await machine.start()).refuted).toEqual([]);
 });
 
 test("a refutation does not remove the mark of an earlier process, nor that of a member that ends", async () => {
-  const machine = await marked();
-  const mark = await machine.start();
-  mark.recordDispute({ unconfirmed: [], refuted: [5n] });
-  await mark.stop();
-  const again = await machine.start();
-  expect([again.pastRemoval?.reporters, again.refuted]).toEqual([[2n, 0xabcn], [5n]]);
-  await again.recordRemoval([3n]);
-  again.recordDispute({ unconfirmed: [], refuted: [3n] });
-  await again.stop();
+  const machine = await machineWithMarker();
+  const marker = await machine.start();
+  marker.recordDispute({ unconfirmed: [], refuted: [5n] });
+  await marker.stop();
+  const afterRestart = await machine.start();
+  expect([afterRestart.pastRemoval?.reporters, afterRestart.refuted]).toEqual([[2n, 0xabcn], [5n]]);
+  await afterRestart.recordRemoval([3n]);
+  afterRestart.recordDispute({ unconfirmed: [], refuted: [3n] });
+  await afterRestart.stop();
   expect((await machine.start()).pastRemoval?.reporters).toEqual([3n]);
 });

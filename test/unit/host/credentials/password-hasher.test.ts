@@ -3,20 +3,20 @@ import { MAX_WAITING, WorkerPasswordHasher } from "../../../../server/host/crede
 import { goldenFile } from "../../../support/golden.ts";
 import { text } from "../../../support/test-machine.ts";
 
-const wanted = (): boolean => true;
+const alwaysWaiting = (): boolean => true;
 
-function hasherOf(cost: number): WorkerPasswordHasher {
+function createHasher(cost: number): WorkerPasswordHasher {
   const hasher = new WorkerPasswordHasher(cost);
   onTestFinished(() => hasher.stop());
   return hasher;
 }
 
 test("a password matches its hash, which has the cost that was asked for and etcd's form", async () => {
-  const hasher = hasherOf(5);
+  const hasher = createHasher(5);
   const hash = await hasher.hash("pässword");
   expect(hash).toMatch(/^\$2a\$05\$.{53}$/);
-  expect(await hasher.matches("pässword", hash, wanted)).toBe(true);
-  expect(await hasher.matches("password", hash, wanted)).toBe(false);
+  expect(await hasher.matches("pässword", hash, alwaysWaiting)).toBe(true);
+  expect(await hasher.matches("password", hash, alwaysWaiting)).toBe(false);
   expect(await hasher.hash("pässword")).not.toBe(hash);
 });
 
@@ -26,82 +26,86 @@ interface Golden {
 
 test("hashes that etcd made are understood", async () => {
   const golden = JSON.parse(text(goldenFile("snapshots/auth.json"))) as Golden;
-  const hasher = hasherOf(4);
+  const hasher = createHasher(4);
   for (const [user, password] of [
     ["root", "rootpw"],
     ["u1", "pw"],
   ] as const) {
     const { valueHex } = golden.buckets.authUsers.entries.find(({ keyText }) => keyText === user)!;
     const hash = /\$2a\$10\$.{53}/.exec(Buffer.from(valueHex, "hex").toString("latin1"))![0];
-    expect(await hasher.matches(password, hash, wanted)).toBe(true);
-    expect(await hasher.matches(`${password}x`, hash, wanted)).toBe(false);
+    expect(await hasher.matches(password, hash, alwaysWaiting)).toBe(true);
+    expect(await hasher.matches(`${password}x`, hash, alwaysWaiting)).toBe(false);
   }
 });
 
 test.each(["", "x", "$2a$10$", `$9z$99$${"?".repeat(53)}`, "?".repeat(60)])("nothing matches %j", async (hash) => {
-  expect(await hasherOf(4).matches("password", hash, wanted)).toBe(false);
+  expect(await createHasher(4).matches("password", hash, alwaysWaiting)).toBe(false);
 });
 
 test("the event loop goes on meanwhile", async () => {
-  const hasher = hasherOf(12);
-  await hasher.matches("", "", wanted);
-  let turns = 0;
-  const turning = setInterval(() => turns++, 1);
+  const hasher = createHasher(12);
+  await hasher.matches("", "", alwaysWaiting);
+  let ticks = 0;
+  const timer = setInterval(() => ticks++, 1);
   await hasher.hash("password");
-  clearInterval(turning);
+  clearInterval(timer);
   // Bcrypt at this cost takes hundreds of milliseconds; here there would have been no turn at all.
-  expect(turns).toBeGreaterThan(5);
+  expect(ticks).toBeGreaterThan(5);
 });
 
 test("who does not want the answer any more is left out, who comes when too many wait is sent away", async () => {
-  const hasher = hasherOf(10);
+  const hasher = createHasher(10);
   const hash = await hasher.hash("password");
-  const all = Array.from({ length: MAX_WAITING }, (_, at) => hasher.matches("password", hash, () => at === 0));
+  const comparisons = Array.from({ length: MAX_WAITING }, (_, index) =>
+    hasher.matches("password", hash, () => index === 0),
+  );
   // At once: if the hashing takes a second, they are rejected before the first one is answered.
-  const others = Promise.allSettled(all.slice(1));
-  await expect(hasher.matches("password", hash, wanted)).rejects.toMatchObject({ fault: "too-many-requests" });
-  expect(await all[0]).toBe(true);
+  const others = Promise.allSettled(comparisons.slice(1));
+  await expect(hasher.matches("password", hash, alwaysWaiting)).rejects.toMatchObject({ fault: "too-many-requests" });
+  expect(await comparisons[0]).toBe(true);
   expect((await others).filter(({ status }) => status === "fulfilled")).toEqual([]);
-  expect(await hasher.matches("password", hash, wanted)).toBe(true);
+  expect(await hasher.matches("password", hash, alwaysWaiting)).toBe(true);
 });
 
 test("300 clients that log in as one user at once cost little more than one", async () => {
-  const hasher = hasherOf(10);
+  const hasher = createHasher(10);
   const hash = await hasher.hash("password");
-  const logins = Array.from({ length: 300 }, () => hasher.matches("password", hash, wanted));
+  const logins = Array.from({ length: 300 }, () => hasher.matches("password", hash, alwaysWaiting));
   expect(new Set(await Promise.all(logins))).toEqual(new Set([true]));
 });
 
 test("whoever waits when it is stopped is told so", async () => {
-  const hasher = hasherOf(10);
+  const hasher = createHasher(10);
   const hash = hasher.hash("password");
-  const told = expect(hash).rejects.toMatchObject({ fault: "stopped" });
+  const rejection = expect(hash).rejects.toMatchObject({ fault: "stopped" });
   await hasher.stop();
-  await told;
+  await rejection;
 });
 
 test("hashes that take days keep nobody out once their askers have gone", async () => {
-  const hasher = hasherOf(4);
+  const hasher = createHasher(4);
   const hash = await hasher.hash("password");
   const endless = `$2a$31$${hash.slice(7)}`;
   let isWaiting = true;
-  const given = Array.from({ length: 8 }, (_, at) => hasher.matches(`guess ${String(at)}`, endless, () => isWaiting));
-  const login = hasher.matches("password", hash, wanted);
+  const guesses = Array.from({ length: 8 }, (_, index) =>
+    hasher.matches(`guess ${String(index)}`, endless, () => isWaiting),
+  );
+  const login = hasher.matches("password", hash, alwaysWaiting);
   isWaiting = false;
-  const ends = await Promise.allSettled(given);
-  expect(ends.map(({ status }) => status)).toEqual(given.map(() => "rejected"));
+  const results = await Promise.allSettled(guesses);
+  expect(results.map(({ status }) => status)).toEqual(guesses.map(() => "rejected"));
   expect(await login).toBe(true);
 });
 
 test("an answer that crosses the end of its thread is passed over", async () => {
-  const hasher = hasherOf(4);
+  const hasher = createHasher(4);
   const hash = await hasher.hash("password");
   await new Promise(setImmediate);
   let isWaiting = true;
-  const givenUp = hasher.matches("password", hash, () => isWaiting);
+  const abandoned = hasher.matches("password", hash, () => isWaiting);
   isWaiting = false;
   // The thread answers while this one stands still, and timers come before messages.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
-  await expect(givenUp).rejects.toMatchObject({ fault: "canceled" });
-  expect(await hasher.matches("password", hash, wanted)).toBe(true);
+  await expect(abandoned).rejects.toMatchObject({ fault: "canceled" });
+  expect(await hasher.matches("password", hash, alwaysWaiting)).toBe(true);
 });

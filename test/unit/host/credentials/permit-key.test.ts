@@ -24,7 +24,7 @@ describe("the operator's key", () => {
     ["another signature", MESSAGE, SIGNATURE.replace("92", "93")],
     ["half a signature", MESSAGE, SIGNATURE.slice(0, 64)],
     ["no signature", MESSAGE, ""],
-  ])("has not signed %s", (_what, payload, signature) => {
+  ])("has not signed %s", (_label, payload, signature) => {
     expect(key.hasSigned({ payload: bytes(payload), signature: bytes(signature) })).toBe(false);
   });
 
@@ -34,7 +34,7 @@ describe("the operator's key", () => {
     ["33 bytes", base64(`${KEY}00`)],
     ["hex", KEY],
     ["a PEM", "-----BEGIN PUBLIC KEY-----"],
-  ])("is not made of %s", (_what, text) => {
+  ])("is not made of %s", (_label, text) => {
     expect(PermitKey.parse(text)).toBeUndefined();
   });
 });

@@ -22,18 +22,18 @@ const PAIRS = {
   ed25519: generateKeyPairSync("ed25519"),
 } satisfies Record<string, Pair>;
 
-type PemForm = "pkcs8" | "pkcs1" | "sec1";
+type PemEncoding = "pkcs8" | "pkcs1" | "sec1";
 
-function files(
+function writeKeyFiles(
   pair: Pair,
-  form: PemForm = "pkcs8",
+  encoding: PemEncoding = "pkcs8",
 ): { readonly privateKeyFile: string; readonly publicKeyFile: string } {
   const folder = tempFolder();
   const privateKeyFile = join(folder, "private.pem");
   const publicKeyFile = join(folder, "public.pem");
-  writeFileSync(privateKeyFile, pair.privateKey.export({ type: form as "pkcs8", format: "pem" }));
-  const publicForm = form === "pkcs1" ? "pkcs1" : "spki";
-  writeFileSync(publicKeyFile, pair.publicKey.export({ type: publicForm as "spki", format: "pem" }));
+  writeFileSync(privateKeyFile, pair.privateKey.export({ type: encoding as "pkcs8", format: "pem" }));
+  const publicEncoding = encoding === "pkcs1" ? "pkcs1" : "spki";
+  writeFileSync(publicKeyFile, pair.publicKey.export({ type: publicEncoding as "spki", format: "pem" }));
   return { privateKeyFile, publicKeyFile };
 }
 
@@ -48,11 +48,11 @@ function open(options: Partial<SignedTokenOptions>, clock = new ManualClock()): 
   return JwtSigner.open(all, clock);
 }
 
-function part(token: string, at: number): unknown {
-  return JSON.parse(Buffer.from(token.split(".")[at]!, "base64url").toString());
+function decodeSegment(token: string, index: number): unknown {
+  return JSON.parse(Buffer.from(token.split(".")[index]!, "base64url").toString());
 }
 
-test.each<[method: string, pair: keyof typeof PAIRS, form?: PemForm]>([
+test.each<[method: string, pair: keyof typeof PAIRS, encoding?: PemEncoding]>([
   ["RS256", "rsa"],
   ["RS384", "rsa", "pkcs1"],
   ["RS512", "rsa"],
@@ -64,18 +64,18 @@ test.each<[method: string, pair: keyof typeof PAIRS, form?: PemForm]>([
   ["ES384", "p384"],
   ["ES512", "p521"],
   ["EdDSA", "ed25519"],
-])("%s: what one member signs, one with the public key alone can check", async (signMethod, pair, form) => {
-  const { privateKeyFile, publicKeyFile } = files(PAIRS[pair], form);
+])("%s: what one member signs, one with the public key alone can check", async (signMethod, pair, encoding) => {
+  const { privateKeyFile, publicKeyFile } = writeKeyFiles(PAIRS[pair], encoding);
   const clock = new ManualClock();
   const signer = await open({ signMethod, privateKeyFile, publicKeyFile }, clock);
   const token = await signer.sign(CLAIMS);
-  expect(part(token, 0)).toEqual({ alg: signMethod, typ: "JWT" });
-  expect(part(token, 1)).toEqual({ ...CLAIMS, exp: Math.floor((clock.nowMs + TTL_MS) / 1000) });
-  const checker = await open({ signMethod, publicKeyFile }, clock);
-  expect([signer.canSign, checker.canSign]).toEqual([true, false]);
-  expect(await checker.verify(token)).toEqual(CLAIMS);
+  expect(decodeSegment(token, 0)).toEqual({ alg: signMethod, typ: "JWT" });
+  expect(decodeSegment(token, 1)).toEqual({ ...CLAIMS, exp: Math.floor((clock.nowMs + TTL_MS) / 1000) });
+  const verifier = await open({ signMethod, publicKeyFile }, clock);
+  expect([signer.canSign, verifier.canSign]).toEqual([true, false]);
+  expect(await verifier.verify(token)).toEqual(CLAIMS);
   expect(await signer.verify(token)).toEqual(CLAIMS);
-  expect(await checker.verify(`${token.slice(0, -8)}AAAAAAAA`)).toBe(undefined);
+  expect(await verifier.verify(`${token.slice(0, -8)}AAAAAAAA`)).toBe(undefined);
 });
 
 test.each(["HS256", "HS384", "HS512"])("%s signs with a secret", async (signMethod) => {
@@ -87,7 +87,7 @@ test.each(["HS256", "HS384", "HS512"])("%s signs with a secret", async (signMeth
 
 test("a token is valid for its time, also one that was seen before", async () => {
   const clock = new ManualClock();
-  const signer = await open({ signMethod: "EdDSA", ...files(PAIRS.ed25519) }, clock);
+  const signer = await open({ signMethod: "EdDSA", ...writeKeyFiles(PAIRS.ed25519) }, clock);
   const token = await signer.sign(CLAIMS);
   expect(await signer.verify(token)).toEqual(CLAIMS);
   clock.advance(TTL_MS - 1000);
@@ -102,7 +102,7 @@ function encoded(value: unknown): string {
   return Buffer.from(JSON.stringify(value)).toString("base64url");
 }
 
-function handMade(header: object, payload: unknown, secret: string): string {
+function buildToken(header: object, payload: unknown, secret: string): string {
   const text = `${encoded(header)}.${encoded(payload)}`;
   return `${text}.${createHmac("sha256", secret).update(text).digest("base64url")}`;
 }
@@ -110,20 +110,20 @@ function handMade(header: object, payload: unknown, secret: string): string {
 test.each<[what: string, token: string, isValid: boolean]>([
   [
     "what etcd signs",
-    handMade({ alg: "HS256", typ: "JWT" }, { exp: 2_000_000_000, revision: 7, username: "alice" }, "s"),
+    buildToken({ alg: "HS256", typ: "JWT" }, { exp: 2_000_000_000, revision: 7, username: "alice" }, "s"),
     true,
   ],
-  ["one that does not expire", handMade({ alg: "HS256" }, CLAIMS, "s"), true],
-  ["another algorithm", handMade({ alg: "HS384" }, CLAIMS, "s"), false],
-  ["no algorithm", handMade({ alg: "none" }, CLAIMS, "s"), false],
-  ["no user", handMade({ alg: "HS256" }, { revision: 7 }, "s"), false],
-  ["no revision", handMade({ alg: "HS256" }, { username: "alice" }, "s"), false],
-  ["a revision in words", handMade({ alg: "HS256" }, { username: "alice", revision: "7" }, "s"), false],
-  ["one that has expired", handMade({ alg: "HS256" }, { ...CLAIMS, exp: 999 }, "s"), false],
-  ["one that is not valid yet", handMade({ alg: "HS256" }, { ...CLAIMS, nbf: 2_000_000_000 }, "s"), false],
-  ["an expiry in words", handMade({ alg: "HS256" }, { ...CLAIMS, exp: "x" }, "s"), false],
-  ["no object", handMade({ alg: "HS256" }, 7, "s"), false],
-  ["another secret", handMade({ alg: "HS256" }, CLAIMS, "t"), false],
+  ["one that does not expire", buildToken({ alg: "HS256" }, CLAIMS, "s"), true],
+  ["another algorithm", buildToken({ alg: "HS384" }, CLAIMS, "s"), false],
+  ["no algorithm", buildToken({ alg: "none" }, CLAIMS, "s"), false],
+  ["no user", buildToken({ alg: "HS256" }, { revision: 7 }, "s"), false],
+  ["no revision", buildToken({ alg: "HS256" }, { username: "alice" }, "s"), false],
+  ["a revision in words", buildToken({ alg: "HS256" }, { username: "alice", revision: "7" }, "s"), false],
+  ["one that has expired", buildToken({ alg: "HS256" }, { ...CLAIMS, exp: 999 }, "s"), false],
+  ["one that is not valid yet", buildToken({ alg: "HS256" }, { ...CLAIMS, nbf: 2_000_000_000 }, "s"), false],
+  ["an expiry in words", buildToken({ alg: "HS256" }, { ...CLAIMS, exp: "x" }, "s"), false],
+  ["no object", buildToken({ alg: "HS256" }, 7, "s"), false],
+  ["another secret", buildToken({ alg: "HS256" }, CLAIMS, "t"), false],
   ["no token", "abc", false],
   ["a simple token", "abcdefghijklmnop.7", false],
   ["nothing", "", false],
@@ -133,44 +133,52 @@ test.each<[what: string, token: string, isValid: boolean]>([
 });
 
 /** The words of a refusal. */
-async function refused(options: Partial<SignedTokenOptions>): Promise<string> {
+async function openErrorMessage(options: Partial<SignedTokenOptions>): Promise<string> {
   const error: unknown = await open(options).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(TokenKeyError);
   return (error as Error).message;
 }
 
 test("keys that do not do are refused at the start, with what to do", async () => {
-  const { privateKeyFile } = files(PAIRS.rsa);
-  const ec = files(PAIRS.p256);
-  const weak = files(generateKeyPairSync("rsa", { modulusLength: 1024 }));
-  expect(await refused({ signMethod: "XX256" })).toMatch(/^sign-method is "XX256": it must be one of RS256, /);
-  expect(await refused({ signMethod: "RS256" })).toBe("RS256 needs a key: set priv-key or pub-key to a key file");
-  expect(await refused({ signMethod: "HS256" })).toBe("priv-key must name a file that holds the secret for HS256");
-  expect(await refused({ signMethod: "HS256", privateKeyFile: secretFile("") })).toMatch(/the secret for HS256$/);
-  expect(await refused({ signMethod: "RS256", privateKeyFile: "/nowhere" })).toMatch(
+  const { privateKeyFile } = writeKeyFiles(PAIRS.rsa);
+  const ec = writeKeyFiles(PAIRS.p256);
+  const weak = writeKeyFiles(generateKeyPairSync("rsa", { modulusLength: 1024 }));
+  expect(await openErrorMessage({ signMethod: "XX256" })).toMatch(/^sign-method is "XX256": it must be one of RS256, /);
+  expect(await openErrorMessage({ signMethod: "RS256" })).toBe(
+    "RS256 needs a key: set priv-key or pub-key to a key file",
+  );
+  expect(await openErrorMessage({ signMethod: "HS256" })).toBe(
+    "priv-key must name a file that holds the secret for HS256",
+  );
+  expect(await openErrorMessage({ signMethod: "HS256", privateKeyFile: secretFile("") })).toMatch(
+    /the secret for HS256$/,
+  );
+  expect(await openErrorMessage({ signMethod: "RS256", privateKeyFile: "/nowhere" })).toMatch(
     /^cannot read the key file \/nowhere/,
   );
-  expect(await refused({ signMethod: "RS256", privateKeyFile: secretFile("x") })).toMatch(
+  expect(await openErrorMessage({ signMethod: "RS256", privateKeyFile: secretFile("x") })).toMatch(
     /contains no unencrypted PEM key/,
   );
-  expect(await refused({ signMethod: "RS256", ...ec })).toMatch(/is of type ec, but rsa is required$/);
-  expect(await refused({ signMethod: "ES256", ...ec, privateKeyFile })).toMatch(/is of type rsa, but ec is required$/);
+  expect(await openErrorMessage({ signMethod: "RS256", ...ec })).toMatch(/is of type ec, but rsa is required$/);
+  expect(await openErrorMessage({ signMethod: "ES256", ...ec, privateKeyFile })).toMatch(
+    /is of type rsa, but ec is required$/,
+  );
   expect(
-    await refused({
+    await openErrorMessage({
       signMethod: "ES256",
       ...ec,
-      publicKeyFile: files(generateKeyPairSync("ec", { namedCurve: "P-256" })).publicKeyFile,
+      publicKeyFile: writeKeyFiles(generateKeyPairSync("ec", { namedCurve: "P-256" })).publicKeyFile,
     }),
   ).toBe("pub-key and priv-key are not a key pair");
-  expect(await refused({ signMethod: "ES384", ...ec })).toMatch(/^the key cannot be used for ES384: /);
-  expect(await refused({ signMethod: "ES384", publicKeyFile: ec.publicKeyFile })).toMatch(
+  expect(await openErrorMessage({ signMethod: "ES384", ...ec })).toMatch(/^the key cannot be used for ES384: /);
+  expect(await openErrorMessage({ signMethod: "ES384", publicKeyFile: ec.publicKeyFile })).toMatch(
     /^the key cannot be used for ES384: /,
   );
-  expect(await refused({ signMethod: "RS256", ...weak })).toMatch(/^the key cannot be used for RS256: /);
+  expect(await openErrorMessage({ signMethod: "RS256", ...weak })).toMatch(/^the key cannot be used for RS256: /);
 });
 
 test("without a private key nothing is signed", async () => {
-  const { publicKeyFile } = files(PAIRS.ed25519);
+  const { publicKeyFile } = writeKeyFiles(PAIRS.ed25519);
   const signer = await open({ signMethod: "EdDSA", publicKeyFile });
   await expect(signer.sign(CLAIMS)).rejects.toThrow("cannot sign tokens without a private key");
 });

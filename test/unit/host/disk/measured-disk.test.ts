@@ -7,9 +7,9 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 
 test("writes and syncs of the log's segments are measured, other files are not", async () => {
   const folder = tempFolder();
-  const { log: measures } = new NodeStats();
-  const disk = measuredDisk(nodeDisk, folder, measures);
-  const counts = () => [measures.walWriteSeconds.count, measures.walSyncSeconds.count, measures.walBytes];
+  const { log: stats } = new NodeStats();
+  const disk = measuredDisk(nodeDisk, folder, stats);
+  const counts = () => [stats.walWriteSeconds.count, stats.walSyncSeconds.count, stats.walBytes];
   for (const [name, expected] of [
     ["0.tmp", [0, 0, 0]],
     ["snapshot.db", [0, 0, 0]],

@@ -13,9 +13,9 @@ test("many buffers are written in one go from a position on and read back", asyn
   await file.write([bytes(1, 2), bytes(), bytes(3)], 4);
   expect(await file.read(0, 100)).toEqual(bytes(0, 0, 0, 0, 1, 2, 3));
   expect(await file.read(5, 1)).toEqual(bytes(2));
-  const many = Array.from({ length: 3000 }, (_, i) => bytes(i & 255));
-  await file.write(many, 0);
-  expect(await file.read(0, 5000)).toEqual(Uint8Array.from(many, (one) => one[0]!));
+  const buffers = Array.from({ length: 3000 }, (_, i) => bytes(i & 255));
+  await file.write(buffers, 0);
+  expect(await file.read(0, 5000)).toEqual(Uint8Array.from(buffers, (buffer) => buffer[0]!));
   await file.close();
 });
 
@@ -81,13 +81,13 @@ test("a lock of a killed process is free", async () => {
   await (await nodeDisk.lock(path)).release();
 });
 
-function lockInAnotherProcess(path: string, then = ""): string {
+function lockInAnotherProcess(path: string, afterLock = ""): string {
   const module = join(import.meta.dirname, "../../../../server/host/disk/node-disk.ts");
   const script = `
     import { writeSync } from "node:fs";
     import { nodeDisk } from ${JSON.stringify(module)};
     nodeDisk.lock(${JSON.stringify(path)}).then(
-      () => { writeSync(1, "locked"); ${then}; },
+      () => { writeSync(1, "locked"); ${afterLock}; },
       (error) => writeSync(1, error.name + " " + error.message));`;
   const run = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" });
   expect(run.stderr).toBe("");

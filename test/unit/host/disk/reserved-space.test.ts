@@ -17,7 +17,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** A disk on which nothing has room as long as a file is there. */
-function fullWhile(isFull: (path: string) => boolean): Disk {
+function diskFullWhile(isFull: (path: string) => boolean): Disk {
   return {
     ...nodeDisk,
     open: async (path, mode) => {
@@ -34,45 +34,45 @@ function fullWhile(isFull: (path: string) => boolean): Disk {
 test("the log takes the room that was kept for it once the disk is full, and fails when that is used up", async () => {
   const folder = tempFolder();
   const path = join(folder, "spare");
-  const spare = new ReservedSpace(nodeDisk, [folder], logger);
-  expect(await spare.ensureReserved()).toBe(true);
+  const reserve = new ReservedSpace(nodeDisk, [folder], logger);
+  expect(await reserve.ensureReserved()).toBe(true);
   expect(statSync(path).size).toBe(RESERVED_BYTES);
 
   const segment = await diskWithReserve(
-    fullWhile(() => existsSync(path)),
-    spare,
+    diskFullWhile(() => existsSync(path)),
+    reserve,
   ).open(join(folder, "0.wal"), "create");
   await segment.write([new Uint8Array(100)], 0);
   expect([existsSync(path), await segment.size()]).toEqual([false, 100]);
   await segment.close();
 
   const last = await diskWithReserve(
-    fullWhile(() => true),
-    spare,
+    diskFullWhile(() => true),
+    reserve,
   ).open(join(folder, "1.wal"), "create");
   await expect(last.write([new Uint8Array(100)], 0)).rejects.toMatchObject({ isFull: true });
   await last.close();
-  expect(await spare.ensureReserved(), "it is held again once there is room").toBe(true);
+  expect(await reserve.ensureReserved(), "it is held again once there is room").toBe(true);
 });
 
 test("a disk that fills up while the room is taken gets back what was taken; another volume's room can still be released", async () => {
-  const [roomy, full] = [join(tempFolder(), "spare"), join(tempFolder(), "spare")];
-  const disk = fullWhile((path) => path === full && statSync(path).size > 0);
-  const spare = new ReservedSpace(disk, [dirname(roomy), dirname(full)], logger);
-  expect(await spare.ensureReserved()).toBe(false);
-  expect([existsSync(roomy), existsSync(full)]).toEqual([true, false]);
-  await spare.release();
-  expect(existsSync(roomy)).toBe(false);
+  const [withSpace, full] = [join(tempFolder(), "spare"), join(tempFolder(), "spare")];
+  const disk = diskFullWhile((path) => path === full && statSync(path).size > 0);
+  const reserve = new ReservedSpace(disk, [dirname(withSpace), dirname(full)], logger);
+  expect(await reserve.ensureReserved()).toBe(false);
+  expect([existsSync(withSpace), existsSync(full)]).toEqual([true, false]);
+  await reserve.release();
+  expect(existsSync(withSpace)).toBe(false);
 });
 
 test("the log goes on when the store has met the full disk a moment before it, and releases the room", async () => {
   const folder = tempFolder();
   const slow: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
-  const spare = new ReservedSpace(slow, [folder], logger);
-  await spare.ensureReserved();
-  const disk = fullWhile(() => existsSync(join(folder, "spare")));
-  const segment = await diskWithReserve(disk, spare).open(join(folder, "0.wal"), "create");
-  await Promise.all([spare.release(), segment.write([new Uint8Array(100)], 0)]);
+  const reserve = new ReservedSpace(slow, [folder], logger);
+  await reserve.ensureReserved();
+  const disk = diskFullWhile(() => existsSync(join(folder, "spare")));
+  const segment = await diskWithReserve(disk, reserve).open(join(folder, "0.wal"), "create");
+  await Promise.all([reserve.release(), segment.write([new Uint8Array(100)], 0)]);
   expect(await segment.size()).toBe(100);
   await segment.close();
 });

@@ -83,8 +83,8 @@ test.each([
   ["the newest two", { ...KEEP_ALL, maxBackups: 2 }, ["05T", "06T"]],
   ["those of the last two days", { ...KEEP_ALL, maxAgeDays: 2 }, ["05T", "06T"]],
 ])("of the files put aside %s are kept", (_, rules, days) => {
-  const left = readdirSync(rotateAt(TIMES, rules)).toSorted();
-  expect(left).toEqual([
+  const remaining = readdirSync(rotateAt(TIMES, rules)).toSorted();
+  expect(remaining).toEqual([
     ...days.map((day) => `etcd-2026-01-${day}10-00-00.000.log`),
     "other-2026-01-01T00-00-00.000.log",
   ]);

@@ -12,7 +12,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 const ALL: StoreRange = { from: new Uint8Array(), to: undefined };
 const UNSYNCED = { sync: false };
 
-async function rest(scan: StoreScan, byteLimit = 1_000_000): Promise<StoreRow[]> {
+async function readRemaining(scan: StoreScan, byteLimit = 1_000_000): Promise<StoreRow[]> {
   const rows: StoreRow[] = [];
   for (let slice = await scan.next(byteLimit); slice.length > 0; slice = await scan.next(byteLimit))
     rows.push(...slice);
@@ -22,7 +22,9 @@ async function rest(scan: StoreScan, byteLimit = 1_000_000): Promise<StoreRow[]>
 test("rows that are deleted and compacted while a scan is open do not come back", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   // With keys longer than a block, LevelDB often ends a file between two versions of one key.
-  const keys = Array.from({ length: 2000 }, (_, at) => Buffer.from(String(at).padStart(8, "0").padEnd(20_000, "k")));
+  const keys = Array.from({ length: 2000 }, (_, index) =>
+    Buffer.from(String(index).padStart(8, "0").padEnd(20_000, "k")),
+  );
   const writeAll = async (value: Uint8Array | undefined): Promise<void> => {
     for (let from = 0; from < keys.length; from += 50) {
       const operations = keys.slice(from, from + 50).map((key) => ({ key, value }));
@@ -34,10 +36,10 @@ test("rows that are deleted and compacted while a scan is open do not come back"
   await scan.next(1);
   await writeAll(undefined);
   await store.compact(ALL);
-  expect((await rest(scan)).length).toBe(keys.length - 1);
+  expect((await readRemaining(scan)).length).toBe(keys.length - 1);
   await scan.close();
   await store.compact(ALL);
-  expect((await rest(store.scan(ALL))).length).toBe(0);
+  expect((await readRemaining(store.scan(ALL))).length).toBe(0);
   await store.close();
 });
 
@@ -53,7 +55,7 @@ test("scans keep their views through any writes, also after a rewind", async () 
     Promise.all([store.write(operations, UNSYNCED), model.write(operations)]);
   await fc.assert(
     fc.asyncProperty(range, steps, async (bounds, history) => {
-      const expected = await rest(model.scan(bounds));
+      const expected = await readRemaining(model.scan(bounds));
       const scan = store.scan(bounds);
       const rows: StoreRow[] = [];
       for (const step of history) {
@@ -62,9 +64,9 @@ test("scans keep their views through any writes, also after a rewind", async () 
         rows.push(...(await scan.next(step.byteLimit)));
         await writing;
       }
-      expect([...rows, ...(await rest(scan, 5))]).toEqual(expected);
+      expect([...rows, ...(await readRemaining(scan, 5))]).toEqual(expected);
       scan.rewind();
-      expect(await rest(scan)).toEqual(expected);
+      expect(await readRemaining(scan)).toEqual(expected);
       await scan.close();
     }),
     { numRuns: 100 },
@@ -74,26 +76,29 @@ test("scans keep their views through any writes, also after a rewind", async () 
 
 test("a scan that is opened during a write sees all of it or none of it", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
-  const operations = Array.from({ length: 10_000 }, (_, at) => ({ key: Buffer.from(String(at)), value: Buffer.of(1) }));
+  const operations = Array.from({ length: 10_000 }, (_, index) => ({
+    key: Buffer.from(String(index)),
+    value: Buffer.of(1),
+  }));
   await store.write([{ key: Buffer.of(0), value: Buffer.of(1) }], UNSYNCED);
   const writing = store.write(operations, UNSYNCED);
   await new Promise(setImmediate);
   const scan = store.scan(ALL);
   const first = await scan.next(1);
   await writing;
-  const count = first.length + (await rest(scan)).length;
+  const count = first.length + (await readRemaining(scan)).length;
   scan.rewind();
   expect([1, 10_001]).toContain(count);
-  expect(await rest(scan)).toHaveLength(count);
+  expect(await readRemaining(scan)).toHaveLength(count);
   await store.close();
 });
 
 test("appended records cost an open scan no memory", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
-  for (let at = 0; at < 20; at++)
-    await store.write([{ key: Buffer.of(KEY_PREFIX, at), value: Buffer.of(1) }], UNSYNCED);
-  expect([scan.history.bytes, await rest(scan)]).toEqual([0, []]);
+  for (let index = 0; index < 20; index++)
+    await store.write([{ key: Buffer.of(KEY_PREFIX, index), value: Buffer.of(1) }], UNSYNCED);
+  expect([scan.history.bytes, await readRemaining(scan)]).toEqual([0, []]);
   await store.close();
 });
 
@@ -101,7 +106,7 @@ test("a scan is cut once it would have to keep more than 128 MiB", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
   const value = new Uint8Array(1024 * 1024);
-  for (let at = 0; at < 128; at++) scan.history.keep(String(at), value);
+  for (let index = 0; index < 128; index++) scan.history.keep(String(index), value);
   await store.write([{ key: Buffer.from("a"), value }], UNSYNCED);
   await expect(scan.next(1)).rejects.toThrow(ScanAbortedError);
   expect(scan.history.bytes).toBe(0);

@@ -27,9 +27,9 @@ test("values come back in the order of the keys, undefined where there is none",
 test("a batch of many rows is one batch, though others have their turn while it is handed over", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("gone", "1")], { sync: true });
-  const rows = Array.from({ length: 10_000 }, (_, at) => put(`k${String(at).padStart(5, "0")}`, String(at)));
-  let turns = 0;
-  const timer = setInterval(() => turns++, 0);
+  const rows = Array.from({ length: 10_000 }, (_, index) => put(`k${String(index).padStart(5, "0")}`, String(index)));
+  let ticks = 0;
+  const timer = setInterval(() => ticks++, 0);
   const writing = store.write([...rows, { key: text("gone"), value: undefined }], { sync: true });
   await new Promise((resolve) => {
     setImmediate(resolve);
@@ -37,7 +37,7 @@ test("a batch of many rows is one batch, though others have their turn while it 
   expect(await store.getMany([text("k00000"), text("gone")])).toEqual([undefined, text("1")]);
   await writing;
   clearInterval(timer);
-  expect(turns).toBeGreaterThan(0);
+  expect(ticks).toBeGreaterThan(0);
   expect(await store.getMany([text("k00000"), text("k09999"), text("gone")])).toEqual([
     text("0"),
     text("9999"),
@@ -75,12 +75,12 @@ test("writes are applied in the order of their calls and survive closing", async
   const writes = Array.from({ length: 50 }, (_, i) => store.write([put("k", `${i}`)], { sync: i % 7 === 0 }));
   await Promise.all(writes);
   await store.close();
-  const again = await openLeveldownStore(folder);
-  expect(await again.getMany([text("k")])).toEqual([text("49")]);
-  expect(await again.sizeOnDisk()).toBeGreaterThan(0);
-  await again.compact(all);
-  expect(await again.getMany([text("k")])).toEqual([text("49")]);
-  await again.close();
+  const reopened = await openLeveldownStore(folder);
+  expect(await reopened.getMany([text("k")])).toEqual([text("49")]);
+  expect(await reopened.sizeOnDisk()).toBeGreaterThan(0);
+  await reopened.compact(all);
+  expect(await reopened.getMany([text("k")])).toEqual([text("49")]);
+  await reopened.close();
 });
 
 test("a folder that is open is refused, with its name", async () => {
@@ -110,9 +110,9 @@ test("the store behaves as a sorted map", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(operation), key, fc.option(key, { nil: undefined }), async (operations, from, to) => {
       await store.write(operations, { sync: false });
-      for (const one of operations) {
-        const name = Buffer.from(one.key).toString("hex");
-        if (one.value) model.set(name, one.value);
+      for (const change of operations) {
+        const name = Buffer.from(change.key).toString("hex");
+        if (change.value) model.set(name, change.value);
         else model.delete(name);
       }
       expect(await drain(store.scan({ from, to }), 20)).toEqual(modelRange(model, { from, to }));
@@ -143,19 +143,20 @@ async function drain(scan: ReturnType<Store["scan"]>, byteLimit: number): Promis
 test.each([
   ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "free up disk space"],
   ["IO error: /d/000005.ldb: Input/output error", undefined, "Input/output error"],
-])("LevelDB's words for %s get the system's short name", async (words, code, said) => {
+])("LevelDB's words for %s get the system's short name", async (message, code, expectedText) => {
   const failed = callLeveldown("write", "/d", (done) => {
-    done(new Error(words));
+    done(new Error(message));
   });
   await expect(failed).rejects.toMatchObject({ code, path: "/d" });
-  await expect(failed).rejects.toThrow(said);
+  await expect(failed).rejects.toThrow(expectedText);
 });
 
 /** Forty batches of 4 kB: five blocks of LevelDB's log. */
 async function storeWithLog(): Promise<{ readonly folder: string; readonly log: string }> {
   const folder = join(tempFolder(), "db");
   const store = await openLeveldownStore(folder);
-  for (let at = 10; at < 50; at++) await store.write([put(`k${String(at)}`, "v".repeat(4000))], { sync: true });
+  for (let index = 10; index < 50; index++)
+    await store.write([put(`k${String(index)}`, "v".repeat(4000))], { sync: true });
   await store.close();
   const log = must(readdirSync(folder).find((name) => name.endsWith(".log")));
   return { folder, log: join(folder, log) };
@@ -173,7 +174,7 @@ describe("a database that was damaged", () => {
 
   test.each(["MANIFEST", "CURRENT"])("a store whose %s is damaged is refused with what to do", async (name) => {
     const { folder } = await storeWithLog();
-    const file = must(readdirSync(folder).find((each) => each.startsWith(name)));
+    const file = must(readdirSync(folder).find((entry) => entry.startsWith(name)));
     if (name === "CURRENT") writeFileSync(join(folder, file), "");
     else rmSync(join(folder, file));
     await expect(openLeveldownStore(folder)).rejects.toThrow(/remove the member and add it again/);
@@ -186,7 +187,7 @@ describe("a database that was damaged", () => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
     const store = await openLeveldownStore(folder);
-    const values = await store.getMany(Array.from({ length: 40 }, (__, at) => text(`k${String(at + 10)}`)));
+    const values = await store.getMany(Array.from({ length: 40 }, (__, index) => text(`k${String(index + 10)}`)));
     const count = values.filter((value) => value !== undefined).length;
     expect(count).toBeGreaterThan(20);
     expect(values.slice(0, count)).not.toContain(undefined);
@@ -196,8 +197,8 @@ describe("a database that was damaged", () => {
 
 async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Store> {
   const folder = join(tempFolder(), "db");
-  const spare = { ensureReserved: () => Promise.resolve(true), release: () => Promise.resolve(), reserve: () => {} };
-  const store = await openLeveldownStore(folder, { reservedSpace: spare as never, onUnreadable });
+  const reserve = { ensureReserved: () => Promise.resolve(true), release: () => Promise.resolve(), reserve: () => {} };
+  const store = await openLeveldownStore(folder, { reservedSpace: reserve as never, onUnreadable });
   await store.write([put("a", "1"), put("b", "2")], { sync: true });
   return store;
 }
@@ -246,18 +247,18 @@ test("a store that has lost the file CURRENT is refused: LevelDB would begin ano
 test("a few large rows are handed over in several turns, too", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const value = new Uint8Array(1_000_000);
-  let [turn, lastReadIn] = [0, 0];
+  let [iteration, lastReadIteration] = [0, 0];
   const last = {
     key: text("last"),
     get value() {
-      lastReadIn = turn;
+      lastReadIteration = iteration;
       return value;
     },
   };
-  const rows = Array.from({ length: 10 }, (_, at) => ({ key: text(String(at)), value }));
-  setImmediate(() => turn++);
+  const rows = Array.from({ length: 10 }, (_, index) => ({ key: text(String(index)), value }));
+  setImmediate(() => iteration++);
   await store.write([...rows, last], { sync: true });
-  expect(lastReadIn).toBe(1);
+  expect(lastReadIteration).toBe(1);
   await store.close();
 });
 

@@ -14,32 +14,34 @@ import {
   compressedKey,
   der,
   forge,
-  IS_AUTHORITY,
-  NAMES_LOOPBACK,
-  ownCurveKey,
+  CA_EXTENSION,
+  LOOPBACK_SAN_EXTENSION,
+  customCurveKey,
 } from "../../../support/forged-certificates.ts";
 import {
   BROKEN_PURPOSES,
   party,
-  quote,
+  extensionWithText,
   RELATIVE_CRL,
   rsaKey,
   type Party,
 } from "../../../support/forged-certificates.ts";
-import { carelessPort } from "../../../support/careless-port.ts";
+import { errorIgnoringPort } from "../../../support/careless-port.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
-import { askTls, listenTls } from "../../../support/tls-port.ts";
+import { requestOverTls, listenTls } from "../../../support/tls-port.ts";
 
 const [root, upper, lower] = [party("authority"), party("upper"), party("lower")];
-const [member, stranger] = [party("member"), party("root")];
-const ROOT = forge(root, root, [IS_AUTHORITY]);
-const GOOD = forge(member, root, [NAMES_LOOPBACK]);
+const [member, attacker] = [party("member"), party("root")];
+const ROOT = forge(root, root, [CA_EXTENSION]);
+const GOOD = forge(member, root, [LOOPBACK_SAN_EXTENSION]);
 const OUT_OF_ORDER =
-  forge(member, lower, [NAMES_LOOPBACK]) + forge(upper, root, [IS_AUTHORITY]) + forge(lower, upper, [IS_AUTHORITY]);
+  forge(member, lower, [LOOPBACK_SAN_EXTENSION]) +
+  forge(upper, root, [CA_EXTENSION]) +
+  forge(lower, upper, [CA_EXTENSION]);
 
-const keyOf = ({ privateKey }: Party): string => privateKey.export({ type: "pkcs8", format: "pem" });
-const withKey = (spki: Buffer): string => GOOD + forge({ ...stranger, spki }, stranger, [IS_AUTHORITY]);
+const privateKeyPem = ({ privateKey }: Party): string => privateKey.export({ type: "pkcs8", format: "pem" });
+const withKey = (spki: Buffer): string => GOOD + forge({ ...attacker, spki }, attacker, [CA_EXTENSION]);
 
 function memberFiles(trusted = ROOT): TlsFiles {
   const folder = tempFolder();
@@ -47,31 +49,36 @@ function memberFiles(trusted = ROOT): TlsFiles {
     writeFileSync(join(folder, name), text);
     return join(folder, name);
   };
-  return { certFile: file("cert", GOOD), keyFile: file("key", keyOf(member)), trustedCaFile: file("ca", trusted) };
+  return {
+    certFile: file("cert", GOOD),
+    keyFile: file("key", privateKeyPem(member)),
+    trustedCaFile: file("ca", trusted),
+  };
 }
 
-function caller(options: SecureContextOptions): TlsConnect {
-  const secureContext = createSecureContext({ key: keyOf(member), ...options });
-  return (to) => connect({ ...to, secureContext, rejectUnauthorized: false });
+function createClient(options: SecureContextOptions): TlsConnect {
+  const secureContext = createSecureContext({ key: privateKeyPem(member), ...options });
+  return (target) => connect({ ...target, secureContext, rejectUnauthorized: false });
 }
 
-async function portOf(server: Server): Promise<number> {
+async function listen(server: Server): Promise<number> {
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
   return (server.address() as AddressInfo).port;
 }
 
 /** A way to a port on which the caller's bytes come in small pieces. */
-function trickle(port: number): Promise<number> {
-  return portOf(
-    createPlainServer((near) => {
-      const far = connectPlain({ port, host: "127.0.0.1", noDelay: true });
-      far.on("error", () => near.destroy()).pipe(near);
+function startFragmentingProxy(port: number): Promise<number> {
+  return listen(
+    createPlainServer((downstream) => {
+      const upstream = connectPlain({ port, host: "127.0.0.1", noDelay: true });
+      upstream.on("error", () => downstream.destroy()).pipe(downstream);
       const forward = async (): Promise<void> => {
-        for await (const chunk of near as AsyncIterable<Buffer>)
-          for (let at = 0; at < chunk.length; at += 47) await sleep(5, far.write(chunk.subarray(at, at + 47)));
+        for await (const chunk of downstream as AsyncIterable<Buffer>)
+          for (let offset = 0; offset < chunk.length; offset += 47)
+            await sleep(5, upstream.write(chunk.subarray(offset, offset + 47)));
       };
-      forward().catch(() => far.destroy());
+      forward().catch(() => upstream.destroy());
     }),
   );
 }
@@ -79,8 +86,8 @@ function trickle(port: number): Promise<number> {
 const HOSTILE = [
   [
     "a forged certificate that quotes a good one",
-    stranger,
-    forge(stranger, stranger, [quote(GOOD)]),
+    attacker,
+    forge(attacker, attacker, [extensionWithText(GOOD)]),
     "unknown authority",
   ],
   ["a compressed point", member, withKey(compressedKey()), "unsupported public key"],
@@ -90,7 +97,7 @@ const HOSTILE = [
   [
     "hundreds of names",
     member,
-    GOOD + forge(party("a,".repeat(400)), upper, [IS_AUTHORITY]),
+    GOOD + forge(party("a,".repeat(400)), upper, [CA_EXTENSION]),
     "only the certificate and its issuers",
   ],
   [
@@ -103,66 +110,74 @@ const HOSTILE = [
   [
     "large certificates",
     member,
-    GOOD + forge(upper, upper, [quote("x".repeat(30_000))]),
+    GOOD + forge(upper, upper, [extensionWithText("x".repeat(30_000))]),
     "only the certificate and its issuers",
   ],
 ] as const;
 
 describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
-  test.each(HOSTILE)("a client is refused for %s", async (_name, owner, cert, words) => {
+  test.each(HOSTILE)("a client is refused for %s", async (_name, owner, cert, message) => {
     const { port, rejections } = await listenTls(memberFiles());
-    await expect(askTls(port, caller({ maxVersion, cert, key: keyOf(owner) }))).rejects.toThrow();
-    await expect.poll(() => rejections).toEqual([expect.stringContaining(words)]);
+    await expect(requestOverTls(port, createClient({ maxVersion, cert, key: privateKeyPem(owner) }))).rejects.toThrow();
+    await expect.poll(() => rejections).toEqual([expect.stringContaining(message)]);
   });
 
-  test.each(HOSTILE)("a server is refused for %s", async (_name, owner, cert, words) => {
-    const port = await portOf(createServer({ maxVersion, cert, key: keyOf(owner) }, (socket) => socket.end("hello")));
-    await expect(askTls(port, clientTls(memberFiles(), silentLogger))).rejects.toThrow(words);
+  test.each(HOSTILE)("a server is refused for %s", async (_name, owner, cert, message) => {
+    const port = await listen(
+      createServer({ maxVersion, cert, key: privateKeyPem(owner) }, (socket) => socket.end("hello")),
+    );
+    await expect(requestOverTls(port, clientTls(memberFiles(), silentLogger))).rejects.toThrow(message);
   });
 
   test("a key that is slow to decode is not decoded", async () => {
     const { port } = await listenTls(memberFiles());
-    const cert = withKey(ownCurveKey());
+    const cert = withKey(customCurveKey());
     const start = process.threadCpuUsage();
-    const hostile = caller({ maxVersion, cert, ciphers: "DEFAULT@SECLEVEL=0" });
+    const hostile = createClient({ maxVersion, cert, ciphers: "DEFAULT@SECLEVEL=0" });
     const decoded = process.threadCpuUsage();
-    await expect(askTls(port, hostile)).rejects.toThrow();
+    await expect(requestOverTls(port, hostile)).rejects.toThrow();
     expect(process.threadCpuUsage(decoded).user).toBeLessThan((decoded.user - start.user) / 2);
   });
 
   test("a good chain is found however records and packets cut it", async () => {
     const { port } = await listenTls(memberFiles());
-    const good = caller({ maxVersion, cert: OUT_OF_ORDER });
-    const inSmallRecords: TlsConnect = (to) => {
-      const socket = good(to);
+    const good = createClient({ maxVersion, cert: OUT_OF_ORDER });
+    const inSmallRecords: TlsConnect = (target) => {
+      const socket = good(target);
       socket.setMaxSendFragment(512);
       return socket;
     };
-    expect(await askTls(await trickle(port), inSmallRecords)).toBe("member");
+    expect(await requestOverTls(await startFragmentingProxy(port), inSmallRecords)).toBe("member");
   });
 
   test("of two intermediates of one name the second vouches", async () => {
     const cert =
-      forge(member, upper, [NAMES_LOOPBACK]) +
-      forge(party(upper.name), root, [IS_AUTHORITY]) +
-      forge(upper, root, [IS_AUTHORITY]);
-    expect(await askTls(await trickle((await listenTls(memberFiles())).port), caller({ maxVersion, cert }))).toBe(
-      "member",
-    );
+      forge(member, upper, [LOOPBACK_SAN_EXTENSION]) +
+      forge(party(upper.name), root, [CA_EXTENSION]) +
+      forge(upper, root, [CA_EXTENSION]);
+    expect(
+      await requestOverTls(
+        await startFragmentingProxy((await listenTls(memberFiles())).port),
+        createClient({ maxVersion, cert }),
+      ),
+    ).toBe("member");
   });
 
   test("a caller without a certificate is sent away before it speaks", async () => {
     const { port, rejections } = await listenTls(memberFiles());
-    caller({ maxVersion })({ port, host: "127.0.0.1" }).on("error", () => undefined);
+    createClient({ maxVersion })({ port, host: "127.0.0.1" }).on("error", () => undefined);
     await expect.poll(() => rejections).toEqual(["tls: client didn't provide a certificate"]);
   });
 
   test("either of two authorities of one name vouches, also if the handshake comes in pieces", async () => {
-    const twin = party(root.name);
-    const { port } = await listenTls(memberFiles(ROOT + forge(twin, twin, [IS_AUTHORITY])));
-    for (const issuer of [root, twin])
+    const sameNameRoot = party(root.name);
+    const { port } = await listenTls(memberFiles(ROOT + forge(sameNameRoot, sameNameRoot, [CA_EXTENSION])));
+    for (const issuer of [root, sameNameRoot])
       expect(
-        await askTls(await trickle(port), caller({ maxVersion, cert: forge(member, issuer, [NAMES_LOOPBACK]) })),
+        await requestOverTls(
+          await startFragmentingProxy(port),
+          createClient({ maxVersion, cert: forge(member, issuer, [LOOPBACK_SAN_EXTENSION]) }),
+        ),
       ).toBe("member");
   });
 });
@@ -175,9 +190,11 @@ test.each<SecureContextOptions>([
   { ecdhCurve: "ffdhe4096:P-384" },
 ])("certificates are found on both sides with %o", async (options) => {
   const files = memberFiles();
-  expect(await askTls((await listenTls(files)).port, caller({ ...options, cert: GOOD }))).toBe("member");
-  const server = createServer({ ...options, cert: GOOD, key: keyOf(member) }, (socket) => socket.resume().end("hello"));
-  expect(await askTls(await portOf(server), clientTls(files, silentLogger))).toBe("member");
+  expect(await requestOverTls((await listenTls(files)).port, createClient({ ...options, cert: GOOD }))).toBe("member");
+  const server = createServer({ ...options, cert: GOOD, key: privateKeyPem(member) }, (socket) =>
+    socket.resume().end("hello"),
+  );
+  expect(await requestOverTls(await listen(server), clientTls(files, silentLogger))).toBe("member");
 });
 
 test("purposes that cannot be read are not taken for any purpose", () => {
@@ -193,56 +210,61 @@ test("a negative serial number is refused", () => {
 });
 
 test("records that come without end are read in many turns, all of them", async () => {
-  let left = 2000;
-  const source = new Readable({ read: () => void source.push(left-- > 0 ? Buffer.of(1) : null) });
+  let remaining = 2000;
+  const source = new Readable({ read: () => void source.push(remaining-- > 0 ? Buffer.of(1) : null) });
   paceRecords(source);
   source.resume();
   await new Promise(setImmediate);
-  expect(left).toBeGreaterThan(1000);
+  expect(remaining).toBeGreaterThan(1000);
   await once(source, "end");
 });
 
-const named = (name: string): TlsConnect => caller({ cert: forge({ ...member, name }, root, [NAMES_LOOPBACK]) });
+const clientNamed = (name: string): TlsConnect =>
+  createClient({ cert: forge({ ...member, name }, root, [LOOPBACK_SAN_EXTENSION]) });
 
 test("of several common names the last one has to be allowed", async () => {
   const { port } = await listenTls({ ...memberFiles(), allowedCommonNames: ["peer"] });
-  expect(await askTls(port, named("other,peer"))).toBe("member");
-  await expect(askTls(port, named("peer,other"))).rejects.toThrow();
+  expect(await requestOverTls(port, clientNamed("other,peer"))).toBe("member");
+  await expect(requestOverTls(port, clientNamed("peer,other"))).rejects.toThrow();
 });
 
 /** Hexadecimal bytes behind their length. */
-const sized = (hex: string): string => (hex.length / 2).toString(16).padStart(4, "0") + hex;
+const withLength = (hex: string): string => (hex.length / 2).toString(16).padStart(4, "0") + hex;
 
 test.each([
-  ["thousands of names", `002f${sized(sized("00023000".repeat(3000)))}`],
-  ["thousands of keys", `0033${sized(sized("001d000100".repeat(4000)))}`],
+  ["thousands of names", `002f${withLength(withLength("00023000".repeat(3000)))}`],
+  ["thousands of keys", `0033${withLength(withLength("001d000100".repeat(4000)))}`],
 ])("a hello with %s is refused, also where no certificate is asked for", async (_name, extension) => {
   const { port, rejections } = await listenTls({ ...memberFiles(), trustedCaFile: undefined });
-  const hello = `0100${sized(`0303${"00".repeat(33)}${sized("1301")}0100${sized(extension)}`)}`;
+  const hello = `0100${withLength(`0303${"00".repeat(33)}${withLength("1301")}0100${withLength(extension)}`)}`;
   connectPlain(port, "127.0.0.1")
     .on("error", () => undefined)
     .write(
-      hello.replaceAll(/.{1,20000}/g, (part) => `160301${sized(part)}`),
+      hello.replaceAll(/.{1,20000}/g, (part) => `160301${withLength(part)}`),
       "hex",
     );
   await expect.poll(() => rejections).toEqual(["tls: handshake is too long"]);
 });
 
 test("a bad record ends its connection", async () => {
-  const { port, ends } = await carelessPort({ ...memberFiles(), trustedCaFile: undefined });
-  const far = connectPlain(port, "127.0.0.1").on("error", () => undefined);
-  const way = await portOf(createPlainServer((near) => near.pipe(far, { end: false }).pipe(near)));
-  const client = caller({})({ port: way, host: "127.0.0.1" }).on("error", () => undefined);
+  const { port, closeErrors } = await errorIgnoringPort({ ...memberFiles(), trustedCaFile: undefined });
+  const upstream = connectPlain(port, "127.0.0.1").on("error", () => undefined);
+  const proxyPort = await listen(
+    createPlainServer((downstream) => downstream.pipe(upstream, { end: false }).pipe(downstream)),
+  );
+  const client = createClient({})({ port: proxyPort, host: "127.0.0.1" }).on("error", () => undefined);
   await once(client, "data");
-  far.write(Buffer.alloc(100));
-  await expect.poll(() => ends).toHaveLength(1);
+  upstream.write(Buffer.alloc(100));
+  await expect.poll(() => closeErrors).toHaveLength(1);
 });
 
 test("a key that can be factored opens nothing, whoever vouches for it", async () => {
   const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 512 });
   const weak = { name: "root", privateKey, spki: publicKey.export({ type: "spki", format: "der" }) };
   const { port, rejections } = await listenTls(memberFiles());
-  const options = { maxVersion: "TLSv1.2", ciphers: "DEFAULT@SECLEVEL=0", key: keyOf(weak) } as const;
-  await expect(askTls(port, caller({ ...options, cert: forge(weak, root, [NAMES_LOOPBACK]) }))).rejects.toThrow();
+  const options = { maxVersion: "TLSv1.2", ciphers: "DEFAULT@SECLEVEL=0", key: privateKeyPem(weak) } as const;
+  await expect(
+    requestOverTls(port, createClient({ ...options, cert: forge(weak, root, [LOOPBACK_SAN_EXTENSION]) })),
+  ).rejects.toThrow();
   await expect.poll(() => rejections).toEqual([expect.stringContaining("512-bit keys are insecure")]);
 });

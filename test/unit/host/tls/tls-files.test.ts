@@ -5,61 +5,63 @@ import { connect } from "node:tls";
 import { expect, test } from "vitest";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
 import { TlsFileError } from "../../../../server/host/tls/tls-material.ts";
-import { TestAuthority, type CertificateFiles } from "../../../support/certificates.ts";
+import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
-import { askTls, listenTls } from "../../../support/tls-port.ts";
+import { requestOverTls, listenTls } from "../../../support/tls-port.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-async function chain(): Promise<{ folder: string; authority: TestAuthority; server: CertificateFiles }> {
+async function createCertificates(): Promise<{ folder: string; ca: TestCA; server: CertificateFiles }> {
   const folder = tempFolder();
-  const authority = await TestAuthority.make(folder, "good");
-  return { folder, authority, server: await authority.issue("server", ["127.0.0.1", "localhost"]) };
+  const ca = await TestCA.make(folder, "good");
+  return { folder, ca, server: await ca.issue("server", ["127.0.0.1", "localhost"]) };
 }
 
 const client = (files: Partial<TlsFiles>): TlsConnect =>
   clientTls({ certFile: undefined, keyFile: undefined, ...files }, silentLogger);
 
 test("a client that trusts the authority is served, one that does not is not", async () => {
-  const { folder, authority, server } = await chain();
-  const other = await TestAuthority.make(folder, "other");
+  const { folder, ca, server } = await createCertificates();
+  const other = await TestCA.make(folder, "other");
   const { port } = await listenTls(server);
-  expect(await askTls(port, client({ trustedCaFile: authority.caFile }))).toBe("server");
-  await expect(askTls(port, client({ trustedCaFile: other.caFile }))).rejects.toThrow("signed by unknown authority");
-  await expect(askTls(port, client({}))).rejects.toThrow("signed by unknown authority");
+  expect(await requestOverTls(port, client({ trustedCaFile: ca.caFile }))).toBe("server");
+  await expect(requestOverTls(port, client({ trustedCaFile: other.caFile }))).rejects.toThrow(
+    "signed by unknown authority",
+  );
+  await expect(requestOverTls(port, client({}))).rejects.toThrow("signed by unknown authority");
 });
 
 test("the host that is called must stand in the certificate", async () => {
-  const { authority, server } = await chain();
-  const elsewhere = await authority.issue("elsewhere", ["example.org"]);
-  const trusting = client({ trustedCaFile: authority.caFile });
-  await expect(askTls((await listenTls(elsewhere)).port, trusting)).rejects.toThrow("127.0.0.1");
-  expect(await askTls((await listenTls(elsewhere)).port, trusting, "example.org")).toBe("elsewhere");
-  expect(await askTls((await listenTls(server)).port, trusting, "localhost")).toBe("server");
+  const { ca, server } = await createCertificates();
+  const elsewhere = await ca.issue("elsewhere", ["example.org"]);
+  const trusting = client({ trustedCaFile: ca.caFile });
+  await expect(requestOverTls((await listenTls(elsewhere)).port, trusting)).rejects.toThrow("127.0.0.1");
+  expect(await requestOverTls((await listenTls(elsewhere)).port, trusting, "example.org")).toBe("elsewhere");
+  expect(await requestOverTls((await listenTls(server)).port, trusting, "localhost")).toBe("server");
 });
 
 test("a trusted CA asks for client certificates, and takes its own only", async () => {
-  const { folder, authority, server } = await chain();
-  const trustedCaFile = authority.caFile;
+  const { folder, ca, server } = await createCertificates();
+  const trustedCaFile = ca.caFile;
   const { port } = await listenTls({ ...server, trustedCaFile });
-  const own = await authority.issue("client", []);
-  const foreign = await (await TestAuthority.make(folder, "foreign")).issue("stranger", []);
-  expect(await askTls(port, client({ ...own, trustedCaFile }))).toBe("server");
-  await expect(askTls(port, client({ trustedCaFile }))).rejects.toThrow();
-  await expect(askTls(port, client({ ...foreign, trustedCaFile }))).rejects.toThrow();
+  const issued = await ca.issue("client", []);
+  const foreign = await (await TestCA.make(folder, "foreign")).issue("stranger", []);
+  expect(await requestOverTls(port, client({ ...issued, trustedCaFile }))).toBe("server");
+  await expect(requestOverTls(port, client({ trustedCaFile }))).rejects.toThrow();
+  await expect(requestOverTls(port, client({ ...foreign, trustedCaFile }))).rejects.toThrow();
 });
 
 test("a separate client certificate is shown when this side connects", async () => {
-  const { authority, server } = await chain();
-  const trustedCaFile = authority.caFile;
+  const { ca, server } = await createCertificates();
+  const trustedCaFile = ca.caFile;
   const { port } = await listenTls({ ...server, trustedCaFile, clientCertAuth: true });
-  const own = await authority.issue("client", []);
-  const stranger = await (await TestAuthority.make(tempFolder(), "foreign")).issue("stranger", []);
-  const files = { ...stranger, clientCertFile: own.certFile, clientKeyFile: own.keyFile, trustedCaFile };
-  expect(await askTls(port, clientTls(files, silentLogger))).toBe("server");
+  const issued = await ca.issue("client", []);
+  const untrusted = await (await TestCA.make(tempFolder(), "foreign")).issue("stranger", []);
+  const files = { ...untrusted, clientCertFile: issued.certFile, clientKeyFile: issued.keyFile, trustedCaFile };
+  expect(await requestOverTls(port, clientTls(files, silentLogger))).toBe("server");
 });
 
 test("there is no second handshake, in which a client could show another certificate than was judged", async () => {
-  const { port } = await listenTls((await chain()).server);
+  const { port } = await listenTls((await createCertificates()).server);
   const socket = connect({ port, host: "127.0.0.1", maxVersion: "TLSv1.2", rejectUnauthorized: false }).resume();
   await once(socket, "secureConnect");
   await new Promise(setImmediate);
@@ -71,55 +73,52 @@ test("there is no second handshake, in which a client could show another certifi
 });
 
 test("versions below TLS 1.2 are refused", async () => {
-  const { server } = await chain();
+  const { server } = await createCertificates();
   const { port } = await listenTls(server);
   const old = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "ALL:@SECLEVEL=0" } as const;
-  const speaksOld: TlsConnect = (options) => connect({ ...options, ...old, rejectUnauthorized: false });
-  await expect(askTls(port, speaksOld)).rejects.toThrow(/protocol version/);
+  const legacyClient: TlsConnect = (options) => connect({ ...options, ...old, rejectUnauthorized: false });
+  await expect(requestOverTls(port, legacyClient)).rejects.toThrow(/protocol version/);
 });
 
 test("new connections see a certificate that was replaced; a broken one leaves the last good one", async () => {
-  const { authority, server } = await chain();
+  const { ca, server } = await createCertificates();
   const { port } = await listenTls(server);
-  const trusting = clientTls(
-    { certFile: undefined, keyFile: undefined, trustedCaFile: authority.caFile },
-    silentLogger,
-  );
-  expect(await askTls(port, trusting)).toBe("server");
-  await authority.issue("server", ["127.0.0.1"], "renewed");
-  expect(await askTls(port, trusting)).toBe("renewed");
-  appendFileSync(server.certFile, `\n${readFileSync(authority.caFile, "latin1").slice(0, 300)}`);
-  expect(await askTls(port, trusting)).toBe("renewed");
+  const trusting = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: ca.caFile }, silentLogger);
+  expect(await requestOverTls(port, trusting)).toBe("server");
+  await ca.issue("server", ["127.0.0.1"], "renewed");
+  expect(await requestOverTls(port, trusting)).toBe("renewed");
+  appendFileSync(server.certFile, `\n${readFileSync(ca.caFile, "latin1").slice(0, 300)}`);
+  expect(await requestOverTls(port, trusting)).toBe("renewed");
   writeFileSync(server.certFile, "half a certif");
-  expect(await askTls(port, trusting)).toBe("renewed");
+  expect(await requestOverTls(port, trusting)).toBe("renewed");
   rmSync(server.certFile);
   symlinkSync(server.certFile, server.certFile);
-  expect(await askTls(port, trusting)).toBe("renewed");
+  expect(await requestOverTls(port, trusting)).toBe("renewed");
   rmSync(server.certFile);
-  await authority.issue("server", ["127.0.0.1"], "again");
-  expect(await askTls(port, trusting)).toBe("again");
+  await ca.issue("server", ["127.0.0.1"], "again");
+  expect(await requestOverTls(port, trusting)).toBe("again");
 });
 
 test("a certificate that was replaced is shown on every port, not only on the first that is called", async () => {
-  const { authority, server } = await chain();
+  const { ca, server } = await createCertificates();
   const tls = new ServerTls(server, silentLogger);
   const ports = [await listenTls(tls), await listenTls(tls)];
   for (const name of ["renewed", "again"]) {
-    await authority.issue("server", ["127.0.0.1"], name);
-    for (const { port } of ports) expect(await askTls(port, client({ trustedCaFile: authority.caFile }))).toBe(name);
+    await ca.issue("server", ["127.0.0.1"], name);
+    for (const { port } of ports) expect(await requestOverTls(port, client({ trustedCaFile: ca.caFile }))).toBe(name);
   }
 });
 
 test("a client's new connections use an authority that was replaced", async () => {
-  const { folder, authority, server } = await chain();
+  const { folder, ca, server } = await createCertificates();
   const { port } = await listenTls(server);
-  const other = await TestAuthority.make(folder, "other");
+  const other = await TestCA.make(folder, "other");
   const caFile = join(folder, "ca.pem");
   copyFileSync(other.caFile, caFile);
   const trusting = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: caFile }, silentLogger);
-  await expect(askTls(port, trusting)).rejects.toThrow();
-  copyFileSync(authority.caFile, caFile);
-  expect(await askTls(port, trusting)).toBe("server");
+  await expect(requestOverTls(port, trusting)).rejects.toThrow();
+  copyFileSync(ca.caFile, caFile);
+  expect(await requestOverTls(port, trusting)).toBe("server");
 });
 
 test.each<
@@ -147,11 +146,11 @@ test.each<
     ({ certFile, keyFile, empty }) => ({ certFile, keyFile, trustedCaFile: empty }),
     /CA file contains no PEM certificate.*empty\.pem/,
   ],
-])("a certificate that %s is refused with the name of the file", async (_name, pick, words) => {
-  const { folder, authority, server } = await chain();
+])("a certificate that %s is refused with the name of the file", async (_name, pick, message) => {
+  const { folder, ca, server } = await createCertificates();
   const empty = join(folder, "empty.pem");
   writeFileSync(empty, "nothing");
-  const files = pick({ ...server, empty, other: await authority.issue("other", []) });
+  const files = pick({ ...server, empty, other: await ca.issue("other", []) });
   expect(() => new ServerTls(files, silentLogger)).toThrow(TlsFileError);
-  expect(() => new ServerTls(files, silentLogger)).toThrow(words);
+  expect(() => new ServerTls(files, silentLogger)).toThrow(message);
 });

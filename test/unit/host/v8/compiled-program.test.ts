@@ -17,7 +17,7 @@ function programFolder(): string {
 }
 
 /** In a process of its own: V8 remembers what it has compiled. */
-function printed(folder: string, script: string, flags: readonly string[] = []): string {
+function evaluate(folder: string, script: string, flags: readonly string[] = []): string {
   const start = `
     const program = new (require("./server/host/v8/compiled-program.ts").CompiledProgram)(${JSON.stringify(folder)});
     const main = program.require("./main.js");
@@ -27,30 +27,30 @@ function printed(folder: string, script: string, flags: readonly string[] = []):
 
 test("files run once each, with their own lines in stack traces", () => {
   const folder = programFolder();
-  expect(printed(folder, "main.other.of")).toBe("main/");
-  expect(printed(folder, "main.other.stack")).toContain(`${join(folder, "other.js")}:2:`);
+  expect(evaluate(folder, "main.other.of")).toBe("main/");
+  expect(evaluate(folder, "main.other.stack")).toContain(`${join(folder, "other.js")}:2:`);
 });
 
 test("the bytecode has the functions that have run, and the next start uses it", () => {
   const folder = programFolder();
   const savedBytes = (): number => statSync(join(folder, "main.js.compiled")).size;
-  expect(printed(folder, "program.save(); compiled")).toBe("false,false");
+  expect(evaluate(folder, "program.save(); compiled")).toBe("false,false");
   const before = savedBytes();
-  expect(printed(folder, "main.sum(1); program.save(); compiled")).toBe("true,true");
+  expect(evaluate(folder, "main.sum(1); program.save(); compiled")).toBe("true,true");
   expect(savedBytes()).toBeGreaterThan(before + 1000);
 });
 
 test("under other flags the program runs without it", () => {
   const folder = programFolder();
-  printed(folder, "program.save()");
-  expect(printed(folder, "compiled + main.sum(1)", ["--expose-gc"])).toBe("false,false19900");
+  evaluate(folder, "program.save()");
+  expect(evaluate(folder, "compiled + main.sum(1)", ["--expose-gc"])).toBe("false,false19900");
 });
 
 test("a changed file runs as it is now, and damaged bytecode is passed over", () => {
   const folder = programFolder();
-  printed(folder, "program.save()");
+  evaluate(folder, "program.save()");
   const [main, other] = [join(folder, "main.js"), join(folder, "other.js.compiled")];
   writeFileSync(main, readFileSync(main, "utf8").replace('"main"', '"MAIN"'));
   writeFileSync(other, readFileSync(other).fill(0, 100, 200));
-  expect(printed(folder, "compiled + main.other.of")).toBe("false,falseMAIN/");
+  expect(evaluate(folder, "compiled + main.other.of")).toBe("false,falseMAIN/");
 });

@@ -1,5 +1,5 @@
 import { constants } from "node:perf_hooks";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { GCProfiler } from "node:v8";
 import { must } from "../../../../server/base/assert.ts";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
@@ -7,12 +7,12 @@ import { collectYoungAfter } from "../../../../server/host/v8/young-collection.t
 /* Lets its heap grow through five full collections while it asks for young ones, and prints what came of each time that it asked. */
 
 const collect = must(globalThis.gc);
-const asked: string[] = [];
+const collectionTypes: string[] = [];
 globalThis.gc = (() => {
   const profiler = new GCProfiler();
   profiler.start();
   collect({ type: "minor" });
-  asked.push(profiler.stop().statistics[0]?.gcType ?? "nothing");
+  collectionTypes.push(profiler.stop().statistics[0]?.gcType ?? "nothing");
 }) as NodeJS.GCFunction;
 
 let fullCollections = 0;
@@ -21,12 +21,12 @@ new PerformanceObserver((list) => {
   fullCollections += kinds.filter((kind) => kind === constants.NODE_PERFORMANCE_GC_MAJOR).length;
 }).observe({ entryTypes: ["gc"] });
 
-const kept: object[] = [];
+const retained: object[] = [];
 const isDone = (): boolean => fullCollections >= 5;
 while (!isDone()) {
   collectYoungAfter(2 * 1024 * 1024);
-  for (let i = 0; i < 5000; i++) kept.push({ i });
-  if (kept.length > 1_000_000) kept.length = 0;
-  await nextTurn();
+  for (let i = 0; i < 5000; i++) retained.push({ i });
+  if (retained.length > 1_000_000) retained.length = 0;
+  await nextIteration();
 }
-console.log(JSON.stringify(asked));
+console.log(JSON.stringify(collectionTypes));

@@ -3,13 +3,13 @@ import { expect, test } from "vitest";
 import { growingPercent } from "../../../../server/host/v8/tune-collector.ts";
 import { NODE_FLAGS } from "../../../../tools/launcher.ts";
 
-function printed(flags: readonly string[], program: string): string {
+function evaluate(flags: readonly string[], program: string): string {
   return execFileSync(process.execPath, [...flags, "--eval", program], { encoding: "utf8" }).trim();
 }
 
 test("what Node is started with leaves its compiled modules usable", () => {
   const tag = 'console.log(require("node:v8").cachedDataVersionTag())';
-  expect(printed(NODE_FLAGS, tag)).toBe(printed([], tag));
+  expect(evaluate(NODE_FLAGS, tag)).toBe(evaluate([], tag));
 });
 
 test("young garbage can be collected afterwards, in threads too", () => {
@@ -18,7 +18,7 @@ test("young garbage can be collected afterwards, in threads too", () => {
     const collect = 'gc({ type: "minor" }); console.log("collected")';
     eval(collect);
     new (require("node:worker_threads").Worker)(collect, { eval: true });`;
-  expect(printed(NODE_FLAGS, program)).toBe("collected\ncollected");
+  expect(evaluate(NODE_FLAGS, program)).toBe("collected\ncollected");
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
@@ -8,8 +8,8 @@ import { collectYoungAfter } from "../../../../server/host/v8/young-collection.t
 // This process's own V8 may begin to mark at any time. The last test has the real thing, in a process of its own.
 vi.mock("../../../../server/host/v8/major-marking.ts", () => ({
   MajorMarking: class {
-    check(answer: (isUnderWay: boolean) => void): void {
-      setImmediate(answer, false);
+    check(callback: (isUnderWay: boolean) => void): void {
+      setImmediate(callback, false);
     }
   },
 }));
@@ -23,9 +23,9 @@ afterEach(() => {
 test("the young generation is collected once for every two mebibytes that have passed", async () => {
   const collect = vi.fn();
   vi.stubGlobal("gc", collect);
-  for (let passed = 0; passed < 16; passed++) {
+  for (let step = 0; step < 16; step++) {
     collectYoungAfter(MEBIBYTE / 2);
-    await nextTurn();
+    await nextIteration();
   }
   expect(collect.mock.calls).toEqual(Array.from({ length: 4 }, () => [{ type: "minor" }]));
 });
@@ -40,7 +40,7 @@ test("without the switch that gives us the collector nothing is done", () => {
 test("no collection that is asked for becomes a full one, while V8 does several of its own", async () => {
   const program = join(import.meta.dirname, "growing-heap.ts");
   const { stdout } = await promisify(execFile)(process.execPath, ["--expose-gc", "--heap-growing-percent=30", program]);
-  const asked = JSON.parse(stdout) as readonly string[];
-  expect(asked.length).toBeGreaterThan(20);
-  expect(new Set(asked)).toEqual(new Set(["Scavenge"]));
+  const collectionTypes = JSON.parse(stdout) as readonly string[];
+  expect(collectionTypes.length).toBeGreaterThan(20);
+  expect(new Set(collectionTypes)).toEqual(new Set(["Scavenge"]));
 });

@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { verifyCallerAddress, type NameService } from "../../../../server/host/x509/caller-address.ts";
 import { readCertificate } from "../../../../server/host/x509/certificate.ts";
-import { TestAuthority } from "../../../support/certificates.ts";
+import { TestCA } from "../../../support/certificates.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-const names: NameService = {
+const nameService: NameService = {
   reverseLookup: async (address) =>
     address === "10.0.0.9" ? ["nine.example.com."] : Promise.reject(new Error("NXDOMAIN")),
   lookupAddresses: async (name) => {
@@ -30,10 +30,10 @@ test.each([
     "10.0.0.9",
     'tls: "10.0.0.9" does not match any of DNSNames ["a.example.com" "*.example.org"]',
   ],
-])("a certificate with %s, shown from an address", async (_what, hosts, address, refusal) => {
-  const authority = await TestAuthority.make(tempFolder(), "good");
-  const { certFile } = await authority.issue("caller", hosts);
+])("a certificate with %s, shown from an address", async (_label, hosts, address, expectedError) => {
+  const ca = await TestCA.make(tempFolder(), "good");
+  const { certFile } = await ca.issue("caller", hosts);
   expect(
-    await verifyCallerAddress(readCertificate(new X509Certificate(readFileSync(certFile))).names, address, names),
-  ).toBe(refusal);
+    await verifyCallerAddress(readCertificate(new X509Certificate(readFileSync(certFile))).names, address, nameService),
+  ).toBe(expectedError);
 });

@@ -8,29 +8,34 @@ import {
   type ChainChecks,
 } from "../../../../server/host/x509/certificate-chain.ts";
 import { readCertificate, type Certificate } from "../../../../server/host/x509/certificate.ts";
-import { CERTIFICATE_CASES, type CertificateCase, type Chain, type Made } from "../../../support/certificate-cases.ts";
+import {
+  CERTIFICATE_CASES,
+  type CertificateCase,
+  type Chain,
+  type CertificateWithKey,
+} from "../../../support/certificate-cases.ts";
 
-const read = ({ certificate }: Made): Certificate =>
+const read = ({ certificate }: CertificateWithKey): Certificate =>
   readCertificate(new X509Certificate(Buffer.from(certificate.rawData)));
 
-const made = new Map<CertificateCase, Promise<Chain>>();
+const chains = new Map<CertificateCase, Promise<Chain>>();
 
-async function refusals(one: CertificateCase, checks?: ChainChecks) {
-  const chain = await (made.get(one) ?? made.set(one, one.make()).get(one));
+async function verifyCase(testCase: CertificateCase, checks?: ChainChecks) {
+  const chain = await (chains.get(testCase) ?? chains.set(testCase, testCase.make()).get(testCase));
   if (!chain) throw new Error("no chain");
-  const shown = [chain.own, ...chain.sent].map(read);
+  const presented = [chain.own, ...chain.sent].map(read);
   const rules = { trusted: chain.trusted.map(read), nowMs: Date.now(), ...(checks && { checks }) };
   return {
-    asClient: verifyChain(shown, { ...rules, purpose: CLIENT }),
-    asServer: verifyChain(shown, { ...rules, purpose: SERVER }),
+    asClient: verifyChain(presented, { ...rules, purpose: CLIENT }),
+    asServer: verifyChain(presented, { ...rules, purpose: SERVER }),
   };
 }
 
-test.each(CERTIFICATE_CASES)("$name", async (one) => {
-  const { asClient, asServer } = await refusals(one);
+test.each(CERTIFICATE_CASES)("$name", async (testCase) => {
+  const { asClient, asServer } = await verifyCase(testCase);
   expect([asClient ?? "good", asServer ?? "good"]).toEqual([
-    one.asClient ? "good" : expect.stringMatching(/^x509: /),
-    one.asServer ? "good" : expect.stringMatching(/^x509: /),
+    testCase.asClient ? "good" : expect.stringMatching(/^x509: /),
+    testCase.asServer ? "good" : expect.stringMatching(/^x509: /),
   ]);
 });
 
@@ -39,12 +44,12 @@ const checks = Object.entries(CHAIN_CHECKS).flatMap(([when, all]) =>
 );
 
 test.each(checks)("without the check of $name somebody gets in who should not", async ({ when, name }) => {
-  const { [name]: _, ...left } = CHAIN_CHECKS[when];
-  const fooled: string[] = [];
-  for (const one of CERTIFICATE_CASES) {
-    if (one.asClient && one.asServer) continue;
-    const { asClient, asServer } = await refusals(one, { ...CHAIN_CHECKS, [when]: left });
-    if ((!one.asClient && !asClient) || (!one.asServer && !asServer)) fooled.push(one.name);
+  const { [name]: _, ...remaining } = CHAIN_CHECKS[when];
+  const wronglyAccepted: string[] = [];
+  for (const testCase of CERTIFICATE_CASES) {
+    if (testCase.asClient && testCase.asServer) continue;
+    const { asClient, asServer } = await verifyCase(testCase, { ...CHAIN_CHECKS, [when]: remaining });
+    if ((!testCase.asClient && !asClient) || (!testCase.asServer && !asServer)) wronglyAccepted.push(testCase.name);
   }
-  expect(fooled).not.toEqual([]);
+  expect(wronglyAccepted).not.toEqual([]);
 });

@@ -7,12 +7,12 @@ import {
 } from "../../../../server/host/x509/certificate-names.ts";
 import { checkNameConstraints } from "../../../../server/host/x509/name-constraints.ts";
 
-const names = (given: Partial<CertificateNames>): CertificateNames => ({
+const names = (overrides: Partial<CertificateNames>): CertificateNames => ({
   hosts: [],
   addresses: [],
   emails: [],
   uris: [],
-  ...given,
+  ...overrides,
 });
 const loopback = Uint8Array.of(...Array<number>(15).fill(0), 1);
 
@@ -28,8 +28,8 @@ test.each([
   ["127.0.0.1", ["127.0.0.1"], false],
   ["fe80::1%eth0", ["one.example.com"], false],
   ["one.example.com", [], false],
-])("%s is called, %j stand in the certificate", (host, hosts, isGood) => {
-  expect(verifyHostname(names({ hosts }), host) === undefined).toBe(isGood);
+])("%s is called, %j stand in the certificate", (host, hosts, isMatch) => {
+  expect(verifyHostname(names({ hosts }), host) === undefined).toBe(isMatch);
 });
 
 test.each([
@@ -39,47 +39,55 @@ test.each([
   ["::1", loopback, true],
   ["0:0::1", loopback, true],
   ["::2", loopback, false],
-])("the address %s is called, %j stands in the certificate", (host, address, isGood) => {
+])("the address %s is called, %j stands in the certificate", (host, address, isMatch) => {
   expect(isIP(host)).not.toBe(0);
-  expect(verifyHostname(names({ addresses: [address] }), host) === undefined).toBe(isGood);
+  expect(verifyHostname(names({ addresses: [address] }), host) === undefined).toBe(isMatch);
 });
 
 test("an address of a length that there is not makes the certificate unreadable", () => {
   expect(() => parseAlternativeNames(Uint8Array.of(0x30, 5, 0x87, 3, 1, 2, 3))).toThrow("IP address of length 3");
 });
 
-const [inside, outside] = [undefined, expect.any(String)] as const;
+const [accepted, rejected] = [undefined, expect.any(String)] as const;
 
 test.each<[string, Partial<CertificateNames>, Partial<CertificateNames>, unknown, unknown]>([
-  ["a host of the domain", { hosts: ["example.com"] }, { hosts: ["a.example.com", "example.com"] }, inside, outside],
-  ["only what is below the domain", { hosts: [".example.com"] }, { hosts: ["example.com"] }, outside, inside],
-  ["a name that ends alike", { hosts: ["example.com"] }, { hosts: ["badexample.com"] }, outside, inside],
-  ["a star over one host", { hosts: ["a.example.com"] }, { hosts: ["*.example.com"] }, outside, outside],
-  ["everything", { hosts: [""] }, { hosts: ["a.example.com"] }, inside, outside],
-  ["other kinds of names", { hosts: ["example.com"] }, { emails: ["a@b.c"], addresses: [loopback] }, inside, inside],
+  ["a host of the domain", { hosts: ["example.com"] }, { hosts: ["a.example.com", "example.com"] }, accepted, rejected],
+  ["only what is below the domain", { hosts: [".example.com"] }, { hosts: ["example.com"] }, rejected, accepted],
+  ["a name that ends alike", { hosts: ["example.com"] }, { hosts: ["badexample.com"] }, rejected, accepted],
+  ["a star over one host", { hosts: ["a.example.com"] }, { hosts: ["*.example.com"] }, rejected, rejected],
+  ["everything", { hosts: [""] }, { hosts: ["a.example.com"] }, accepted, rejected],
+  [
+    "other kinds of names",
+    { hosts: ["example.com"] },
+    { emails: ["a@b.c"], addresses: [loopback] },
+    accepted,
+    accepted,
+  ],
   [
     "a network",
     { addresses: [Uint8Array.of(10, 0, 0, 0, 255, 0, 0, 0)] },
     { addresses: [Uint8Array.of(10, 9, 8, 7)] },
-    inside,
-    outside,
+    accepted,
+    rejected,
   ],
   [
     "another family",
     { addresses: [Uint8Array.of(10, 0, 0, 0, 255, 0, 0, 0)] },
     { addresses: [loopback] },
-    outside,
-    inside,
+    rejected,
+    accepted,
   ],
-  ["a mailbox", { emails: ["a@example.com"] }, { emails: ["a@EXAMPLE.com"] }, inside, outside],
-  ["another mailbox", { emails: ["a@example.com"] }, { emails: ["b@example.com"] }, outside, inside],
-  ["all mailboxes of a domain", { emails: ["example.com"] }, { emails: ["b@example.com"] }, inside, outside],
-  ["a workload's identity", { uris: ["example.org"] }, { uris: ["spiffe://example.org/ns/a"] }, inside, outside],
-  ["an identity without a host", { uris: ["example.org"] }, { uris: ["urn:uuid:1"] }, outside, outside],
-])("%s: permitted or excluded", (_what, constraint, given, ifPermitted, ifExcluded) => {
-  const [some, none] = [names(constraint), names({})];
-  expect(checkNameConstraints({ permitted: some, excluded: none, isComplete: true }, names(given))).toEqual(
-    ifPermitted,
-  );
-  expect(checkNameConstraints({ permitted: none, excluded: some, isComplete: true }, names(given))).toEqual(ifExcluded);
+  ["a mailbox", { emails: ["a@example.com"] }, { emails: ["a@EXAMPLE.com"] }, accepted, rejected],
+  ["another mailbox", { emails: ["a@example.com"] }, { emails: ["b@example.com"] }, rejected, accepted],
+  ["all mailboxes of a domain", { emails: ["example.com"] }, { emails: ["b@example.com"] }, accepted, rejected],
+  ["a workload's identity", { uris: ["example.org"] }, { uris: ["spiffe://example.org/ns/a"] }, accepted, rejected],
+  ["an identity without a host", { uris: ["example.org"] }, { uris: ["urn:uuid:1"] }, rejected, rejected],
+])("%s: permitted or excluded", (_label, constraint, subjectNames, ifPermitted, ifExcluded) => {
+  const [constrained, none] = [names(constraint), names({})];
+  expect(
+    checkNameConstraints({ permitted: constrained, excluded: none, isComplete: true }, names(subjectNames)),
+  ).toEqual(ifPermitted);
+  expect(
+    checkNameConstraints({ permitted: none, excluded: constrained, isComplete: true }, names(subjectNames)),
+  ).toEqual(ifExcluded);
 });

@@ -8,10 +8,10 @@ const der = (tag: number, ...parts: readonly (readonly number[])[]): number[] =>
 };
 const text = (value: string): number[] => [...Buffer.from(value)];
 const time = der(0x17, text("260101000000Z"));
-const head = [...der(0x02, [1]), ...der(0x30), ...der(0x30, der(0x31))];
+const header = [...der(0x02, [1]), ...der(0x30), ...der(0x30, der(0x31))];
 const entry = (...serial: number[]): number[] => der(0x30, der(0x02, serial), time);
 const list = (...fields: readonly (readonly number[])[]): Uint8Array =>
-  Uint8Array.from(der(0x30, der(0x30, head, ...fields), der(0x30), der(0x03, [0])));
+  Uint8Array.from(der(0x30, der(0x30, header, ...fields), der(0x30), der(0x03, [0])));
 
 test.each([
   ["nobody", list(time), []],
@@ -23,7 +23,7 @@ test.each([
     list(time, der(0x30, ...Array.from({ length: 100 }, (_, i) => entry(i)))),
     expect.objectContaining({ length: 100 }),
   ],
-])("a list that revokes %s", (_what, bytes, serials) => {
+])("a list that revokes %s", (_label, bytes, serials) => {
   expect(revokedSerials(bytes)).toEqual(serials);
 });
 
@@ -32,6 +32,6 @@ test.each([
   ["PEM", Uint8Array.from(text("-----BEGIN X509 CRL-----\n"))],
   ["half a list", list(time, der(0x30, entry(3))).subarray(0, 30)],
   ["a list without a time", list()],
-])("%s is no list", (_what, bytes) => {
+])("%s is no list", (_label, bytes) => {
   expect(() => revokedSerials(bytes)).toThrow(/revocation list|DER/);
 });

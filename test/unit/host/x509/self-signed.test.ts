@@ -11,7 +11,7 @@ import { serverOptions } from "../../../support/tls-port.ts";
 import { connectedPair, heartbeat, silentLogger } from "../../../support/peer-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-function make(folder: string, validityYears = 1) {
+function createCertificate(folder: string, validityYears = 1) {
   return selfSigned({
     folder,
     hosts: ["127.0.0.1", "localhost", "::1", ""],
@@ -23,7 +23,7 @@ function make(folder: string, validityYears = 1) {
 
 test("a certificate is made for the hosts, for the years asked for, with a key that only the owner reads", async () => {
   const folder = join(tempFolder(), "fixtures/client");
-  const { certFile, keyFile } = await make(folder, 3);
+  const { certFile, keyFile } = await createCertificate(folder, 3);
   expect([certFile, keyFile]).toEqual([join(folder, "cert.pem"), join(folder, "key.pem")]);
   expect(statSync(keyFile).mode & 0o777).toBe(0o600);
   const certificate = new X509Certificate(readFileSync(certFile));
@@ -36,30 +36,30 @@ test("a certificate is made for the hosts, for the years asked for, with a key t
 
 test("a certificate that is there is used again; a key alone is not", async () => {
   const folder = tempFolder();
-  const { certFile } = await make(folder);
+  const { certFile } = await createCertificate(folder);
   const first = readFileSync(certFile, "utf8");
-  await make(folder);
+  await createCertificate(folder);
   expect(readFileSync(certFile, "utf8")).toBe(first);
   rmSync(certFile);
-  await make(folder);
+  await createCertificate(folder);
   expect(readFileSync(certFile, "utf8")).not.toBe(first);
 });
 
 test("a validity of no years is refused", async () => {
-  await expect(make(tempFolder(), 0)).rejects.toThrow("greater than 0");
+  await expect(createCertificate(tempFolder(), 0)).rejects.toThrow("greater than 0");
 });
 
 test("members with certificates of their own making talk to each other unverified", async () => {
-  const files = await make(tempFolder());
+  const files = await createCertificate(tempFolder());
   const server = serverOptions(files);
   const client = clientTls(files, silentLogger, { isVerified: false });
   const dialTimeoutMs = 30_000;
-  const [one, two] = await connectedPair({ tls: { server, client } });
-  one.network.send([heartbeat(4)]);
-  await expect.poll(() => two.handlers.received).toMatchObject([{ commit: 4 }]);
+  const [sender, receiver] = await connectedPair({ tls: { server, client } });
+  sender.network.send([heartbeat(4)]);
+  await expect.poll(() => receiver.handlers.received).toMatchObject([{ commit: 4 }]);
   const calls = peerCalls({
     client: new PeerClient({ tls: client, clock: nodeClock, dialTimeoutMs }),
     clock: nodeClock,
   });
-  expect(await calls.version([two.url], dialTimeoutMs)).toMatchObject({ etcdserver: "3.6.16" });
+  expect(await calls.version([receiver.url], dialTimeoutMs)).toMatchObject({ etcdserver: "3.6.16" });
 });

@@ -4,46 +4,46 @@ import { createServer } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { readSystemCAs } from "../../../../server/host/x509/system-cas.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
-import { TestAuthority } from "../../../support/certificates.ts";
+import { TestCA } from "../../../support/certificates.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-const pem = ({ caFile }: TestAuthority): string => readFileSync(caFile, "latin1").trim();
+const pem = ({ caFile }: TestCA): string => readFileSync(caFile, "latin1").trim();
 
-async function world() {
+async function setUp() {
   const folder = tempFolder();
-  const [one, two] = [await TestAuthority.make(folder, "one"), await TestAuthority.make(folder, "two")];
+  const [fileCA, folderCA] = [await TestCA.make(folder, "one"), await TestCA.make(folder, "two")];
   const store = join(folder, "store");
   mkdirSync(join(store, "a-folder"), { recursive: true });
-  writeFileSync(join(store, "two.0"), `# a comment\n${pem(two)}\n${pem(two)}\n`);
+  writeFileSync(join(store, "two.0"), `# a comment\n${pem(folderCA)}\n${pem(folderCA)}\n`);
   writeFileSync(join(store, "broken.0"), "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
-  return { one, two, store };
+  return { fileCA, folderCA, store };
 }
 
 test("the system's store is the file and the folders that the environment names, each certificate once", async () => {
-  const { one, two, store } = await world();
-  const inFile = { SSL_CERT_FILE: one.caFile, SSL_CERT_DIR: "/nowhere" };
-  expect(readSystemCAs(inFile)).toEqual([pem(one)]);
-  expect(readSystemCAs({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: `/nowhere:${store}` })).toEqual([pem(two)]);
-  expect(readSystemCAs({ ...inFile, SSL_CERT_DIR: store })).toEqual([pem(one), pem(two)]);
+  const { fileCA, folderCA, store } = await setUp();
+  const inFile = { SSL_CERT_FILE: fileCA.caFile, SSL_CERT_DIR: "/nowhere" };
+  expect(readSystemCAs(inFile)).toEqual([pem(fileCA)]);
+  expect(readSystemCAs({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: `/nowhere:${store}` })).toEqual([pem(folderCA)]);
+  expect(readSystemCAs({ ...inFile, SSL_CERT_DIR: store })).toEqual([pem(fileCA), pem(folderCA)]);
   expect(readSystemCAs({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: "/nowhere" })).toEqual([]);
 });
 
 test("without a CA file whoever the system's authorities vouch for is trusted, and nobody else", async () => {
-  const { one, two, store } = await world();
-  vi.stubEnv("SSL_CERT_FILE", one.caFile);
+  const { fileCA, folderCA, store } = await setUp();
+  vi.stubEnv("SSL_CERT_FILE", fileCA.caFile);
   vi.stubEnv("SSL_CERT_DIR", join(store, "a-folder"));
   onTestFinished(() => void vi.unstubAllEnvs());
-  const call = clientTls({ certFile: undefined, keyFile: undefined }, silentLogger);
-  const shown = async (authority: TestAuthority): Promise<string> => {
-    const { certFile, keyFile } = await authority.issue("server", ["127.0.0.1"]);
+  const connect = clientTls({ certFile: undefined, keyFile: undefined }, silentLogger);
+  const connectToServerSignedBy = async (ca: TestCA): Promise<string> => {
+    const { certFile, keyFile } = await ca.issue("server", ["127.0.0.1"]);
     const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
     server.on("tlsClientError", () => {});
     await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void server.close());
     const { port } = server.address() as { port: number };
     return new Promise((resolve) => {
-      const socket = call({ host: "127.0.0.1", port });
+      const socket = connect({ host: "127.0.0.1", port });
       socket.on("secureConnect", () => {
         if (!socket.destroyed) resolve("trusted");
         socket.destroy();
@@ -51,6 +51,6 @@ test("without a CA file whoever the system's authorities vouch for is trusted, a
       socket.on("error", (error) => resolve(error.message));
     });
   };
-  expect(await shown(one)).toBe("trusted");
-  expect(await shown(two)).toContain("signed by unknown authority");
+  expect(await connectToServerSignedBy(fileCA)).toBe("trusted");
+  expect(await connectToServerSignedBy(folderCA)).toContain("signed by unknown authority");
 });

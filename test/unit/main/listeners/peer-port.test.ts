@@ -11,9 +11,9 @@ afterEach(() => {
 });
 
 /** A port that is bound and not served yet. */
-async function bound(): Promise<{ readonly port: PeerPort; readonly url: string }> {
-  const [number = 0] = await freePorts(1);
-  const url = `http://127.0.0.1:${String(number)}`;
+async function bindPort(): Promise<{ readonly port: PeerPort; readonly url: string }> {
+  const [portNumber = 0] = await freePorts(1);
+  const url = `http://127.0.0.1:${String(portNumber)}`;
   const parsed = parseServerUrl(url);
   if (!parsed.ok) throw new Error("the URL is right");
   const port = new PeerPort({ listenPeerUrls: [parsed.value] }, silentLogger, strictGuard);
@@ -23,27 +23,27 @@ async function bound(): Promise<{ readonly port: PeerPort; readonly url: string 
 }
 
 test("members of a new cluster that ask each other who is born are not kept waiting for each other", async () => {
-  const { url } = await bound();
-  const answer = await fetch(`${url}/members`);
-  expect([answer.status, await answer.text()]).toEqual([503, "the member has not started yet\n"]);
+  const { url } = await bindPort();
+  const response = await fetch(`${url}/members`);
+  expect([response.status, await response.text()]).toEqual([503, "the member has not started yet\n"]);
 });
 
 test("every other request waits until the member serves", async () => {
-  const { port, url } = await bound();
-  const answer = fetch(`${url}/version`);
+  const { port, url } = await bindPort();
+  const pendingResponse = fetch(`${url}/version`);
   // A question that is answered after it came: the first one is waiting by now.
   await fetch(`${url}/members`);
   port.start((request, response) => void response.end(`served ${request.url ?? ""}`));
-  expect(await (await answer).text()).toBe("served /version");
+  expect(await (await pendingResponse).text()).toBe("served /version");
   expect(await (await fetch(`${url}/members`)).text()).toBe("served /members");
 });
 
 test("no request is served before `start` has returned: the log is still being put together then", async () => {
-  const { port, url } = await bound();
-  const answer = fetch(`${url}/version`);
+  const { port, url } = await bindPort();
+  const pendingResponse = fetch(`${url}/version`);
   await fetch(`${url}/members`);
   let state = "starting";
   port.start((_, response) => void response.end(state));
   state = "started";
-  expect(await (await answer).text()).toBe("started");
+  expect(await (await pendingResponse).text()).toBe("started");
 });

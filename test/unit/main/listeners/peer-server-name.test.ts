@@ -6,11 +6,11 @@ import { peerServerName, withServerName } from "../../../../server/main/listener
 import { parseInitialCluster } from "../../../../server/config/cluster/initial-cluster.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
 import { PeerClient } from "../../../../server/transport/peer-client.ts";
-import { TestAuthority } from "../../../support/certificates.ts";
+import { TestCA } from "../../../support/certificates.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
-import { run } from "../../config/load.ts";
+import { loadValid } from "../../config/load.ts";
 
 const DNS = "--discovery-srv example.org";
 
@@ -32,20 +32,20 @@ test.each([
 ])("the name that peers have to show %s", (_, flags, members, expected) => {
   const initialCluster = parseInitialCluster(members);
   if (!initialCluster.ok) throw new Error(initialCluster.reason);
-  expect(peerServerName({ ...run(flags), initialCluster: initialCluster.value })).toBe(expected);
+  expect(peerServerName({ ...loadValid(flags), initialCluster: initialCluster.value })).toBe(expected);
 });
 
 test("a peer at another host is called if its certificate has the domain's name, and only then", async () => {
-  const authority = await TestAuthority.make(tempFolder(), "authority");
-  const trusting = { certFile: undefined, keyFile: undefined, trustedCaFile: authority.caFile };
+  const ca = await TestCA.make(tempFolder(), "authority");
+  const tlsFiles = { certFile: undefined, keyFile: undefined, trustedCaFile: ca.caFile };
   const call = async (hosts: readonly string[], domain: string | undefined): Promise<number> => {
-    const { certFile, keyFile } = await authority.issue("member", hosts);
+    const { certFile, keyFile } = await ca.issue("member", hosts);
     const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, (_, response) => {
       response.end();
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void server.close());
-    const tls = withServerName(clientTls(trusting, silentLogger), domain);
+    const tls = withServerName(clientTls(tlsFiles, silentLogger), domain);
     const client = new PeerClient({ tls, clock: new ManualClock(), dialTimeoutMs: 1000 });
     onTestFinished(() => {
       client.close();

@@ -10,21 +10,21 @@ import { guardRequests } from "../../../../server/grpc/guarded-requests.ts";
 import type { PeerHandler } from "../../../../server/transport/peer-http.ts";
 import { permitJson, type Permit } from "../../../../server/data-dir/permits/permit.ts";
 import { strictGuard } from "../../../support/strict-guard.ts";
-import { NEW, TAKER } from "../../data-dir/permit-table.ts";
+import { NEW, TARGET_POD } from "../../data-dir/permit-table.ts";
 
-const { podName, podUid, clusterUid } = TAKER;
+const { podName, podUid, clusterUid } = TARGET_POD;
 const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty", message: "waits" } as const;
 
 /** Serves on a port of its own; resolves with its URL. */
 async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandler): Promise<string> {
-  const answer = memberEndpointHandler({
+  const endpointHandler = memberEndpointHandler({
     etcdVersion: "3.6.16",
     identity: () => IDENTITY,
     isSigned: () => true,
     offer: async () => undefined,
     ...endpoints,
   });
-  const handler = memberPeerHandler(answer, () => raft);
+  const handler = memberPeerHandler(endpointHandler, () => raft);
   const server = createServer(guardRequests(strictGuard, handler));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => {
@@ -34,7 +34,7 @@ async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandle
   return `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
 }
 
-async function ask(url: string, method = "GET", body?: string) {
+async function send(url: string, method = "GET", body?: string) {
   const response = await fetch(url, { method, ...(body !== undefined && { body }) });
   const text = await response.text();
   return { status: response.status, text };
@@ -45,7 +45,7 @@ const signed = (permit: unknown): string =>
 
 describe("the peer port of a supervised member", () => {
   test("says who it is", async () => {
-    const { status, text } = await ask(`${await serve()}/kvorum/v1/identity`);
+    const { status, text } = await send(`${await serve()}/kvorum/v1/identity`);
     expect([status, JSON.parse(text)]).toEqual([200, IDENTITY]);
   });
 
@@ -57,7 +57,7 @@ describe("the peer port of a supervised member", () => {
         return undefined;
       },
     });
-    expect(await ask(`${url}/kvorum/v1/permit`, "POST", signed(permitJson(NEW)))).toEqual({
+    expect(await send(`${url}/kvorum/v1/permit`, "POST", signed(permitJson(NEW)))).toEqual({
       status: 200,
       text: "{}\n",
     });
@@ -72,43 +72,43 @@ describe("the peer port of a supervised member", () => {
     ["what is not signed", "POST", `{"payload":"e30="}`, {}, 400, "signature is missing"],
     ["too much", "POST", " ".repeat(64 * 1024 + 1), {}, 413, "must not exceed 65536 bytes"],
     ["a PUT", "PUT", "{}", {}, 405, "use POST"],
-  ])("refuses %s with a sentence", async (_what, method, body, endpoints, status, sentence) => {
-    const answer = await ask(`${await serve(endpoints)}/kvorum/v1/permit`, method, body);
-    expect(answer.status).toBe(status);
-    expect((JSON.parse(answer.text) as { error: string }).error).toContain(sentence);
+  ])("refuses %s with a sentence", async (_what, method, body, endpoints, status, message) => {
+    const response = await send(`${await serve(endpoints)}/kvorum/v1/permit`, method, body);
+    expect(response.status).toBe(status);
+    expect((JSON.parse(response.text) as { error: string }).error).toContain(message);
   });
 
   test("looks into nothing that the operator has not signed", async () => {
     const url = await serve({ isSigned: () => false });
-    expect((await ask(`${url}/kvorum/v1/permit`, "POST", signed("no permit"))).status).toBe(403);
+    expect((await send(`${url}/kvorum/v1/permit`, "POST", signed("no permit"))).status).toBe(403);
   });
 
   test("cuts a sender off that does not stop", async () => {
     const url = new URL(`${await serve()}/kvorum/v1/permit`);
-    const ended = await new Promise<string>((resolve) => {
+    const outcome = await new Promise<string>((resolve) => {
       const sender = request({ host: url.hostname, port: url.port, path: url.pathname, method: "POST" });
       sender.on("error", () => resolve("cut"));
       sender.on("response", () => resolve("answered"));
-      const more = (): void => {
+      const writeMore = (): void => {
         while (!sender.destroyed && sender.write(" ".repeat(64 * 1024)));
       };
-      sender.on("drain", more);
-      more();
+      sender.on("drain", writeMore);
+      writeMore();
     });
-    expect(ended).toBe("cut");
+    expect(outcome).toBe("cut");
   });
 
   test("tells peers that no member runs, and which release it is", async () => {
     const url = await serve();
-    const stream = await ask(`${url}/raft/stream/message/1`);
+    const stream = await send(`${url}/raft/stream/message/1`);
     expect(stream).toEqual({ status: 503, text: "no member is running here: waits\n" });
-    expect((await ask(`${url}/members`)).status).toBe(503);
-    expect(JSON.parse((await ask(`${url}/version`)).text)).toMatchObject({ kvorum: expect.any(String) });
+    expect((await send(`${url}/members`)).status).toBe(503);
+    expect(JSON.parse((await send(`${url}/version`)).text)).toMatchObject({ kvorum: expect.any(String) });
   });
 
   test("serves peers while a member runs, and the operator beside them", async () => {
     const url = await serve({}, async (_request, response) => void response.end("raft"));
-    for (const path of ["/members", "/version", "/raft"]) expect((await ask(url + path)).text).toBe("raft");
-    expect((await ask(`${url}/kvorum/v1/identity`)).status).toBe(200);
+    for (const path of ["/members", "/version", "/raft"]) expect((await send(url + path)).text).toBe("raft");
+    expect((await send(`${url}/kvorum/v1/identity`)).status).toBe(200);
   });
 });

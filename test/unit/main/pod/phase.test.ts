@@ -3,10 +3,10 @@ import { identityResponse, type Phase } from "../../../../server/main/pod/phase.
 import type { Node } from "../../../../server/node/node.ts";
 import { permittedMember } from "../../../../server/data-dir/permits/permitted-member.ts";
 import { hexId } from "../../../../server/base/ids.ts";
-import { JOIN, NEW, RAN_HERE, TAKER } from "../../data-dir/permit-table.ts";
+import { JOIN, NEW, PREVIOUS_MEMBER, TARGET_POD } from "../../data-dir/permit-table.ts";
 
 const POD = { podName: "x-0", podUid: "p1", clusterUid: "u" };
-const founder = permittedMember(NEW);
+const initialMember = permittedMember(NEW);
 
 test.each<[string, Phase, object]>([
   [
@@ -16,7 +16,7 @@ test.each<[string, Phase, object]>([
   ],
   [
     "a lost member",
-    { kind: "waiting", volume: "Lost", message: "gone", member: RAN_HERE },
+    { kind: "waiting", volume: "Lost", message: "gone", member: PREVIOUS_MEMBER },
     { phase: "Waiting", volume: "Lost", memberId: "a", etcdClusterId: "c", message: "gone" },
   ],
   [
@@ -25,8 +25,8 @@ test.each<[string, Phase, object]>([
     {
       phase: "Starting",
       volume: "Granted",
-      memberId: hexId(founder.selfId),
-      etcdClusterId: hexId(founder.clusterId),
+      memberId: hexId(initialMember.selfId),
+      etcdClusterId: hexId(initialMember.clusterId),
       message: "starts",
     },
   ],
@@ -37,14 +37,14 @@ test.each<[string, Phase, object]>([
   ],
   [
     "a member that others may have heard of",
-    { kind: "starting", owner: { state: "started", permit: JOIN, member: RAN_HERE }, message: "waits" },
+    { kind: "starting", owner: { state: "started", permit: JOIN, member: PREVIOUS_MEMBER }, message: "waits" },
     { phase: "Starting", volume: "Owned", memberId: "a", etcdClusterId: "c", message: "waits" },
   ],
   [
     "a member that serves",
-    { kind: "running", member: RAN_HERE, node: {} as Node },
+    { kind: "running", member: PREVIOUS_MEMBER, node: {} as Node },
     { phase: "Running", volume: "Owned", memberId: "a", etcdClusterId: "c" },
   ],
-])("the identity of %s", (_what, standing, rest) => {
-  expect(identityResponse(TAKER, standing)).toEqual({ ...POD, ...rest });
+])("the identity of %s", (_what, phase, expected) => {
+  expect(identityResponse(TARGET_POD, phase)).toEqual({ ...POD, ...expected });
 });

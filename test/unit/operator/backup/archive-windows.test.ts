@@ -9,7 +9,7 @@ const START_MS = 1_800_000_000_000;
 const RUNS = 60 * Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1);
 
 const seconds = fc.integer({ min: 1, max: 12 });
-const course = fc.record({
+const scenarios = fc.record({
   period: fc.constantFrom(1, 2, 3, 10, 120),
   steps: fc.array(
     fc.oneof(
@@ -25,7 +25,7 @@ const course = fc.record({
 });
 
 /** A cluster and its archiver on virtual time. Writes happen between two marks. */
-class Course {
+class ArchiveSimulation {
   nowMs = START_MS;
   revision = 1;
   /** The time of each revision's write. */
@@ -41,7 +41,7 @@ class Course {
 
   Run({ seconds: count, writes }) {
     for (let second = 0; second < count; second++) {
-      this.#pass(writes);
+      this.#advanceOneSecond(writes);
       while (this.open.last < this.revision)
         this.open.add([{ isDeletion: true, key: Buffer.from("k"), modRevision: this.open.last + 1 }], true);
       const span = this.open.mark([this.nowMs, this.revision]);
@@ -52,7 +52,7 @@ class Course {
 
   /** The archiver cannot reach the cluster. */
   Down({ seconds: count, writes }) {
-    for (let second = 0; second < count; second++) this.#pass(writes);
+    for (let second = 0; second < count; second++) this.#advanceOneSecond(writes);
   }
 
   /** The archiver loses its open segment, and the next one continues from the store. */
@@ -75,17 +75,17 @@ class Course {
     return [...this.writtenMs].findLast(([, ms]) => ms <= timeMs)[0];
   }
 
-  #pass(writes) {
+  #advanceOneSecond(writes) {
     for (let count = 1; count <= writes; count++) this.writtenMs.set(++this.revision, this.nowMs + 300 * count);
     this.nowMs += 1000;
   }
 }
 
-async function storeOf({ stored, untimed, bases }, lost) {
+async function buildStore({ stored, untimed, bases }, lost) {
   const files = new Map();
   const segments = [];
-  for (const [at, { first, last, rows, marks }] of stored.entries()) {
-    const [key, bytes] = [`/c/${at}`, await encodeSegment({ clusterID: "c", first, last, marks }, rows)];
+  for (const [index, { first, last, rows, marks }] of stored.entries()) {
+    const [key, bytes] = [`/c/${index}`, await encodeSegment({ clusterID: "c", first, last, marks }, rows)];
     files.set(key, bytes);
     segments.push({ first, last, timeMs: marks.at(-1)?.[0] ?? 0, key, size: bytes.length });
   }
@@ -100,7 +100,7 @@ function isOffered({ recoverableFrom, time, untimed = [] }, ms) {
   return isInWindow && !untimed.some(({ from, to }) => Date.parse(from) < ms && ms < Date.parse(to));
 }
 
-function namedTargets({ message }) {
+function parseSuggestedTargets({ message }) {
   const [nearest = ""] = /nearest that can be restored .*?(?=\. [\dO]|$)/.exec(message) ?? [];
   return [
     ...[...nearest.matchAll(/\d{4}-\S+Z/g)].map(([time]) => ({ time })),
@@ -109,32 +109,33 @@ function namedTargets({ message }) {
 }
 
 test("every offered or named point resolves, and no time resolves to the wrong writes", async () => {
-  const seen = { offered: 0, refused: 0, untimed: 0 };
-  const property = fc.asyncProperty(course, async ({ period, steps, lost }) => {
-    const world = new Course(period);
-    for (const step of [{ kind: "BackUp" }, ...steps, { kind: "Run", seconds: 4, writes: 0 }]) world[step.kind](step);
-    world.seal();
-    const { from, catalog } = await storeOf(world, lost);
+  const counts = { offered: 0, refused: 0, untimed: 0 };
+  const property = fc.asyncProperty(scenarios, async ({ period, steps, lost }) => {
+    const simulation = new ArchiveSimulation(period);
+    for (const step of [{ kind: "BackUp" }, ...steps, { kind: "Run", seconds: 4, writes: 0 }])
+      simulation[step.kind](step);
+    simulation.seal();
+    const { from, catalog } = await buildStore(simulation, lost);
     const { archive } = archiveState(catalog, 1);
     const resolve = (target) => resolveTarget(from, [catalog], target);
-    const named = new Map();
-    seen.untimed += archive.untimed?.length ?? 0;
+    const suggestedTargets = new Map();
+    counts.untimed += archive.untimed?.length ?? 0;
     expect(archive.recoverableFrom > archive.time).toBe(false);
     if (archive.revision !== undefined) await resolve({ revision: archive.revision });
-    for (let ms = START_MS; ms <= world.nowMs + 1000; ms += ms % 1000 === 0 ? 800 : 200) {
+    for (let ms = START_MS; ms <= simulation.nowMs + 1000; ms += ms % 1000 === 0 ? 800 : 200) {
       const outcome = await resolve({ time: new Date(ms).toISOString() }).catch((error) => error);
       if (outcome instanceof Error) {
         expect([outcome.code, isOffered(archive, ms)], outcome.message).toEqual(["TargetNotCovered", false]);
-        for (const target of namedTargets(outcome)) named.set(JSON.stringify(target), target);
-        seen.refused++;
+        for (const target of parseSuggestedTargets(outcome)) suggestedTargets.set(JSON.stringify(target), target);
+        counts.refused++;
         continue;
       }
-      seen.offered += Number(isOffered(archive, ms));
-      expect(outcome.revision).toBeLessThanOrEqual(world.revisionAt(ms));
-      expect(outcome.revision).toBeGreaterThanOrEqual(world.revisionAt(ms - MAX_MARK_DISTANCE_MS));
+      counts.offered += Number(isOffered(archive, ms));
+      expect(outcome.revision).toBeLessThanOrEqual(simulation.revisionAt(ms));
+      expect(outcome.revision).toBeGreaterThanOrEqual(simulation.revisionAt(ms - MAX_MARK_DISTANCE_MS));
     }
-    for (const target of named.values()) await resolve(target);
+    for (const target of suggestedTargets.values()) await resolve(target);
   });
   await fc.assert(property, { numRuns: RUNS });
-  expect(Math.min(...Object.values(seen))).toBeGreaterThan(5);
+  expect(Math.min(...Object.values(counts))).toBeGreaterThan(5);
 }, 600_000);

@@ -80,13 +80,13 @@ const base = (revision, hour) => {
 };
 const SEGMENTS = [segment(2, 10, 1), segment(11, 20, 2), segment(15, 30, 3), segment(31, 30, 5), segment(41, 50, 7)];
 
-const catalog = (parts) => ({
+const catalog = (overrides) => ({
   timeline: {},
   segments: SEGMENTS,
   untimed: [],
   unreadable: new Map(),
   skipped: [],
-  ...parts,
+  ...overrides,
 });
 
 test("a window runs from a backup to the next gap", () => {
@@ -103,11 +103,11 @@ test("a window runs from a backup to the next gap", () => {
   ]);
 });
 
-const without = (at) =>
+const catalogWithLostSegment = (at) =>
   catalog({ segments: SEGMENTS.slice(0, 4), bases: [], unreadable: new Map([[SEGMENTS[at].key, "lost"]]) });
 
 test("an unreadable segment is a gap, unless another archiver stored its revisions too", () => {
-  expect([0, 1, 2, 3].map((at) => lastGap(without(at)))).toEqual([
+  expect([0, 1, 2, 3].map((at) => lastGap(catalogWithLostSegment(at)))).toEqual([
     { first: 2, last: 10 },
     { first: 11, last: 14 },
     { first: 21, last: 30 },
@@ -121,9 +121,9 @@ test.each([
   ["their age, if the oldest backup may be one that is skipped", [base(30, 4)], ["archived"], 6.5, [10]],
   ["their age, without a backup", [], [], 5.5, [10, 20]],
   ["their age, once the timeline has ended", [base(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
-])("segments expire by %s", (_what, bases, skipped, keepHours, lasts) => {
+])("segments expire by %s", (_label, bases, skipped, keepHours, expectedLastRevisions) => {
   const keys = expiredKeys(catalog({ bases, skipped }), keepHours * HOUR, 8 * HOUR);
-  expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(lasts);
+  expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(expectedLastRevisions);
 });
 
 test("an untimed span expires with the segments around it", () => {
@@ -190,7 +190,7 @@ test.each([
   ["they changed after it", 3, 4, expect.stringContaining("users or roles have changed")],
   ["its manifest predates the field, and there never was a user", undefined, 1, undefined],
   ["its manifest predates the field, and there are users", undefined, 2, expect.stringContaining("users or roles")],
-])("the need to back up users follows from the store and the cluster: %s", (_what, stored, current, cause) => {
+])("the need to back up users follows from the store and the cluster: %s", (_label, stored, current, cause) => {
   const bases = [{ ...base(5, 0), authRevision: stored }];
   expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
 });

@@ -13,7 +13,7 @@ import { VolumeStore } from "../../../../operator/backup/store/volume-store.ts";
 import { snapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { goldenFile, goldenPath } from "../../../support/golden.ts";
-import { testWorld } from "../../../support/job-world.ts";
+import { testJobDependencies } from "../../../support/job-world.ts";
 import { snapshotMember } from "../../../support/snapshot-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
@@ -21,7 +21,7 @@ const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "ni
 const key = snapshotKey(location);
 
 /** A Secret's file with these identities. */
-function keyFileOf(...identities: readonly string[]): string {
+function writeKeyFile(...identities: readonly string[]): string {
   const path = join(tempFolder(), "key.txt");
   writeFileSync(path, `# created by age-keygen\n${identities.join("\n")}\n`);
   return path;
@@ -30,7 +30,7 @@ function keyFileOf(...identities: readonly string[]): string {
 /** A store on a volume, and what can be done with it. */
 function fixture() {
   const [root, workFolder, data] = [tempFolder(), tempFolder(), tempFolder()];
-  const [store, dependencies] = [new VolumeStore(nodeDisk, root), testWorld()];
+  const [store, dependencies] = [new VolumeStore(nodeDisk, root), testJobDependencies()];
   const file = join(root, key);
   mkdirSync(dirname(file), { recursive: true });
   return {
@@ -58,7 +58,7 @@ function fixture() {
 test("with a key nothing leaves in the clear, and the manifest says for whom it is and what the stored bytes are", async () => {
   const { file, workFolder, take } = fixture();
   const identity = await generateX25519Identity();
-  const manifest = await take(keyFileOf(identity));
+  const manifest = await take(writeKeyFile(identity));
   const stored = readFileSync(file);
   expect(stored.subarray(0, 22).toString()).toBe("age-encryption.org/v1\n");
   expect(manifest).toMatchObject({
@@ -73,32 +73,32 @@ test("with a key nothing leaves in the clear, and the manifest says for whom it 
 
 test("after a change of keys the former one still opens what it has encrypted", async () => {
   const { take, verify, restore } = fixture();
-  const [former, next] = [await generateX25519Identity(), await generateHybridIdentity()];
-  await take(keyFileOf(former));
-  const both = keyFileOf(next, former);
-  expect(await verify(both)).toMatchObject({ facts: { revision: 14 } });
-  expect(await restore(both)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
-  const { encryptedFor } = await fixture().take(both);
-  expect(encryptedFor).toBe(await identityToRecipient(next));
+  const [oldIdentity, newIdentity] = [await generateX25519Identity(), await generateHybridIdentity()];
+  await take(writeKeyFile(oldIdentity));
+  const keyFileWithBoth = writeKeyFile(newIdentity, oldIdentity);
+  expect(await verify(keyFileWithBoth)).toMatchObject({ facts: { revision: 14 } });
+  expect(await restore(keyFileWithBoth)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
+  const { encryptedFor } = await fixture().take(keyFileWithBoth);
+  expect(encryptedFor).toBe(await identityToRecipient(newIdentity));
 });
 
 test("what an editor or a template leaves around a key does not matter", async () => {
   const identity = await generateX25519Identity();
-  const keys = await encryptionKeys(testWorld(), keyFileOf("  # indented", `  ${identity} \t\r`, " "));
+  const keys = await encryptionKeys(testJobDependencies(), writeKeyFile("  # indented", `  ${identity} \t\r`, " "));
   const recipient = await identityToRecipient(identity);
   expect(keys).toEqual({ recipient, recipients: [recipient], identities: [identity] });
 });
 
 test("without the right key a restore says what to do, and leaves the volume as it was", async () => {
   const { data, take, restore } = fixture();
-  const { encryptedFor = "" } = await take(keyFileOf(await generateX25519Identity()));
+  const { encryptedFor = "" } = await take(writeKeyFile(await generateX25519Identity()));
   await expect(restore()).rejects.toMatchObject({
     code: "KeyNotFound",
     message: expect.stringMatching(
       `is encrypted for ${encryptedFor}: set the store's spec.encryption.keySecretRef to the Secret that holds its key$`,
     ) as string,
   });
-  await expect(restore(keyFileOf(await generateX25519Identity()))).rejects.toMatchObject({
+  await expect(restore(writeKeyFile(await generateX25519Identity()))).rejects.toMatchObject({
     code: "KeyNotFound",
     message: expect.stringMatching(
       /none of the store's keys can decrypt it: append its key to key.txt in the store's encryption Secret/,
@@ -109,7 +109,7 @@ test("without the right key a restore says what to do, and leaves the volume as 
 
 test("the advice is not cut off behind a long key", async () => {
   const { take, verify } = fixture();
-  const { encryptedFor = "" } = await take(keyFileOf(await generateHybridIdentity()));
+  const { encryptedFor = "" } = await take(writeKeyFile(await generateHybridIdentity()));
   expect(encryptedFor.length).toBeGreaterThan(1500);
   const error: unknown = await verify().catch((reason: unknown) => reason);
   expect(failedResult(toJobError(error)).error).toMatchObject({
@@ -125,12 +125,15 @@ test.each([
   const { file, verify } = fixture();
   writeFileSync(file, content);
   const message = expect.stringMatching(advice) as string;
-  await expect(verify(keyFileOf(await generateX25519Identity()))).rejects.toMatchObject({ code: "Foreign", message });
+  await expect(verify(writeKeyFile(await generateX25519Identity()))).rejects.toMatchObject({
+    code: "Foreign",
+    message,
+  });
 });
 
 test("damage is found before anybody is asked for a key", async () => {
   const { file, take, verify } = fixture();
-  await take(keyFileOf(await generateX25519Identity()));
+  await take(writeKeyFile(await generateX25519Identity()));
   const stored = readFileSync(file);
   stored[30_000]! ^= 1;
   writeFileSync(file, stored);
@@ -151,7 +154,7 @@ test("what is kept for a restore needs no key any more", async () => {
   writeFileSync(join(root, "a.age"), goldenFile("snapshots/keys100.db.age"));
   const keyFile = goldenPath("snapshots/keys100.key.txt");
   const store = new VolumeStore(nodeDisk, root);
-  await verifyBackup({ store, key: "a.age", keyFile, workFolder: "", keepFolder, dependencies: testWorld() });
+  await verifyBackup({ store, key: "a.age", keyFile, workFolder: "", keepFolder, dependencies: testJobDependencies() });
   expect(readdirSync(keepFolder)).toEqual(["a.age"]);
   expect(readFileSync(join(keepFolder, "a.age")).equals(goldenFile("snapshots/keys100.db"))).toBe(true);
 });
@@ -178,7 +181,7 @@ test.each([
   "AGE-SECRET-KEY-1QQQ",
   "age1uw4wjd6mmgrnpv6zln6p2mkppz9q0qx7x0g2ay3kdwqy9rz9cp2s3zx74g",
 ])("a key file with %o is refused without a word of what is in it", async (line) => {
-  const reading = encryptionKeys(testWorld(), keyFileOf(line));
+  const reading = encryptionKeys(testJobDependencies(), writeKeyFile(line));
   await expect(reading).rejects.toMatchObject({
     code: "StoreInvalid",
     message: "key.txt in the store's encryption Secret is not a list of age keys: set it to the output of age-keygen",

@@ -6,14 +6,14 @@ import { pipeline } from "node:stream";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { bytesSource } from "../../../../operator/backup/store/object-store.ts";
 import { openStore, type StoreFlags } from "../../../../operator/backup/store/open-store.ts";
-import { TestAuthority } from "../../../support/certificates.ts";
+import { TestCA } from "../../../support/certificates.ts";
 import { fakeS3 } from "../../../support/fake-s3.ts";
 import { fakeSts } from "../../../support/fake-sts.ts";
-import { testWorld } from "../../../support/job-world.ts";
+import { testJobDependencies } from "../../../support/job-world.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 /** Only the proxy knows this host, so a request that passes it by fails. */
-const HIDDEN = "behind-the-proxy.invalid";
+const PROXY_ONLY_HOST = "behind-the-proxy.invalid";
 const PASSWORD = "p@ss:w%rd/";
 /** Large enough for parts, and for the SDK's `Expect: 100-continue`. */
 const LARGE = Buffer.alloc(9 << 20, 7);
@@ -24,23 +24,31 @@ afterEach(() => {
 
 const isLoggedIn = ({ headers }: IncomingMessage): boolean =>
   headers["proxy-authorization"] === `Basic ${btoa(`backup:${PASSWORD}`)}`;
-const hidden = (url: string): string => url.replace("127.0.0.1", HIDDEN);
+const withProxyOnlyHost = (url: string): string => url.replace("127.0.0.1", PROXY_ONLY_HOST);
 
 /** A proxy that demands a login, and leads every host name to this machine. */
 async function startProxy(): Promise<{ readonly url: string; readonly targets: readonly string[] }> {
   const targets: string[] = [];
-  const server = createServer((asked, answer) => {
-    const { port, pathname, search, host } = new URL(asked.url ?? "");
+  const server = createServer((incoming, response) => {
+    const { port, pathname, search, host } = new URL(incoming.url ?? "");
     targets.push(host);
-    if (!isLoggedIn(asked)) return void answer.writeHead(407).end();
-    const options = { host: "127.0.0.1", port, path: pathname + search, method: asked.method, headers: asked.headers };
-    asked.pipe(request(options, (got) => got.pipe(answer.writeHead(got.statusCode ?? 502, got.headers))));
+    if (!isLoggedIn(incoming)) return void response.writeHead(407).end();
+    const options = {
+      host: "127.0.0.1",
+      port,
+      path: pathname + search,
+      method: incoming.method,
+      headers: incoming.headers,
+    };
+    incoming.pipe(
+      request(options, (upstream) => upstream.pipe(response.writeHead(upstream.statusCode ?? 502, upstream.headers))),
+    );
   });
-  server.on("connect", (asked, socket) => {
-    targets.push(asked.url ?? "");
-    if (!isLoggedIn(asked)) return void socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
+  server.on("connect", (incoming, socket) => {
+    targets.push(incoming.url ?? "");
+    if (!isLoggedIn(incoming)) return void socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
     socket.write("HTTP/1.1 200 Connection established\r\n\r\n");
-    pipeline(socket, connect(Number(asked.url?.split(":")[1]), "127.0.0.1"), socket, () => {});
+    pipeline(socket, connect(Number(incoming.url?.split(":")[1]), "127.0.0.1"), socket, () => {});
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
@@ -51,14 +59,14 @@ async function fixture({ hasTls = true, password = PASSWORD } = {}) {
   const folder = tempFolder();
   const files = { accessKeyId: "id", secretAccessKey: "secret", username: "backup", password, token: "of-the-pod" };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  const authority = await TestAuthority.make(folder, "private");
-  const certificate = await authority.issue("server", [HIDDEN, "127.0.0.1"]);
+  const ca = await TestCA.make(folder, "private");
+  const certificate = await ca.issue("server", [PROXY_ONLY_HOST, "127.0.0.1"]);
   const [s3, proxy] = [await fakeS3(undefined, hasTls ? certificate : undefined), await startProxy()];
   const flags = {
     store: "s3://b",
-    s3Endpoint: hidden(s3.endpoint),
+    s3Endpoint: withProxyOnlyHost(s3.endpoint),
     s3ForcePathStyle: true,
-    s3CaFile: authority.caFile,
+    s3CaFile: ca.caFile,
     s3CredentialsFolder: folder,
     s3Proxy: proxy.url,
     s3ProxyCredentialsFolder: folder,
@@ -67,7 +75,7 @@ async function fixture({ hasTls = true, password = PASSWORD } = {}) {
 }
 
 async function put(flags: StoreFlags, bytes = Buffer.from("hello")): Promise<void> {
-  const store = await openStore(flags, testWorld({ pause: () => Promise.resolve() }));
+  const store = await openStore(flags, testJobDependencies({ pause: () => Promise.resolve() }));
   onTestFinished(() => store.close());
   await store.put("k", bytesSource(bytes));
 }
@@ -85,16 +93,16 @@ test("a host in noProxy gets a large upload directly, with the private CA", asyn
   expect(proxy.targets).toEqual([]);
 });
 
-test.each(["the store", "EKS"])("the STS server that %s names is reached through the proxy", async (who) => {
+test.each(["the store", "EKS"])("the STS server that %s names is reached through the proxy", async (configuredBy) => {
   const { s3, flags, certificate, tokenFile } = await fixture();
-  const endpoint = hidden((await fakeSts(certificate, "of-the-role")).endpoint);
-  if (who === "EKS") {
+  const endpoint = withProxyOnlyHost((await fakeSts(certificate, "of-the-role")).endpoint);
+  if (configuredBy === "EKS") {
     vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/etcd-backups");
     vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile);
     vi.stubEnv("AWS_ENDPOINT_URL_STS", endpoint);
     vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
   }
-  const sts = who === "EKS" ? {} : { s3StsEndpoint: endpoint, s3TokenFile: tokenFile };
+  const sts = configuredBy === "EKS" ? {} : { s3StsEndpoint: endpoint, s3TokenFile: tokenFile };
   await put({ ...flags, s3CredentialsFolder: undefined, ...sts });
   expect(s3.requests.at(-1)?.accessKeyId).toBe("of-the-role");
 });

@@ -7,10 +7,10 @@ import { openStore, type StoreFlags } from "../../../../operator/backup/store/op
 import { s3StoreError } from "../../../../operator/backup/store/s3/s3-error.ts";
 import { tokenCredentials } from "../../../../operator/backup/store/s3/token-credentials.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import { TestAuthority } from "../../../support/certificates.ts";
+import { TestCA } from "../../../support/certificates.ts";
 import { fakeS3 } from "../../../support/fake-s3.ts";
 import { fakeSts } from "../../../support/fake-sts.ts";
-import { testWorld } from "../../../support/job-world.ts";
+import { testJobDependencies } from "../../../support/job-world.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 afterEach(() => {
@@ -20,17 +20,17 @@ afterEach(() => {
 /** A bucket and an STS server of one private authority, and a token as kubelet mounts it. */
 async function fixture() {
   const folder = tempFolder();
-  const authority = await TestAuthority.make(folder, "private");
-  const certificate = await authority.issue("server", ["127.0.0.1"]);
+  const ca = await TestCA.make(folder, "private");
+  const certificate = await ca.issue("server", ["127.0.0.1"]);
   const tokenFile = join(folder, "token");
   writeFileSync(tokenFile, "of-the-pod");
   const [s3, sts] = [await fakeS3(undefined, certificate), await fakeSts(certificate, "of-the-role")];
-  const flags = { store: "s3://b", s3Endpoint: s3.endpoint, s3ForcePathStyle: true, s3CaFile: authority.caFile };
+  const flags = { store: "s3://b", s3Endpoint: s3.endpoint, s3ForcePathStyle: true, s3CaFile: ca.caFile };
   return { s3, sts, tokenFile, flags };
 }
 
-async function look(flags: StoreFlags): Promise<void> {
-  const store = await openStore(flags, testWorld());
+async function headMissingObject(flags: StoreFlags): Promise<void> {
+  const store = await openStore(flags, testJobDependencies());
   expect(await store.head("k")).toBeUndefined();
   store.close();
 }
@@ -40,7 +40,7 @@ test("with what EKS puts into a pod whose ServiceAccount has a role, the SDK get
   vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/etcd-backups");
   vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile);
   vi.stubEnv("AWS_ENDPOINT_URL_STS", sts.endpoint);
-  await look(flags);
+  await headMissingObject(flags);
   expect(Object.fromEntries(sts.requests[0]?.form ?? [])).toMatchObject({
     Action: "AssumeRoleWithWebIdentity",
     RoleArn: "arn:aws:iam::111122223333:role/etcd-backups",
@@ -51,9 +51,9 @@ test("with what EKS puts into a pod whose ServiceAccount has a role, the SDK get
 
 test("with what EKS Pod Identity puts into a pod, too", async () => {
   const { s3, tokenFile, flags } = await fixture();
-  const asked: (string | undefined)[] = [];
+  const authorizationHeaders: (string | undefined)[] = [];
   const agent = createServer(({ headers }, response) => {
-    asked.push(headers.authorization);
+    authorizationHeaders.push(headers.authorization);
     const Expiration = new Date(Date.now() + 3_600_000).toISOString();
     response.end(JSON.stringify({ AccessKeyId: "of-the-agent", SecretAccessKey: "s", Token: "t", Expiration }));
   });
@@ -62,14 +62,14 @@ test("with what EKS Pod Identity puts into a pod, too", async () => {
   const { port } = agent.address() as AddressInfo;
   vi.stubEnv("AWS_CONTAINER_CREDENTIALS_FULL_URI", `http://127.0.0.1:${String(port)}/v1/credentials`);
   vi.stubEnv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", tokenFile);
-  await look(flags);
-  expect(asked).toEqual(["of-the-pod"]);
+  await headMissingObject(flags);
+  expect(authorizationHeaders).toEqual(["of-the-pod"]);
   expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-agent" }]);
 });
 
 test("MinIO gives keys for the token alone, at exactly the path that the store names", async () => {
   const { s3, sts, tokenFile, flags } = await fixture();
-  await look({ ...flags, s3StsEndpoint: `${sts.endpoint}/sts/tenant`, s3TokenFile: tokenFile });
+  await headMissingObject({ ...flags, s3StsEndpoint: `${sts.endpoint}/sts/tenant`, s3TokenFile: tokenFile });
   expect(sts.requests.map(({ path }) => path)).toEqual(["/sts/tenant"]);
   expect(sts.requests[0]?.form.get("WebIdentityToken")).toBe("of-the-pod");
   expect(sts.requests[0]?.form.has("RoleArn")).toBe(false);
@@ -78,9 +78,14 @@ test("MinIO gives keys for the token alone, at exactly the path that the store n
 
 test("a private authority may be that of the STS server alone", async () => {
   const { sts, tokenFile, flags } = await fixture();
-  const plain = await fakeS3();
-  await look({ ...flags, s3Endpoint: plain.endpoint, s3StsEndpoint: sts.endpoint, s3TokenFile: tokenFile });
-  expect(plain.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
+  const plaintextS3 = await fakeS3();
+  await headMissingObject({
+    ...flags,
+    s3Endpoint: plaintextS3.endpoint,
+    s3StsEndpoint: sts.endpoint,
+    s3TokenFile: tokenFile,
+  });
+  expect(plaintextS3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
 });
 
 test("an STS server that takes a connection and stays silent is given up soon, and by its name", async () => {
@@ -104,7 +109,7 @@ test("an STS server that takes a connection and stays silent is given up soon, a
 test("a pod that is nobody is told what to do", async () => {
   const { flags } = await fixture();
   vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
-  await expect(look(flags)).rejects.toMatchObject({
+  await expect(headMissingObject(flags)).rejects.toMatchObject({
     fault: "AccessDenied",
     message: expect.stringMatching(/; give the store's ServiceAccount a role, or set credentialsSecretRef$/) as string,
   });

@@ -36,13 +36,13 @@ import {
 const DAY_MS = 86_400_000;
 const NOW_MS = Date.now();
 
-const wanted = (purpose: CertificatePurpose, cluster = etcdCluster()): DesiredCertificate => {
-  const found = clusterCertificates(cluster).find((each) => each.purpose === purpose);
+const desired = (purpose: CertificatePurpose, cluster = etcdCluster()): DesiredCertificate => {
+  const found = clusterCertificates(cluster).find((certificate) => certificate.purpose === purpose);
   if (!found) throw new Error(`no certificate for ${purpose}`);
   return found;
 };
 const issue = (purpose: CertificatePurpose, caSecret?: SecretData, former?: SecretData, nowMs = NOW_MS) =>
-  issueSecret(wanted(purpose), { caSecret, former, nowMs });
+  issueSecret(desired(purpose), { caSecret, former, nowMs });
 
 let caSecret: SecretData;
 let members: SecretData;
@@ -54,13 +54,13 @@ beforeAll(async () => {
   connection = await issue("Connection", caSecret);
 });
 
-const judge = (
+const evaluate = (
   data: SecretData,
-  want: DesiredCertificate,
+  desiredCertificate: DesiredCertificate,
   state: { readonly by?: SecretData; readonly nowMs?: number } = {},
-) => evaluateCertificate(data, want, { caSecret: state.by ?? caSecret, nowMs: state.nowMs ?? NOW_MS });
-const flawOf = (...args: Parameters<typeof judge>) => judge(...args)?.problem;
-const trusted = (data: SecretData) => secretTrustedCAs(data).map(({ fingerprint256 }) => fingerprint256);
+) => evaluateCertificate(data, desiredCertificate, { caSecret: state.by ?? caSecret, nowMs: state.nowMs ?? NOW_MS });
+const problemOf = (...args: Parameters<typeof evaluate>) => evaluate(...args)?.problem;
+const trustedFingerprints = (data: SecretData) => secretTrustedCAs(data).map(({ fingerprint256 }) => fingerprint256);
 const fingerprint = (data: SecretData) => secretCertificate(data)?.fingerprint256;
 
 test("what was just made is as it should be", () => {
@@ -69,59 +69,61 @@ test("what was just made is as it should be", () => {
     [members, "Members"],
     [connection, "Connection"],
   ] as const)
-    expect(judge(data, wanted(purpose))).toMatchObject({ problem: undefined, hasCurrentBundle: true });
+    expect(evaluate(data, desired(purpose))).toMatchObject({ problem: undefined, hasCurrentBundle: true });
   expect(secretText(connection, "endpoints")).toBe("https://x-client.ns.svc:2379");
 });
 
 test("a certificate is renewed after two thirds of its life", () => {
-  expect(flawOf(members, wanted("Members"), { nowMs: NOW_MS + 242 * DAY_MS })).toBeUndefined();
-  expect(flawOf(members, wanted("Members"), { nowMs: NOW_MS + 244 * DAY_MS })).toBe("it is due for renewal");
+  expect(problemOf(members, desired("Members"), { nowMs: NOW_MS + 242 * DAY_MS })).toBeUndefined();
+  expect(problemOf(members, desired("Members"), { nowMs: NOW_MS + 244 * DAY_MS })).toBe("it is due for renewal");
 });
 
 test("an authority has a successor before a certificate has to end with it", async () => {
-  expect(flawOf(caSecret, wanted("Authority"), { nowMs: NOW_MS + 3284 * DAY_MS })).toBeUndefined();
-  expect(flawOf(caSecret, wanted("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is due for renewal");
+  expect(problemOf(caSecret, desired("Authority"), { nowMs: NOW_MS + 3284 * DAY_MS })).toBeUndefined();
+  expect(problemOf(caSecret, desired("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is due for renewal");
   const last = await issue("Members", caSecret, undefined, NOW_MS + 3284 * DAY_MS);
-  const lifeMs = Number(secretCertificate(last)?.validToDate) - Number(secretCertificate(last)?.validFromDate);
-  expect(lifeMs).toBeGreaterThan(364 * DAY_MS);
+  const lifetimeMs = Number(secretCertificate(last)?.validToDate) - Number(secretCertificate(last)?.validFromDate);
+  expect(lifetimeMs).toBeGreaterThan(364 * DAY_MS);
 });
 
 test("it is made anew for other names, and when its Secret was damaged", async () => {
   const names = ["etcd.example.com", "2001:DB8::1", "::ffff:192.0.2.1", "db::no::address"];
-  const named = wanted("Members", etcdCluster({ tls: { mode: "Optional", names } }));
-  expect(flawOf(members, named)).toBe("it does not cover all required hosts");
-  expect(flawOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), named)).toBeUndefined();
-  const fewer = wanted("Members", etcdCluster({ tls: { mode: "Optional", names: names.slice(1) } }));
-  expect(flawOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), fewer)).toBeUndefined();
-  const damaged = (part: SecretData) => flawOf({ ...members, ...part }, wanted("Members"));
-  expect(damaged({ "tls.key": connection["tls.key"] })).toBe("the private key does not match the certificate");
-  expect(damaged({ "tls.key": "" })).toBe("the private key cannot be parsed");
-  expect(damaged({ "ca.crt": "" })).toBe("it is not signed by a CA in its ca.crt");
-  expect(flawOf(connection, wanted("Operator"))).toBe("its subject does not match");
-  expect(judge({ ...connection, endpoints: "" }, wanted("Connection"))?.hasCurrentBundle).toBe(false);
-  expect(judge({}, wanted("Members"))).toBeUndefined();
-  expect(flawOf(members, wanted("Authority"))).toBe("it cannot sign certificates");
+  const named = desired("Members", etcdCluster({ tls: { mode: "Optional", names } }));
+  expect(problemOf(members, named)).toBe("it does not cover all required hosts");
+  expect(problemOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), named)).toBeUndefined();
+  const fewer = desired("Members", etcdCluster({ tls: { mode: "Optional", names: names.slice(1) } }));
+  expect(problemOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), fewer)).toBeUndefined();
+  const problemWithOverrides = (overrides: SecretData) => problemOf({ ...members, ...overrides }, desired("Members"));
+  expect(problemWithOverrides({ "tls.key": connection["tls.key"] })).toBe(
+    "the private key does not match the certificate",
+  );
+  expect(problemWithOverrides({ "tls.key": "" })).toBe("the private key cannot be parsed");
+  expect(problemWithOverrides({ "ca.crt": "" })).toBe("it is not signed by a CA in its ca.crt");
+  expect(problemOf(connection, desired("Operator"))).toBe("its subject does not match");
+  expect(evaluate({ ...connection, endpoints: "" }, desired("Connection"))?.hasCurrentBundle).toBe(false);
+  expect(evaluate({}, desired("Members"))).toBeUndefined();
+  expect(problemOf(members, desired("Authority"))).toBe("it cannot sign certificates");
 });
 
 test("after a change of authority all trust both before anybody has a certificate of the new one", async () => {
   const next = await issue("Authority");
-  expect(judge(members, wanted("Members"), { by: next })).toMatchObject({
+  expect(evaluate(members, desired("Members"), { by: next })).toMatchObject({
     problem: undefined,
     hasCurrentBundle: false,
   });
-  const told = await issue("Members", next, members);
-  expect(fingerprint(told)).toBe(fingerprint(members));
-  expect(trusted(told)).toEqual([fingerprint(next), fingerprint(caSecret)]);
-  const renewed = await issue("Members", next, told, NOW_MS + 250 * DAY_MS);
+  const withBothCAs = await issue("Members", next, members);
+  expect(fingerprint(withBothCAs)).toBe(fingerprint(members));
+  expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  const renewed = await issue("Members", next, withBothCAs, NOW_MS + 250 * DAY_MS);
   expect(secretCertificate(renewed)?.issuer).toBe(secretCertificate(next)?.subject);
-  expect(trusted(renewed)).toEqual([fingerprint(next), fingerprint(caSecret)]);
-  const lost = await issueSecret(wanted("Operator"), {
+  expect(trustedFingerprints(renewed)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  const reissued = await issueSecret(desired("Operator"), {
     caSecret: next,
     former: undefined,
-    others: [told],
+    others: [withBothCAs],
     nowMs: NOW_MS,
   });
-  expect(trusted(lost)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  expect(trustedFingerprints(reissued)).toEqual([fingerprint(next), fingerprint(caSecret)]);
 });
 
 test("a former authority is trusted as long as anybody has a certificate of it, however often names change", async () => {
@@ -129,23 +131,26 @@ test("a former authority is trusted as long as anybody has a certificate of it, 
   const others = [connection];
   let current = await issue("Members", next, members);
   for (const name of ["a.example", "b.example", "c.example"]) {
-    const named = wanted("Members", etcdCluster({ tls: { mode: "Required", names: [name] } }));
+    const named = desired("Members", etcdCluster({ tls: { mode: "Required", names: [name] } }));
     current = await issueSecret(named, { caSecret: next, former: current, others, nowMs: NOW_MS + DAY_MS });
     expect(secretCertificate(current)?.issuer).toBe(secretCertificate(next)?.subject);
-    expect(trusted(current)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+    expect(trustedFingerprints(current)).toEqual([fingerprint(next), fingerprint(caSecret)]);
   }
   const later = { caSecret: next, former: current, nowMs: NOW_MS + 366 * DAY_MS };
-  expect(trusted(await issueSecret(wanted("Members"), { ...later, others }))).toContain(fingerprint(caSecret));
-  expect(trusted(await issueSecret(wanted("Members"), later))).toEqual([fingerprint(next)]);
+  expect(trustedFingerprints(await issueSecret(desired("Members"), { ...later, others }))).toContain(
+    fingerprint(caSecret),
+  );
+  expect(trustedFingerprints(await issueSecret(desired("Members"), later))).toEqual([fingerprint(next)]);
 });
 
 test("a new authority signs nothing for three months, unless a certificate would expire", async () => {
   const lateMs = NOW_MS + 240 * DAY_MS;
   const next = await issue("Authority", undefined, undefined, lateMs);
-  const told = await issue("Members", next, members, lateMs);
-  const flawAfter = (days: number) => flawOf(told, wanted("Members"), { by: next, nowMs: NOW_MS + days * DAY_MS });
-  expect(flawAfter(329)).toBeUndefined();
-  expect(flawAfter(331)).toBe("it is due for renewal");
+  const withBothCAs = await issue("Members", next, members, lateMs);
+  const problemAfterDays = (days: number) =>
+    problemOf(withBothCAs, desired("Members"), { by: next, nowMs: NOW_MS + days * DAY_MS });
+  expect(problemAfterDays(329)).toBeUndefined();
+  expect(problemAfterDays(331)).toBe("it is due for renewal");
 });
 
 test.each([
@@ -162,13 +167,16 @@ test.each([
     "tls.crt": Buffer.from(certificate).toString("base64"),
     "tls.key": Buffer.from(pem).toString("base64"),
   };
-  expect(judge(other, wanted("Authority"))?.problem).toBeUndefined();
+  expect(evaluate(other, desired("Authority"))?.problem).toBeUndefined();
   const signed = await issue("Members", other);
-  expect(judge(signed, wanted("Members"), { by: other })).toMatchObject({ problem: undefined, hasCurrentBundle: true });
+  expect(evaluate(signed, desired("Members"), { by: other })).toMatchObject({
+    problem: undefined,
+    hasCurrentBundle: true,
+  });
 });
 
 /** As cert-manager leaves it in a Secret, each time with another key under the same name. */
-async function broughtAuthority(days = 3650): Promise<SecretData> {
+async function createProvidedCA(days = 3650): Promise<SecretData> {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-384" });
   const certificate = await selfSignedBy(privateKey, { days, hasKeyId: true });
   return secretData({
@@ -179,18 +187,18 @@ async function broughtAuthority(days = 3650): Promise<SecretData> {
 
 test("an authority that was brought takes over as one of the operator's own does, however old it is", async () => {
   const laterMs = NOW_MS + 300 * DAY_MS;
-  const brought = await broughtAuthority();
-  expect(validateProvidedCA(brought, wanted("Authority"), laterMs)).toBeUndefined();
-  const next = await copyProvidedCA(brought, laterMs);
-  expect(isCopyOfProvidedCA(next, brought)).toBe(true);
+  const provided = await createProvidedCA();
+  expect(validateProvidedCA(provided, desired("Authority"), laterMs)).toBeUndefined();
+  const next = await copyProvidedCA(provided, laterMs);
+  expect(isCopyOfProvidedCA(next, provided)).toBe(true);
   const current = await issue("Members", caSecret, undefined, laterMs - DAY_MS);
-  expect(judge(current, wanted("Members"), { by: next, nowMs: laterMs })).toMatchObject({
+  expect(evaluate(current, desired("Members"), { by: next, nowMs: laterMs })).toMatchObject({
     problem: undefined,
     hasCurrentBundle: false,
   });
-  const told = await issue("Members", next, current, laterMs);
-  expect(fingerprint(told)).toBe(fingerprint(current));
-  expect(trusted(told)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  const withBothCAs = await issue("Members", next, current, laterMs);
+  expect(fingerprint(withBothCAs)).toBe(fingerprint(current));
+  expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(next), fingerprint(caSecret)]);
   // One that is due is not the first to show a certificate of it.
   const due = await issue("Members", next, members, laterMs);
   expect(fingerprint(due)).toBe(fingerprint(members));
@@ -198,12 +206,12 @@ test("an authority that was brought takes over as one of the operator's own does
 
 test("an authority that was brought may be followed by another one of the same name", async () => {
   const [first, second] = [
-    await copyProvidedCA(await broughtAuthority(), NOW_MS),
-    await copyProvidedCA(await broughtAuthority(), NOW_MS),
+    await copyProvidedCA(await createProvidedCA(), NOW_MS),
+    await copyProvidedCA(await createProvidedCA(), NOW_MS),
   ];
   const old = await issue("Members", first);
   const server = await issue("Members", second, old);
-  const client = await issueSecret(wanted("Connection"), {
+  const client = await issueSecret(desired("Connection"), {
     caSecret: second,
     former: undefined,
     others: [server],
@@ -211,29 +219,29 @@ test("an authority that was brought may be followed by another one of the same n
   });
   expect(secretCertificate(server)?.issuer).toBe(secretCertificate(client)?.issuer);
   expect(fingerprint(server)).toBe(fingerprint(old));
-  expect(await greeted(server, client, "x-client.ns.svc")).toBe("client of x");
+  expect(await authenticatedClientName(server, client, "x-client.ns.svc")).toBe("client of x");
 });
 
 test("what cannot be a cluster's authority is refused in words", async () => {
-  const flawIn = (given: SecretData | undefined) => validateProvidedCA(given, wanted("Authority"), NOW_MS);
-  expect(flawIn(undefined)).toBe("tls.crt contains no certificate");
-  expect(flawIn(await broughtAuthority(90))).toContain("it expires within a year");
-  expect(flawIn({ ...(await broughtAuthority()), "tls.key": caSecret["tls.key"] })).toContain(
+  const validate = (secret: SecretData | undefined) => validateProvidedCA(secret, desired("Authority"), NOW_MS);
+  expect(validate(undefined)).toBe("tls.crt contains no certificate");
+  expect(validate(await createProvidedCA(90))).toContain("it expires within a year");
+  expect(validate({ ...(await createProvidedCA()), "tls.key": caSecret["tls.key"] })).toContain(
     "does not match the certificate",
   );
-  const made = async (more: Partial<CertificateRequest>) => {
+  const createCA = async (overrides: Partial<CertificateRequest>) => {
     const dates = { notBefore: new Date(NOW_MS - DAY_MS), notAfter: new Date(NOW_MS + 3000 * DAY_MS) };
     const { certificate, key } = await issueCertificate({
       subject: "CN=a",
       hosts: [],
       isCA: true,
       ...dates,
-      ...more,
+      ...overrides,
     });
     return secretData({ "tls.crt": certificate, "tls.key": key });
   };
-  expect(flawIn(await made({ notBefore: new Date(NOW_MS + DAY_MS) }))).toBe("it is not valid yet");
-  expect(flawIn(await made({ isClientOnly: true }))).toContain("must allow server auth and client auth");
+  expect(validate(await createCA({ notBefore: new Date(NOW_MS + DAY_MS) }))).toBe("it is not valid yet");
+  expect(validate(await createCA({ isClientOnly: true }))).toContain("must allow server auth and client auth");
 });
 
 /** An authority's certificate for a key that was made elsewhere. */
@@ -252,14 +260,14 @@ async function selfSignedBy(key: KeyObject, { days = 3650, hasKeyId = false } = 
   const keyId = new SubjectKeyIdentifierExtension(createHash("sha256").update(spki).digest("hex").slice(0, 40));
   const extensions = [new BasicConstraintsExtension(true), ...(hasKeyId ? [keyId] : [])];
   const notAfter = new Date(NOW_MS + days * DAY_MS);
-  const made = await X509CertificateGenerator.createSelfSigned({
+  const certificate = await X509CertificateGenerator.createSelfSigned({
     name: "CN=ours",
     keys,
     signingAlgorithm: algorithm,
     extensions,
     notAfter,
   });
-  return made.toString("pem");
+  return certificate.toString("pem");
 }
 
 const pem = (data: SecretData) => ({
@@ -269,7 +277,11 @@ const pem = (data: SecretData) => ({
 });
 
 /** Whom a member takes an application for that calls it by that name. */
-async function greeted(member: SecretData, application: SecretData, servername: string): Promise<string> {
+async function authenticatedClientName(
+  member: SecretData,
+  application: SecretData,
+  servername: string,
+): Promise<string> {
   const server = createServer({ ...pem(member), requestCert: true, rejectUnauthorized: true }, (socket) => {
     socket.end(String(socket.getPeerCertificate().subject.CN));
   });
@@ -278,30 +290,30 @@ async function greeted(member: SecretData, application: SecretData, servername: 
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo;
   const socket: TLSSocket = connect({ host: "127.0.0.1", port, servername, ...pem(application) });
-  const [said] = (await once(socket, "data")) as [Buffer];
+  const [response] = (await once(socket, "data")) as [Buffer];
   socket.destroy();
-  return said.toString();
+  return response.toString();
 }
 
 test("members and applications accept each other, by every name of the cluster", async () => {
   for (const servername of ["x-client.ns.svc", "x-0.x-peers.ns.svc", "x-client", "localhost"])
-    expect(await greeted(members, connection, servername)).toBe("client of x");
+    expect(await authenticatedClientName(members, connection, servername)).toBe("client of x");
 });
 
 test("a user with the name of the Service cannot pose as a member", async () => {
-  const user = { ...wanted("Connection"), commonName: "x-client" };
+  const user = { ...desired("Connection"), commonName: "x-client" };
   const impostor = await issueSecret(user, { caSecret, former: undefined, nowMs: NOW_MS });
-  await expect(greeted(impostor, connection, "x-client")).rejects.toThrow("certificate purpose");
+  await expect(authenticatedClientName(impostor, connection, "x-client")).rejects.toThrow("certificate purpose");
 });
 
-const withHosts = (...hosts: readonly string[]) => ({ ...wanted("Members"), hosts });
+const withHosts = (...hosts: readonly string[]) => ({ ...desired("Members"), hosts });
 const hostsOf = (data: SecretData) => secretCertificate(data)?.subjectAltName;
 
 test("a host that leaves while another one comes stays in the certificate until its renewal", async () => {
   const first = await issueSecret(withHosts("node-1", "node-2"), { caSecret, former: undefined, nowMs: NOW_MS });
   const moved = await issueSecret(withHosts("node-1", "node-3"), { caSecret, former: first, nowMs: NOW_MS });
   expect(hostsOf(moved)).toBe("DNS:node-1, DNS:node-2, DNS:node-3");
-  expect(flawOf(moved, withHosts("node-1", "node-2"))).toBeUndefined();
+  expect(problemOf(moved, withHosts("node-1", "node-2"))).toBeUndefined();
   const later = { caSecret, former: moved, nowMs: NOW_MS + 250 * DAY_MS };
   expect(hostsOf(await issueSecret(withHosts("node-1", "node-3"), later))).toBe("DNS:node-1, DNS:node-3");
 });
@@ -316,6 +328,6 @@ test("a certificate has its issuer's name in the issuer's own bytes", async () =
   const issuer = { certificate: own.toString("pem"), key: PemConverter.encode(pkcs8, "PRIVATE KEY") };
   const range = { notBefore: new Date(NOW_MS), notAfter: new Date(NOW_MS + DAY_MS) };
   const { certificate } = await issueCertificate({ subject: "CN=x", hosts: [], isCA: false, ...range, issuer });
-  const named = new X509Certificate(certificate).issuerName.toArrayBuffer();
-  expect(Buffer.from(named)).toEqual(Buffer.from(own.subjectName.toArrayBuffer()));
+  const issuerName = new X509Certificate(certificate).issuerName.toArrayBuffer();
+  expect(Buffer.from(issuerName)).toEqual(Buffer.from(own.subjectName.toArrayBuffer()));
 });

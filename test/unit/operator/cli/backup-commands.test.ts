@@ -59,24 +59,24 @@ function accessTo(fake: FakeS3): StoreAccess {
   return { ...access, args: access.args.map((arg) => arg.replace("/etc/kvorum", mounts)) };
 }
 
-interface End {
+interface CommandOutcome {
   readonly exitCode: number;
   readonly result: JobResult | undefined;
   readonly output: string;
 }
 
-async function run([, ...args]: readonly string[], more: readonly string[] = []): Promise<End> {
+async function run([, ...args]: readonly string[], extraArgs: readonly string[] = []): Promise<CommandOutcome> {
   const resultFile = join(tempFolder(), "termination-log");
   writeFileSync(resultFile, "");
   let output = "";
   const write = (text: string): void => {
     output += text;
   };
-  const exitCode = await operatorMain([...args, ...more, "--result-file", resultFile], { out: write, err: write });
+  const exitCode = await operatorMain([...args, ...extraArgs, "--result-file", resultFile], { out: write, err: write });
   return { exitCode, result: parseJobResult(output), output };
 }
 
-async function member(): Promise<string> {
+async function startFakeMember(): Promise<string> {
   const { endpoint } = await fakeEtcd({
     maintenance: {
       status: () => ({ header: { clusterId: 9n, memberId: 2n }, leader: 1n, version: "3.6.16", dbSize: 4096n }),
@@ -92,17 +92,18 @@ async function member(): Promise<string> {
 test("a backup is taken, verified, restored and deleted by the commands that the builders write", async () => {
   const fake = await fakeS3();
   const access = accessTo(fake);
-  const task = (more: BackupTask): readonly string[] => backupCommand(more, access);
-  const upload = { ...UPLOAD, endpoint: await member() };
-  const work = ["--work-folder", tempFolder()];
+  const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, access);
+  const upload = { ...UPLOAD, endpoint: await startFakeMember() };
+  const workFolderArgs = ["--work-folder", tempFolder()];
 
-  const taken = await run(task(upload), work);
-  expect(taken).toMatchObject({ exitCode: 0, result: { ok: true, command: "backup-upload", revision: 14, key } });
-  expect(taken.result).toMatchObject({ uri: `s3://b/team/${key}` });
+  const uploaded = await run(commandFor(upload), workFolderArgs);
+  expect(uploaded).toMatchObject({ exitCode: 0, result: { ok: true, command: "backup-upload", revision: 14, key } });
+  expect(uploaded.result).toMatchObject({ uri: `s3://b/team/${key}` });
   expect([...fake.objects.keys()].toSorted()).toEqual([`team/${manifestKey(key)}`, `team/${key}`]);
-  const sha256 = taken.result?.ok === true && taken.result.command === "backup-upload" ? taken.result.sha256 : "";
+  const sha256 =
+    uploaded.result?.ok === true && uploaded.result.command === "backup-upload" ? uploaded.result.sha256 : "";
 
-  const verified = await run(task({ purpose: "verify", key, sha256 }), work);
+  const verified = await run(commandFor({ purpose: "verify", key, sha256 }), workFolderArgs);
   expect(verified).toMatchObject({ exitCode: 0, result: { ok: true, sha256, clusterID: "9" } });
 
   const found = await run(findCommand({ namespace: "ns", cluster: "x" }, access));
@@ -124,13 +125,13 @@ test("a backup is taken, verified, restored and deleted by the commands that the
   writeFileSync(join(data, "owner.json"), "{}");
   expect(await run(restore)).toMatchObject({ exitCode: 0, result: { ok: true, outcome: "Owned" } });
 
-  expect(await run(task({ purpose: "delete", key }))).toMatchObject({ exitCode: 0, result: { ok: true } });
+  expect(await run(commandFor({ purpose: "delete", key }))).toMatchObject({ exitCode: 0, result: { ok: true } });
   expect(fake.objects.size).toBe(0);
 });
 
 test("a member of another cluster, whose pods have the old names, is refused and not asked again", async () => {
   const fake = await fakeS3();
-  const foreign = { ...UPLOAD, endpoint: await member(), clusterId: "8" };
+  const foreign = { ...UPLOAD, endpoint: await startFakeMember(), clusterId: "8" };
   const { exitCode, result } = await run(backupCommand(foreign, accessTo(fake)), ["--work-folder", tempFolder()]);
   expect({ exitCode, result }).toMatchObject({
     exitCode: 2,
@@ -151,14 +152,14 @@ test("a failure is the last line, and the exit code says whether another try may
   });
   const refused = await run(backupCommand({ purpose: "delete", key: "refused/snapshot.db" }, access));
   expect(refused).toMatchObject({ exitCode: 2, result: { ok: false, error: { code: "StoreRefused" } } });
-  const nobody = { ...UPLOAD, endpoint: "127.0.0.1:1" };
-  const down = await run(backupCommand(nobody, access), ["--work-folder", tempFolder()]);
+  const unreachableUpload = { ...UPLOAD, endpoint: "127.0.0.1:1" };
+  const down = await run(backupCommand(unreachableUpload, access), ["--work-folder", tempFolder()]);
   expect(down).toMatchObject({
     exitCode: 1,
     result: { ok: false, error: { code: "NoHealthyMember", retryable: true } },
   });
-  const strange = await run(backupCommand({ ...nobody, key: "elsewhere.db" }, access));
-  expect(strange).toMatchObject({ exitCode: 2, result: { ok: false, error: { code: "InvalidArguments" } } });
+  const invalid = await run(backupCommand({ ...unreachableUpload, key: "elsewhere.db" }, access));
+  expect(invalid).toMatchObject({ exitCode: 2, result: { ok: false, error: { code: "InvalidArguments" } } });
 });
 
 test.each([
@@ -181,22 +182,22 @@ test("revisions do not go back when the first disk is lost and the backup is of 
   const restored = { ...etcdCluster(), status: { restoring, highestRevision: 1_000_000_500 } };
   const job = restoreJob(restored, { store: etcdBackupStore(BUCKET), key: "old.db" }, PLATFORM);
   const { command = [], env = [] } = job.spec.template.spec.containers[0] ?? {};
-  for (const each of env) if ("value" in each) vi.stubEnv(each.name, each.value);
+  for (const variable of env) if ("value" in variable) vi.stubEnv(variable.name, variable.value);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const { result } = await run(command.map((word) => word.replace(FETCHED_FOLDER, fetched).replace(DATA_FOLDER, data)));
+  const { result } = await run(command.map((arg) => arg.replace(FETCHED_FOLDER, fetched).replace(DATA_FOLDER, data)));
   expect(result).toMatchObject({ revision: 2_000_000_500 });
 });
 
 test("a new EtcdBackup with the name of an old one neither reports, replaces nor deletes its snapshot", async () => {
   const fake = await fakeS3();
-  const task = (more: BackupTask): readonly string[] => backupCommand(more, accessTo(fake));
-  const upload = { ...UPLOAD, endpoint: await member() };
-  const work = ["--work-folder", tempFolder()];
-  await run(task(upload), work);
-  const again = await run(task({ ...upload, backupUid: "new-uid" }), work);
+  const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, accessTo(fake));
+  const upload = { ...UPLOAD, endpoint: await startFakeMember() };
+  const workFolderArgs = ["--work-folder", tempFolder()];
+  await run(commandFor(upload), workFolderArgs);
+  const again = await run(commandFor({ ...upload, backupUid: "new-uid" }), workFolderArgs);
   expect(again.result).toMatchObject({ ok: false, error: { code: "BackupExists" } });
-  expect(await run(task({ purpose: "delete", key, backupUid: "new-uid" }))).toMatchObject({ exitCode: 0 });
+  expect(await run(commandFor({ purpose: "delete", key, backupUid: "new-uid" }))).toMatchObject({ exitCode: 0 });
   expect(fake.objects.size).toBe(2);
-  await run(task({ purpose: "delete", key, backupUid: UPLOAD.backupUid }));
+  await run(commandFor({ purpose: "delete", key, backupUid: UPLOAD.backupUid }));
   expect(fake.objects.size).toBe(0);
 });

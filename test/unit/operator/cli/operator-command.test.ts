@@ -13,9 +13,9 @@ import { target } from "../../../support/fake-kube/kube-harness.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 
 /** A `kvorum-operator run` in a process of its own. */
-class Operator {
+class OperatorProcess {
   readonly #child: ChildProcess;
-  readonly ended: Promise<number | string>;
+  readonly exited: Promise<number | string>;
   err = "";
 
   constructor(args: readonly string[]) {
@@ -23,13 +23,13 @@ class Operator {
     this.#child.stderr?.on("data", (chunk: Buffer) => {
       this.err += chunk.toString();
     });
-    this.ended = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => {
       this.#child.once("close", (code, signal) => resolve(code ?? signal ?? ""));
     });
   }
 
   /** The first line of the log with that message. */
-  line(message: string): Promise<Record<string, unknown>> {
+  waitForLog(message: string): Promise<Record<string, unknown>> {
     return waitUntil(`"${message}" in the log`, () => {
       const line = this.err.split("\n").find((text) => text.includes(`"msg":"${message}"`));
       return line === undefined ? undefined : (JSON.parse(line) as Record<string, unknown>);
@@ -38,14 +38,14 @@ class Operator {
 
   kill(signal: NodeJS.Signals): Promise<number | string> {
     this.#child.kill(signal);
-    return this.ended;
+    return this.exited;
   }
 }
 
 let kube: FakeKube;
 let folder: string;
 let kubeconfig: string;
-const operators: Operator[] = [];
+const operators: OperatorProcess[] = [];
 
 beforeEach(async () => {
   kube = new FakeKube();
@@ -61,7 +61,7 @@ beforeEach(async () => {
   writeFileSync(kubeconfig, stringify(config));
 });
 afterEach(async () => {
-  await Promise.all(operators.splice(0).map((started) => started.kill("SIGKILL")));
+  await Promise.all(operators.splice(0).map((operator) => operator.kill("SIGKILL")));
   await kube.down();
   rmSync(folder, { recursive: true });
 });
@@ -69,20 +69,21 @@ afterEach(async () => {
 const addresses = ["--metrics-addr", "127.0.0.1:0", "--health-addr", "127.0.0.1:0"];
 const runArgs = () => ["run", "--kubeconfig", kubeconfig, "--image", "kvorum:1", "--identity", "pod-0", ...addresses];
 
-function run(...more: readonly string[]): Operator {
-  const started = new Operator([...runArgs(), ...more]);
-  operators.push(started);
-  return started;
+function run(...extraArgs: readonly string[]): OperatorProcess {
+  const operator = new OperatorProcess([...runArgs(), ...extraArgs]);
+  operators.push(operator);
+  return operator;
 }
 
-const place = target("coordination.k8s.io/v1/leases", "operators", "kvorum-operator");
-const holder = () => (kube.store.find(place)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
+const leaseTarget = target("coordination.k8s.io/v1/leases", "operators", "kvorum-operator");
+const leaseHolder = () =>
+  (kube.store.find(leaseTarget)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
 
 test("operators take the lead one after the other, serve health and metrics, and end when the lead is taken from them", async () => {
   const first = run();
-  const { listening } = await first.line("starting kvorum-operator");
-  await first.line("acquired the leader lease");
-  expect(holder()).toMatch(/^pod-0_[0-9a-f-]{36}$/);
+  const { listening } = await first.waitForLog("starting kvorum-operator");
+  await first.waitForLog("acquired the leader lease");
+  expect(leaseHolder()).toMatch(/^pod-0_[0-9a-f-]{36}$/);
   const [metrics, health] = listening as readonly string[];
   const texts = await Promise.all(
     [`${metrics!}/metrics`, `${health!}/healthz`].map(async (path) => (await fetch(`http://${path}`)).text()),
@@ -93,31 +94,31 @@ test("operators take the lead one after the other, serve health and metrics, and
   expect(kube.calls[0]?.headers["user-agent"]).toMatch(/^kvorum-operator\/\d/);
 
   const second = run();
-  await second.line("starting kvorum-operator");
+  await second.waitForLog("starting kvorum-operator");
   expect(await first.kill("SIGTERM")).toBe(0);
-  await second.line("acquired the leader lease");
-  const leader = holder();
+  await second.waitForLog("acquired the leader lease");
+  const leader = leaseHolder();
 
   const waiting = run();
-  await waiting.line("starting kvorum-operator");
+  await waiting.waitForLog("starting kvorum-operator");
   expect(await waiting.kill("SIGINT")).toBe(0);
   expect(waiting.err).not.toContain("acquired the leader lease");
-  expect(holder()).toBe(leader);
+  expect(leaseHolder()).toBe(leader);
 
-  kube.store.mergePatch(place, { spec: { holderIdentity: "another" } }, { manager: "m", isStatus: false });
-  expect(await second.ended).toBe(1);
+  kube.store.mergePatch(leaseTarget, { spec: { holderIdentity: "another" } }, { manager: "m", isStatus: false });
+  expect(await second.exited).toBe(1);
   expect(second.err).toContain("another has acquired the Lease");
 });
 
 test("without election an operator writes no lease", async () => {
-  const only = run("--leader-elect=false");
-  await only.line("starting kvorum-operator");
-  expect(await only.kill("SIGTERM")).toBe(0);
-  expect(holder()).toBeUndefined();
+  const operator = run("--leader-elect=false");
+  await operator.waitForLog("starting kvorum-operator");
+  expect(await operator.kill("SIGTERM")).toBe(0);
+  expect(leaseHolder()).toBeUndefined();
 });
 
 /** A command in this process: its exit code and what it wrote. */
-async function command(...args: readonly string[]): Promise<{ code: number; out: string; err: string }> {
+async function runInProcess(...args: readonly string[]): Promise<{ code: number; out: string; err: string }> {
   const written = { out: "", err: "" };
   const code = await operatorMain(args, {
     out: (text) => {
@@ -131,24 +132,24 @@ async function command(...args: readonly string[]): Promise<{ code: number; out:
 }
 
 test("every flag is in the help, with what it does", async () => {
-  const { code, out } = await command("run", "--help");
+  const { code, out } = await runInProcess("run", "--help");
   expect(code).toBe(0);
-  const words = out.replaceAll(/\s+/g, " ");
+  const helpText = out.replaceAll(/\s+/g, " ");
   for (const { name, help } of OPTIONS) {
-    expect(words).toContain(`--${name} `);
-    expect(words).toContain(help);
+    expect(helpText).toContain(`--${name} `);
+    expect(helpText).toContain(help);
   }
 });
 
 test("failpoints and the version are printed", async () => {
-  const { out } = await command("failpoints");
+  const { out } = await runInProcess("failpoints");
   expect(
     out
       .trim()
       .split("\n")
       .map((line) => line.split(" ")[0]),
   ).toEqual(Object.keys(FAILPOINTS));
-  expect(await command("version")).toEqual({ code: 0, out: `kvorum-operator ${OPERATOR_VERSION}\n`, err: "" });
+  expect(await runInProcess("version")).toEqual({ code: 0, out: `kvorum-operator ${OPERATOR_VERSION}\n`, err: "" });
 });
 
 test.each<[args: string, code: number, message: RegExp]>([
@@ -160,20 +161,20 @@ test.each<[args: string, code: number, message: RegExp]>([
   ["walk", 2, /^Error: unknown command 'walk'/],
   ["", 2, /^Usage: kvorum-operator /],
 ])("kvorum-operator %s ends with %i and says why", async (args, code, message) => {
-  const { err, ...ended } = await command(...args.split(" ").filter((arg) => arg !== ""));
-  expect(ended).toEqual({ code, out: "" });
+  const { err, ...result } = await runInProcess(...args.split(" ").filter((arg) => arg !== ""));
+  expect(result).toEqual({ code, out: "" });
   expect(err).toMatch(message);
 });
 
 test("an address that is taken ends it with one line", async () => {
   const failing = run("--metrics-addr", `127.0.0.1:${new URL(kube.url).port}`);
-  expect(await failing.ended).toBe(1);
+  expect(await failing.exited).toBe(1);
   expect(failing.err).toMatch(/^Error: cannot listen on --metrics-addr 127\.0\.0\.1:\d+: .*EADDRINUSE.*\n$/);
 });
 
 test("a failpoint that does not exist is refused before anything happens", async () => {
   vi.stubEnv("KVORUM_FAILPOINTS", "nowhere");
-  const { code, err } = await command(...runArgs());
+  const { code, err } = await runInProcess(...runArgs());
   vi.unstubAllEnvs();
   expect(code).toBe(2);
   expect(err).toBe('Error: KVORUM_FAILPOINTS: unknown failpoint "nowhere": see "kvorum-operator failpoints"\n');

@@ -42,8 +42,11 @@ describe("settings", () => {
   test("do not mind what Kubernetes sets for a Service of the operator's name", () => {
     const environment = { KVORUM_OPERATOR_PORT: "tcp://10.0.0.1:8080", KVORUM_OPERATOR_SERVICE_HOST: "10.0.0.1" };
     expect(loadConfig({}, environment)).toEqual(loadConfig({}, {}));
-    const taken = /^KVORUM_OPERATOR_(SERVICE_.*|PORT(_.*)?|.*_SERVICE_(HOST|PORT.*)|.*_PORT(_\d+_.*)?)$/;
-    expect(OPTIONS.map((option) => environmentName(option)).filter((name) => taken.test(name))).toEqual([]);
+    const serviceVariablePattern =
+      /^KVORUM_OPERATOR_(SERVICE_.*|PORT(_.*)?|.*_SERVICE_(HOST|PORT.*)|.*_PORT(_\d+_.*)?)$/;
+    expect(
+      OPTIONS.map((option) => environmentName(option)).filter((name) => serviceVariablePattern.test(name)),
+    ).toEqual([]);
   });
 });
 
@@ -80,11 +83,11 @@ test.each<[flag: string, text: string, problem: string]>([
 });
 
 test("all that is wrong is said at once", () => {
-  const both = new ConfigError(
+  const combinedError = new ConfigError(
     '--concurrency must be a whole number from 1 to 100, not "x"\n' +
       'KVORUM_OPERATOR_LOG_FORMAT must be auto or json or text, not "y"',
   );
-  expect(() => loadConfig({ concurrency: "x" }, { KVORUM_OPERATOR_LOG_FORMAT: "y" })).toThrow(both);
+  expect(() => loadConfig({ concurrency: "x" }, { KVORUM_OPERATOR_LOG_FORMAT: "y" })).toThrow(combinedError);
 });
 
 test("every default is a value, and every help a sentence", () => {

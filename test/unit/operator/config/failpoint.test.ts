@@ -52,19 +52,19 @@ describe("failpoints", () => {
   });
 
   test("are heard by a simulation in the same process, and what it throws is thrown there", async () => {
-    const heard: string[] = [];
+    const reached: string[] = [];
     setFailpointListener((name) => {
-      heard.push(name);
+      reached.push(name);
       if (name === "after-promote") throw new Error("killed");
     });
-    await expect(passBy()).rejects.toThrow("killed");
-    expect(heard).toEqual(["after-add-learner", "after-promote"]);
+    await expect(runFailpoints()).rejects.toThrow("killed");
+    expect(reached).toEqual(["after-add-learner", "after-promote"]);
     setFailpointListener(undefined);
     expect(failpoint("after-promote")).toBeUndefined();
   });
 
   test("armed with exit kill the process as kill -9 does: nothing after them happens", () => {
-    expect(dying("")).toEqual({
+    expect(runUntilExit("")).toEqual({
       status: null,
       signal: "SIGKILL",
       stdout: "before\n",
@@ -73,7 +73,7 @@ describe("failpoints", () => {
   });
 
   test("end a process that cannot kill itself in the same way: the first one of a container ignores its own signals", () => {
-    expect(dying("process.kill = () => true;")).toEqual({
+    expect(runUntilExit("process.kill = () => true;")).toEqual({
       status: 137,
       signal: null,
       stdout: "before\n",
@@ -84,21 +84,21 @@ describe("failpoints", () => {
 
 test("every failpoint that is named in the operator is in the list, and is named once", () => {
   const files = readdirSync("operator", { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".ts"));
-  const named = files.flatMap((path) => {
+  const usedNames = files.flatMap((path) => {
     const text = readFileSync(`operator/${path}`, "utf8");
     return [...text.matchAll(/^\s*await failpoint\("([^"]+)"\)/gm)].map(([, name = ""]) => name);
   });
-  expect(named.filter((name) => !(name in FAILPOINTS))).toEqual([]);
+  expect(usedNames.filter((name) => !(name in FAILPOINTS))).toEqual([]);
 });
 
-async function passBy(): Promise<void> {
+async function runFailpoints(): Promise<void> {
   await failpoint("after-add-learner");
   await failpoint("after-promote");
   await failpoint("after-move-leader");
 }
 
 /** Runs a process that comes by an armed failpoint, and gives how it ended. */
-function dying(prologue: string) {
+function runUntilExit(prologue: string) {
   const script = `
     import { armFailpoints, failpoint } from "./operator/config/failpoint.ts";
     ${prologue}

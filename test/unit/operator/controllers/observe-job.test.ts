@@ -3,37 +3,37 @@ import { observeJob } from "../../../../operator/controllers/observe-job.ts";
 
 const NOW = Date.parse("2026-11-01T12:00:00Z");
 const NOTE = 'Error creating: pods "b-upload-" is forbidden: error looking up service account ns/s: not found';
-const SAID = `the Job b-upload cannot create a pod: ${NOTE}`;
+const EXPECTED_MESSAGE = `the Job b-upload cannot create a pod: ${NOTE}`;
 
 /** How a Job of that age stands whose events say that its pods are refused, and how often they were asked for. */
-async function observed(ageSeconds: number, pods: readonly unknown[] = []) {
+async function observeJobAtAge(ageSeconds: number, pods: readonly unknown[] = []) {
   const creationTimestamp = new Date(NOW - ageSeconds * 1000).toISOString();
   const job = { metadata: { name: "b-upload", namespace: "ns", uid: "job", creationTimestamp } };
-  const asked: unknown[] = [];
+  const listRequests: unknown[] = [];
   const list = (_kind: unknown, selection: unknown) => {
-    asked.push(selection);
+    listRequests.push(selection);
     const event = { reason: "FailedCreate", note: NOTE, regarding: { kind: "Job", uid: "job" }, metadata: {} };
     return Promise.resolve({ items: [event] });
   };
-  const world = { client: { list }, clock: { unixMs: () => NOW } };
-  return { outcome: await observeJob(world as never, job as never, pods as never), asked };
+  const dependencies = { client: { list }, clock: { unixMs: () => NOW } };
+  return { outcome: await observeJob(dependencies as never, job as never, pods as never), listRequests };
 }
 
 test("a Job whose ServiceAccount is missing says so, and fails with that after half an hour", async () => {
-  const { outcome, asked } = await observed(30);
-  expect(asked).toEqual([{ namespace: "ns", fieldSelector: "regarding.kind=Job,regarding.name=b-upload" }]);
-  expect(outcome).toEqual({ kind: "Running", problem: { reason: "FailedCreate", message: SAID } });
-  expect((await observed(1800)).outcome).toMatchObject({
+  const { outcome, listRequests } = await observeJobAtAge(30);
+  expect(listRequests).toEqual([{ namespace: "ns", fieldSelector: "regarding.kind=Job,regarding.name=b-upload" }]);
+  expect(outcome).toEqual({ kind: "Running", problem: { reason: "FailedCreate", message: EXPECTED_MESSAGE } });
+  expect((await observeJobAtAge(1800)).outcome).toMatchObject({
     kind: "Failed",
     reason: "FailedCreate",
-    message: `no pod of the Job b-upload started within 30 minutes: ${SAID}`,
+    message: `no pod of the Job b-upload started within 30 minutes: ${EXPECTED_MESSAGE}`,
   });
 });
 
 test("events are read only of a Job that should have a pod and has none", async () => {
   const pod = { metadata: { name: "p", ownerReferences: [{ uid: "job" }] } };
-  for (const { outcome, asked } of [await observed(3), await observed(30, [pod])]) {
+  for (const { outcome, listRequests } of [await observeJobAtAge(3), await observeJobAtAge(30, [pod])]) {
     expect(outcome).toEqual({ kind: "Running" });
-    expect(asked).toEqual([]);
+    expect(listRequests).toEqual([]);
   }
 });

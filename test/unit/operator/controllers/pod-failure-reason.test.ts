@@ -3,7 +3,7 @@ import { podFailureReason } from "../../../../operator/controllers/pod-failure-r
 
 const terminated = { exitCode: 1, reason: "Error", message: "starting\nFATAL: the data folder is locked\n" };
 
-test.each<[name: string, status: object, trouble: string | undefined]>([
+test.each<[name: string, status: object, expectedReason: string | undefined]>([
   ["nothing is known of it", {}, undefined],
   ["its container runs", { containerStatuses: [{ state: { running: {} } }] }, undefined],
   [
@@ -60,6 +60,6 @@ test.each<[name: string, status: object, trouble: string | undefined]>([
     { containerStatuses: [{ state: { waiting: { reason: "ErrImagePull", message: "x".repeat(5000) } } }] },
     `ErrImagePull: ${"x".repeat(300)}…`,
   ],
-])("%s", (_name, status, trouble) => {
-  expect(podFailureReason({ status })).toBe(trouble);
+])("%s", (_name, status, expectedReason) => {
+  expect(podFailureReason({ status })).toBe(expectedReason);
 });

@@ -5,25 +5,25 @@ import { StepError } from "../../../../operator/controllers/cluster/steps/step-e
 import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
 
 const SCALE = { kind: "ScaleStatefulSet", replicas: 3 } as const;
-const answer = (fault: KubeFault, status?: number): KubeError =>
+const kubeError = (fault: KubeFault, status?: number): KubeError =>
   new KubeError(fault, "patch services a/x: no", status === undefined ? {} : { status });
 
 test.each<[name: string, error: Error, isRefusal: boolean]>([
-  ["what is forbidden, by a role, a quota or a policy", answer({ kind: "Forbidden" }, 403), true],
-  ["what is invalid", answer({ kind: "Invalid", causes: [] }, 422), true],
-  ["a webhook that cannot be called", answer({ kind: "Unavailable", isSent: true }, 500), true],
-  ["a webhook that hangs", answer({ kind: "Timeout" }), true],
+  ["what is forbidden, by a role, a quota or a policy", kubeError({ kind: "Forbidden" }, 403), true],
+  ["what is invalid", kubeError({ kind: "Invalid", causes: [] }, 422), true],
+  ["a webhook that cannot be called", kubeError({ kind: "Unavailable", isSent: true }, 500), true],
+  ["a webhook that hangs", kubeError({ kind: "Timeout" }), true],
   ["an object of somebody else", new ForeignObjectError("Service", "x"), true],
-  ["a server that is away", answer({ kind: "Unavailable", isSent: false }), false],
-  ["a conflict", answer({ kind: "Conflict" }, 409), false],
+  ["a server that is away", kubeError({ kind: "Unavailable", isSent: false }), false],
+  ["a conflict", kubeError({ kind: "Conflict" }, 409), false],
   ["members that say no", new StepError("no"), false],
 ])("%s: %#", (_name, error, isRefusal) => {
   expect(stepRefusal(error, SCALE) !== undefined).toBe(isRefusal);
 });
 
 test("it is told in the server's words, and what to do about a size", () => {
-  const growth = { kind: "ApplyObject", object: "PersistentVolumeClaim", name: "data-x-0" } as const;
-  expect(stepRefusal(answer({ kind: "Forbidden" }, 403), growth)).toEqual({
+  const expansionStep = { kind: "ApplyObject", object: "PersistentVolumeClaim", name: "data-x-0" } as const;
+  expect(stepRefusal(kubeError({ kind: "Forbidden" }, 403), expansionStep)).toEqual({
     reason: "ObjectRefused",
     message:
       "the API server rejected the request to patch services a/x: no (to cancel the expansion, revert spec.storage.size or remove spec.storage.autoGrow)",

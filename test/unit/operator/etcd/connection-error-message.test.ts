@@ -3,10 +3,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { connectionErrorMessage } from "../../../../operator/etcd/connection-error-message.ts";
 import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
 
-const silent = (): void => {};
+const neverRespond = (): void => {};
 
 /** What is told of a peer port that answers so; undefined: nobody listens. */
-async function told(onConnection: ((socket: Socket) => void) | undefined): Promise<string> {
+async function errorMessageFor(onConnection: ((socket: Socket) => void) | undefined): Promise<string> {
   const server: Server = createServer((socket) => socket.on("error", () => {}));
   if (onConnection) server.on("connection", onConnection);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -14,7 +14,7 @@ async function told(onConnection: ((socket: Socket) => void) | undefined): Promi
   const url = `http://127.0.0.1:${String(typeof address === "object" ? address?.port : 0)}/`;
   if (!onConnection) await new Promise((resolve) => server.close(resolve));
   else onTestFinished(() => void server.close());
-  const error = await peerRequest(url, { timeoutMs: onConnection === silent ? 50 : 60_000 }).then(
+  const error = await peerRequest(url, { timeoutMs: onConnection === neverRespond ? 50 : 60_000 }).then(
     () => "an answer came",
     (reason: unknown) => reason,
   );
@@ -23,7 +23,7 @@ async function told(onConnection: ((socket: Socket) => void) | undefined): Promi
 
 test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, text: RegExp]>([
   ["where nobody listens", undefined, /^x refused the connection$/],
-  ["that says nothing", silent, /^x timed out: its node may be down/],
+  ["that says nothing", neverRespond, /^x timed out: its node may be down/],
   ["that hangs up", (socket) => socket.destroy(), /^x reset the connection: .* service mesh/],
   [
     "that wants TLS",
@@ -31,8 +31,8 @@ test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, t
     (socket) => socket.end(Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])),
     /^x did not respond with plain HTTP: it may require TLS$/,
   ],
-])("a port %s is told as that", async (_what, onConnection, text) => {
-  expect(await told(onConnection)).toMatch(text);
+])("a port %s is told as that", async (_label, onConnection, text) => {
+  expect(await errorMessageFor(onConnection)).toMatch(text);
 });
 
 test.each([

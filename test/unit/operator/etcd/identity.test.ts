@@ -3,11 +3,11 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { fetchIdentity, sendPermit } from "../../../../operator/etcd/identity.ts";
 
-async function peerPort(answer: (request: IncomingMessage, response: ServerResponse, body: string) => void) {
+async function startPeerServer(respond: (request: IncomingMessage, response: ServerResponse, body: string) => void) {
   const server = createServer((request, response) => {
     let body = "";
-    request.on("data", (piece: Buffer) => (body += piece.toString()));
-    request.on("end", () => answer(request, response, body));
+    request.on("data", (chunk: Buffer) => (body += chunk.toString()));
+    request.on("end", () => respond(request, response, body));
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => {
@@ -24,7 +24,7 @@ const running = { ...waiting, phase: "Running", volume: "Owned", memberId: "a0",
 test.each([waiting, running, { ...waiting, volume: "Foreign", message: "the volume belongs to y-0" }])(
   "an identity is read as it is: %o",
   async (identity) => {
-    const url = await peerPort((request, response) => {
+    const url = await startPeerServer((request, response) => {
       expect([request.method, request.url]).toEqual(["GET", "/kvorum/v1/identity"]);
       response.end(JSON.stringify({ ...identity, somethingNew: 1 }));
     });
@@ -48,17 +48,17 @@ test.each([
   ],
   ["too much", (response: ServerResponse) => response.end("x".repeat(70_000)), "the response is too large"],
   ["another place", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(), "redirect"],
-] as const)("an answer with %s is nobody we know", async (_what, answer, reason) => {
-  const url = await peerPort((_request, response) => {
-    answer(response);
+] as const)("an answer with %s is nobody we know", async (_label, respond, reason) => {
+  const url = await startPeerServer((_request, response) => {
+    respond(response);
   });
   const result = await fetchIdentity(url);
   expect(result).toMatchObject({ kind: "Unreachable", message: expect.stringContaining(reason) as string });
 });
 
 test("a pod where nobody listens is unreachable, with the reason", async () => {
-  const nobody = await fetchIdentity("http://127.0.0.1:1");
-  expect(nobody.kind).toBe("Unreachable");
+  const result = await fetchIdentity("http://127.0.0.1:1");
+  expect(result.kind).toBe("Unreachable");
   expect(await sendPermit("http://127.0.0.1:1", { payload: "", signature: "" })).toMatchObject({
     kind: "Unreachable",
   });
@@ -69,9 +69,9 @@ test("a permit is taken, refused with the pod's reason, or its fate is unknown",
   let status = 200;
   let body = "{}";
   const bodies: string[] = [];
-  const url = await peerPort((request, response, sent) => {
+  const url = await startPeerServer((request, response, requestBody) => {
     expect([request.method, request.url]).toEqual(["POST", "/kvorum/v1/permit"]);
-    bodies.push(sent);
+    bodies.push(requestBody);
     response.writeHead(status).end(body);
   });
   expect(await sendPermit(url, permit)).toEqual({ kind: "Accepted" });

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { memberHealth } from "../../../../operator/etcd/member-health.ts";
 import { Client } from "../../../../server/client/client.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { fakeEtcd, type FakeAnswers } from "../../../support/fake-etcd.ts";
+import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
 
 const status = {
   header: { clusterId: 0xc1n, memberId: 0xa0n, revision: 41n, raftTerm: 3n },
@@ -17,7 +17,7 @@ const status = {
   isLearner: false,
 };
 
-async function versionPort(body: string): Promise<string> {
+async function startVersionServer(body: string): Promise<string> {
   const server = createServer((_request, response) => response.end(body));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => {
@@ -27,11 +27,11 @@ async function versionPort(body: string): Promise<string> {
   return `http://127.0.0.1:${String(typeof address === "object" ? address?.port : 0)}`;
 }
 
-async function healthOf(answers: FakeAnswers, peerUrl?: string) {
-  const fake = await fakeEtcd(answers);
+async function checkHealth(handlers: FakeHandlers, peerUrl?: string) {
+  const fake = await fakeEtcd(handlers);
   const client = new Client({ endpoints: [fake.endpoint] });
   onTestFinished(() => client.close());
-  const url = peerUrl ?? (await versionPort('{"etcdserver":"3.6.16","kvorum":"0.1.0"}'));
+  const url = peerUrl ?? (await startVersionServer('{"etcdserver":"3.6.16","kvorum":"0.1.0"}'));
   return memberHealth({ client, peerUrl: url });
 }
 
@@ -42,7 +42,7 @@ function refuse(code: Code, message: string): () => never {
 }
 
 test("a healthy leader is shown with all that it says", async () => {
-  expect(await healthOf({ maintenance: { status: () => status }, kv: { range: () => ({}) } })).toEqual({
+  expect(await checkHealth({ maintenance: { status: () => status }, kv: { range: () => ({}) } })).toEqual({
     kind: "Running",
     memberId: "a0",
     clusterId: "c1",
@@ -61,7 +61,7 @@ test("a healthy leader is shown with all that it says", async () => {
 });
 
 test("a follower that cannot read through the leader runs and is not healthy, and says why", async () => {
-  const health = await healthOf({
+  const health = await checkHealth({
     maintenance: { status: () => ({ ...status, leader: 0xbbn, errors: ["memberID:160 alarm:NOSPACE "] }) },
     kv: { range: refuse(Code.UNKNOWN, "etcdserver: too many requests") },
   });
@@ -75,7 +75,7 @@ test("a follower that cannot read through the leader runs and is not healthy, an
 test("a learner is healthy when it knows a leader, for it may not read", async () => {
   const range = refuse(Code.FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
   for (const leader of [0xbbn, 0n]) {
-    const health = await healthOf({
+    const health = await checkHealth({
       maintenance: { status: () => ({ ...status, leader, isLearner: true }) },
       kv: { range },
     });
@@ -85,7 +85,7 @@ test("a learner is healthy when it knows a leader, for it may not read", async (
 
 test("a read that is not permitted was agreed on all the same", async () => {
   const range = refuse(Code.PERMISSION_DENIED, "etcdserver: permission denied");
-  expect(await healthOf({ maintenance: { status: () => status }, kv: { range } })).toMatchObject({ healthy: true });
+  expect(await checkHealth({ maintenance: { status: () => status }, kv: { range } })).toMatchObject({ healthy: true });
 });
 
 test("a member that tells nothing without a login is no silent one, and shows whether a quorum agrees on a read", async () => {
@@ -95,18 +95,18 @@ test("a member that tells nothing without a login is no silent one, and shows wh
     [refuse(Code.UNAVAILABLE, "etcdserver: no leader"), false],
   ] as const;
   for (const [range, healthy] of reads)
-    expect(await healthOf({ maintenance: { status: refusal }, kv: { range } })).toEqual({
+    expect(await checkHealth({ maintenance: { status: refusal }, kv: { range } })).toEqual({
       kind: "LoginRequired",
       healthy,
     });
 });
 
 test("a member of etcd itself has no release of Kvorum, and one that does not say neither", async () => {
-  const answers: FakeAnswers = { maintenance: { status: () => status }, kv: { range: () => ({}) } };
+  const handlers: FakeHandlers = { maintenance: { status: () => status }, kv: { range: () => ({}) } };
   for (const body of ['{"etcdserver":"3.6.16"}', "not JSON", '{"kvorum":7}']) {
-    expect(await healthOf(answers, await versionPort(body))).toMatchObject({ kind: "Running", version: "" });
+    expect(await checkHealth(handlers, await startVersionServer(body))).toMatchObject({ kind: "Running", version: "" });
   }
-  expect(await healthOf(answers, "http://127.0.0.1:1")).toMatchObject({ kind: "Running", version: "" });
+  expect(await checkHealth(handlers, "http://127.0.0.1:1")).toMatchObject({ kind: "Running", version: "" });
 });
 
 test("a member that does not answer is unreachable, with the reason", async () => {

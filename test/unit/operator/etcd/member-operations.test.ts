@@ -13,15 +13,15 @@ import { Client } from "../../../../server/client/client.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { faultStatus } from "../../../../server/rpc/fault-status.ts";
 import type { Fault } from "../../../../server/base/domain-error.ts";
-import { fakeEtcd, type FakeAnswers } from "../../../support/fake-etcd.ts";
+import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
 
 const URL_0 = "http://x-0.x-peers.ns.svc:2380";
 const URL_1 = "http://x-1.x-peers.ns.svc:2380";
 const voter = { ID: 0x8000000000000001n, name: "x-0", peerURLs: [URL_0], clientURLs: [], isLearner: false };
 const learner = { ID: 2n, name: "", peerURLs: [URL_1], clientURLs: [], isLearner: true };
 
-async function connect(answers: FakeAnswers) {
-  const fake = await fakeEtcd(answers);
+async function connect(handlers: FakeHandlers) {
+  const fake = await fakeEtcd(handlers);
   const client = new Client({ endpoints: [fake.endpoint] });
   onTestFinished(() => client.close());
   return { client, calls: fake.calls };
@@ -68,10 +68,10 @@ test("a learner is added once, however often it is asked for", async () => {
 });
 
 test("a learner that somebody else adds between the look and the call is taken", async () => {
-  let looks = 0;
+  let listCalls = 0;
   const { client } = await connect({
     cluster: {
-      memberList: () => ({ members: looks++ === 0 ? [voter] : [voter, learner] }),
+      memberList: () => ({ members: listCalls++ === 0 ? [voter] : [voter, learner] }),
       memberAdd: refuse("peer-url-exist"),
     },
   });
@@ -97,14 +97,14 @@ test.each([
   ["the leader agrees", () => ({}), "Promoted"],
   ["it has not caught up", refuse("learner-not-ready"), "NotInSync"],
   ["it votes already", refuse("member-not-learner"), "Promoted"],
-] as const)("promotion when %s: %3$s", async (_what, memberPromote, value) => {
+] as const)("promotion when %s: %3$s", async (_label, memberPromote, value) => {
   const { client } = await connect({ cluster: { memberPromote } });
   expect(await promoteLearner(client, "2")).toEqual({ ok: true, value });
 });
 
 test("a member that is gone already counts as removed", async () => {
   const removed: bigint[] = [];
-  const there = await connect({
+  const existing = await connect({
     cluster: {
       memberRemove: ({ ID }) => {
         removed.push(ID);
@@ -112,7 +112,7 @@ test("a member that is gone already counts as removed", async () => {
       },
     },
   });
-  expect(await removeMember(there.client, "8000000000000001")).toEqual({ ok: true, value: undefined });
+  expect(await removeMember(existing.client, "8000000000000001")).toEqual({ ok: true, value: undefined });
   expect(removed).toEqual([0x8000000000000001n]);
   const gone = await connect({ cluster: { memberRemove: refuse("member-not-found") } });
   expect(await removeMember(gone.client, "2")).toEqual({ ok: true, value: undefined });
@@ -150,7 +150,7 @@ test.each([
     { phase: "Replaced", successor: "9" },
   ],
   ["of a member that never was fails", [{ ...learner, peerURLs: [URL_0] }], undefined],
-])("a replacement %s", async (_what, members, value) => {
+])("a replacement %s", async (_label, members, value) => {
   const { client } = await connect({
     membership: { replace: refuse("member-not-found") },
     cluster: { memberList: () => ({ members }) },
@@ -192,19 +192,19 @@ test.each(kinds)("the refusal %s is of kind %s", async (fault, kind) => {
 test("nobody there, nobody who answers, and no such method are told apart", async () => {
   const gone = await fakeEtcd({});
   gone.stop();
-  const nobody = new Client({ endpoints: [gone.endpoint] });
-  onTestFinished(() => nobody.close());
-  expect(await listMembers(nobody)).toMatchObject({ failure: { kind: "Unreachable" } });
-  const { client: old } = await connect({ cluster: { memberList: () => ({}) } });
-  expect(await moveLeader(old, "1")).toMatchObject({ failure: { kind: "Unsupported" } });
-  const late = await connect({
+  const unreachableClient = new Client({ endpoints: [gone.endpoint] });
+  onTestFinished(() => unreachableClient.close());
+  expect(await listMembers(unreachableClient)).toMatchObject({ failure: { kind: "Unreachable" } });
+  const { client: clientWithoutMethod } = await connect({ cluster: { memberList: () => ({}) } });
+  expect(await moveLeader(clientWithoutMethod, "1")).toMatchObject({ failure: { kind: "Unsupported" } });
+  const timingOut = await connect({
     maintenance: {
       moveLeader: () => {
         throw new RpcError(Code.DEADLINE_EXCEEDED, "context deadline exceeded");
       },
     },
   });
-  expect(await moveLeader(late.client, "1")).toMatchObject({ failure: { kind: "TimedOut" } });
+  expect(await moveLeader(timingOut.client, "1")).toMatchObject({ failure: { kind: "TimedOut" } });
 });
 
 test.each(["", "xyz", "0x12", "12345678901234567"])("%o is no member id, and nothing is sent", async (id) => {
@@ -223,12 +223,12 @@ test.each(["", "xyz", "0x12", "12345678901234567"])("%o is no member id, and not
 test("the same endpoints have the same client, and another one with another certificate", () => {
   const clients = new EndpointClients();
   onTestFinished(() => clients.close());
-  const one = clients.of("10.0.0.1:2379");
-  const both = clients.of("10.0.0.1:2379", "10.0.0.2:2379");
-  expect(clients.of("10.0.0.1:2379")).toBe(one);
-  expect(both).not.toBe(one);
+  const singleEndpoint = clients.of("10.0.0.1:2379");
+  const twoEndpoints = clients.of("10.0.0.1:2379", "10.0.0.2:2379");
+  expect(clients.of("10.0.0.1:2379")).toBe(singleEndpoint);
+  expect(twoEndpoints).not.toBe(singleEndpoint);
   const secured = clients.withTls({ version: "1" }).of("10.0.0.1:2379");
-  expect(secured).not.toBe(one);
+  expect(secured).not.toBe(singleEndpoint);
   expect(clients.withTls({ version: "1" }).of("10.0.0.1:2379")).toBe(secured);
   expect(clients.withTls({ version: "2" }).of("10.0.0.1:2379")).not.toBe(secured);
 });

@@ -3,32 +3,32 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { withPeerTls, peerRequest } from "../../../../operator/etcd/peer-request.ts";
-import { TestAuthority, type CertificateFiles } from "../../../support/certificates.ts";
+import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-function read({ certFile, keyFile }: CertificateFiles) {
+function readKeyPair({ certFile, keyFile }: CertificateFiles) {
   return { cert: readFileSync(certFile), key: readFileSync(keyFile) };
 }
 
 test("a port that wants a certificate is asked with one, by the name that its own has", async () => {
-  const authority = await TestAuthority.make(tempFolder(), "authority");
-  const ca = readFileSync(authority.caFile);
-  const member = read(await authority.issue("member", ["x-client"]));
+  const testCA = await TestCA.make(tempFolder(), "authority");
+  const ca = readFileSync(testCA.caFile);
+  const member = readKeyPair(await testCA.issue("member", ["x-client"]));
   const server = createServer({ ...member, ca, requestCert: true, rejectUnauthorized: true }, (_, response) => {
     response.end("welcome");
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
   const url = `https://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
-  const tls = { ca, ...read(await authority.issue("operator", [])), serverName: "x-client" };
-  const asked = (ask: typeof peerRequest): Promise<string> =>
-    ask(url, { timeoutMs: 5000 }).then(
+  const tls = { ca, ...readKeyPair(await testCA.issue("operator", [])), serverName: "x-client" };
+  const tryRequest = (sendRequest: typeof peerRequest): Promise<string> =>
+    sendRequest(url, { timeoutMs: 5000 }).then(
       ({ text }) => text,
       () => "fails",
     );
-  expect(await asked(withPeerTls(peerRequest, tls))).toBe("welcome");
-  expect(await asked(withPeerTls(peerRequest, tls))).toBe("welcome");
-  expect(await asked(withPeerTls(peerRequest, { ...tls, serverName: "y-client" }))).toBe("fails");
-  expect(await asked(withPeerTls(peerRequest, { ca, serverName: "x-client" }))).toBe("fails");
-  expect(await asked(peerRequest)).toBe("fails");
+  expect(await tryRequest(withPeerTls(peerRequest, tls))).toBe("welcome");
+  expect(await tryRequest(withPeerTls(peerRequest, tls))).toBe("welcome");
+  expect(await tryRequest(withPeerTls(peerRequest, { ...tls, serverName: "y-client" }))).toBe("fails");
+  expect(await tryRequest(withPeerTls(peerRequest, { ca, serverName: "x-client" }))).toBe("fails");
+  expect(await tryRequest(peerRequest)).toBe("fails");
 });

@@ -42,7 +42,7 @@ test("the same key gives the same public key after a restart", () => {
 });
 
 test("a text that is no ed25519 key is refused with what to do", () => {
-  const rsa = generateKeyPairSync("x25519").privateKey.export({ type: "pkcs8", format: "pem" });
+  const x25519Key = generateKeyPairSync("x25519").privateKey.export({ type: "pkcs8", format: "pem" });
   expect(() => new PermitSigner("nonsense")).toThrow("is not a PEM private key: delete its Secret");
-  expect(() => new PermitSigner(rsa)).toThrow("has type x25519, not ed25519: delete its Secret");
+  expect(() => new PermitSigner(x25519Key)).toThrow("has type x25519, not ed25519: delete its Secret");
 });

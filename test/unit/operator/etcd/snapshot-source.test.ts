@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { findSnapshotSources, readSnapshot, type SourcePreference } from "../../../../operator/etcd/snapshot-source.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { fakeEtcd, type FakeAnswers } from "../../../support/fake-etcd.ts";
+import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
 
 const NO_PEER = "http://127.0.0.1:1";
 
@@ -12,22 +12,29 @@ interface FakeMember {
   readonly clusterId?: bigint;
   readonly raftIndex?: bigint;
   readonly isLearner?: boolean;
-  readonly isSick?: boolean;
+  readonly isUnhealthy?: boolean;
 }
 
-function member({ id, leader = 1n, clusterId = 9n, raftIndex = 10n, isLearner = false, isSick = false }: FakeMember) {
-  const answers: FakeAnswers = {
+function member({
+  id,
+  leader = 1n,
+  clusterId = 9n,
+  raftIndex = 10n,
+  isLearner = false,
+  isUnhealthy = false,
+}: FakeMember) {
+  const handlers: FakeHandlers = {
     maintenance: {
       status: () => ({ header: { clusterId, memberId: id }, leader, raftIndex, isLearner, version: "3.6.16" }),
     },
     kv: {
       range: () => {
-        if (isSick) throw new RpcError(Code.UNKNOWN, "etcdserver: too many requests");
+        if (isUnhealthy) throw new RpcError(Code.UNKNOWN, "etcdserver: too many requests");
         return {};
       },
     },
   };
-  return fakeEtcd(answers);
+  return fakeEtcd(handlers);
 }
 
 async function find(members: readonly FakeMember[], preference: SourcePreference = "PreferFollower") {
@@ -47,20 +54,20 @@ test("followers come before the leader, the furthest first", async () => {
 });
 
 test("without a healthy follower it is the leader; learners and sick members are no sources", async () => {
-  expect(ids(await find([{ id: 1n }, { id: 2n, isSick: true }, { id: 3n, isLearner: true }]))).toEqual(["1"]);
+  expect(ids(await find([{ id: 1n }, { id: 2n, isUnhealthy: true }, { id: 3n, isLearner: true }]))).toEqual(["1"]);
 });
 
 test("one that is alone is taken without a quorum behind it, also as a learner", async () => {
-  expect(ids(await find([{ id: 2n, leader: 0n, isSick: true }], "Alone"))).toEqual(["2"]);
+  expect(ids(await find([{ id: 2n, leader: 0n, isUnhealthy: true }], "Alone"))).toEqual(["2"]);
   expect(ids(await find([{ id: 3n, isLearner: true }], "Alone"))).toEqual(["3"]);
 });
 
 test("when nobody can give a snapshot, it is said of each why", async () => {
   // The port of a stopped server could be given to another.
-  const gone = { endpoint: NO_PEER };
-  const sick = await member({ id: 2n, isSick: true });
+  const unreachable = { endpoint: NO_PEER };
+  const unhealthy = await member({ id: 2n, isUnhealthy: true });
   const learner = await member({ id: 3n, isLearner: true });
-  const endpoints = [gone, sick, learner].map(({ endpoint }) => ({ endpoint, peerUrl: NO_PEER }));
+  const endpoints = [unreachable, unhealthy, learner].map(({ endpoint }) => ({ endpoint, peerUrl: NO_PEER }));
   const search = findSnapshotSources(endpoints, "PreferFollower");
   await expect(search).rejects.toThrow(/^no healthy member to take a snapshot from: /);
   await expect(search).rejects.toThrow(/does not respond .*; .* is not healthy .*too many requests.*; .* is a learner/);
@@ -72,61 +79,63 @@ test("endpoints of two clusters are refused", async () => {
   );
 });
 
-const database = new Uint8Array(3 * 512).map((_, at) => at % 251);
-const whole = Buffer.concat([database, createHash("sha256").update(database).digest()]);
+const database = new Uint8Array(3 * 512).map((_, offset) => offset % 251);
+const snapshotBytes = Buffer.concat([database, createHash("sha256").update(database).digest()]);
 
-function cut(bytes: Buffer, sizes: readonly number[]): Buffer[] {
-  const pieces: Buffer[] = [];
-  let at = 0;
-  for (let turn = 0; at < bytes.length; turn++) {
-    const size = sizes[turn % sizes.length] ?? 1;
-    pieces.push(bytes.subarray(at, at + size));
-    at += size;
+function splitIntoChunks(bytes: Buffer, sizes: readonly number[]): Buffer[] {
+  const chunks: Buffer[] = [];
+  let offset = 0;
+  for (let index = 0; offset < bytes.length; index++) {
+    const size = sizes[index % sizes.length] ?? 1;
+    chunks.push(bytes.subarray(offset, offset + size));
+    offset += size;
   }
-  return pieces;
+  return chunks;
 }
 
-async function read(pieces: readonly Buffer[], failure?: RpcError): Promise<Buffer> {
+async function read(chunks: readonly Buffer[], failure?: RpcError): Promise<Buffer> {
   const { endpoint } = await fakeEtcd({
     maintenance: {
       async *snapshot() {
-        for (const blob of pieces) yield { blob };
+        for (const blob of chunks) yield { blob };
         if (failure) throw failure;
       },
     },
   });
-  const gathered: Uint8Array[] = [];
-  for await (const piece of readSnapshot(endpoint)) gathered.push(piece);
-  return Buffer.concat(gathered);
+  const received: Uint8Array[] = [];
+  for await (const chunk of readSnapshot(endpoint)) received.push(chunk);
+  return Buffer.concat(received);
 }
 
 test.each([[[512]], [[1568]], [[1]], [[31, 33, 1, 0, 700]], [[1537, 31]], [[1536, 32]], [[1530, 20, 18]]])(
   "a snapshot in pieces of %o arrives whole with its hash",
   async (sizes) => {
-    expect((await read(cut(whole, sizes))).equals(whole)).toBe(true);
+    expect((await read(splitIntoChunks(snapshotBytes, sizes))).equals(snapshotBytes)).toBe(true);
   },
 );
 
-function flipped(at: number): Buffer {
-  const bytes = Buffer.from(whole);
-  bytes[at]! ^= 1;
+function withFlippedBit(offset: number): Buffer {
+  const bytes = Buffer.from(snapshotBytes);
+  bytes[offset]! ^= 1;
   return bytes;
 }
 
 test.each([
-  ["a changed byte", flipped(700), "its hash does not match its content"],
-  ["a changed hash", flipped(1560), "its hash does not match its content"],
-  ["a missing end", whole.subarray(0, 1024), "it is truncated at 1024 bytes"],
-  ["a missing hash", whole.subarray(0, 1536), "it is truncated at 1536 bytes"],
-  ["a missing page", Buffer.concat([whole.subarray(512)]), "its hash does not match its content"],
+  ["a changed byte", withFlippedBit(700), "its hash does not match its content"],
+  ["a changed hash", withFlippedBit(1560), "its hash does not match its content"],
+  ["a missing end", snapshotBytes.subarray(0, 1024), "it is truncated at 1024 bytes"],
+  ["a missing hash", snapshotBytes.subarray(0, 1536), "it is truncated at 1536 bytes"],
+  ["a missing page", Buffer.concat([snapshotBytes.subarray(512)]), "its hash does not match its content"],
   ["nothing", Buffer.alloc(0), "it is empty"],
-])("a snapshot with %s is refused", async (_what, bytes, flaw) => {
-  await expect(read(cut(bytes, [100]))).rejects.toThrow(`arrived corrupt: ${flaw}; take the backup again`);
+])("a snapshot with %s is refused", async (_label, bytes, problem) => {
+  await expect(read(splitIntoChunks(bytes, [100]))).rejects.toThrow(
+    `arrived corrupt: ${problem}; take the backup again`,
+  );
 });
 
 test("a member that goes away in the middle is said to have done so", async () => {
   const failure = new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
-  await expect(read(cut(whole.subarray(0, 500), [100]), failure)).rejects.toThrow(
+  await expect(read(splitIntoChunks(snapshotBytes.subarray(0, 500), [100]), failure)).rejects.toThrow(
     /was interrupted after 500 bytes: etcdserver: server stopped; take the backup again$/,
   );
 });
@@ -136,12 +145,12 @@ test("a reader that has enough ends the call", async () => {
   const { endpoint } = await fakeEtcd({
     maintenance: {
       async *snapshot() {
-        for (; sent < 1_000_000; sent++) yield { blob: whole };
+        for (; sent < 1_000_000; sent++) yield { blob: snapshotBytes };
       },
     },
   });
-  for await (const piece of readSnapshot(endpoint)) {
-    expect(piece.length).toBe(whole.length);
+  for await (const chunk of readSnapshot(endpoint)) {
+    expect(chunk.length).toBe(snapshotBytes.length);
     break;
   }
   expect(sent).toBeLessThan(100_000);

@@ -5,14 +5,14 @@ import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
 import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
 
-type Set = NonNullable<(typeof statefulSetKind)["objects"]>;
+type StatefulSet = NonNullable<(typeof statefulSetKind)["objects"]>;
 
 let harness: KubeHarness;
 let client: KubeClient;
 let applier: Applier;
-let live: Set | undefined;
-const memory = {
-  remember: (object: Set): void => {
+let live: StatefulSet | undefined;
+const cache = {
+  remember: (object: StatefulSet): void => {
     live = object;
   },
 };
@@ -26,16 +26,16 @@ beforeEach(async () => {
 afterEach(() => harness.stop());
 
 const db = { namespace: "a", name: "db" };
-const place = target("apps/v1/statefulsets", "a", "db");
-const other = { manager: "kubectl-edit", isStatus: false };
+const objectTarget = target("apps/v1/statefulsets", "a", "db");
+const otherWriter = { manager: "kubectl-edit", isStatus: false };
 
-function wanted(replicas: number, labels: Record<string, string> = { app: "kvorum" }): DesiredKubeObject {
+function desired(replicas: number, labels: Record<string, string> = { app: "kvorum" }): DesiredKubeObject {
   const metadata = { ...db, labels };
   const containers = [{ name: "member", image: "kvorum:1", env: [{ name: "A", value: "1" }] }];
   return { metadata, spec: { replicas, template: { spec: { containers } } } } as DesiredKubeObject;
 }
 
-const apply = (object: DesiredKubeObject) => applier.apply(statefulSetKind, object, live, memory);
+const apply = (object: DesiredKubeObject) => applier.apply(statefulSetKind, object, live, cache);
 const writes = () => harness.kube.writes.length;
 /** What the informer would have brought. */
 const refresh = async () => {
@@ -44,41 +44,41 @@ const refresh = async () => {
 
 describe("applying", () => {
   test("writes once, and remembers the answer as if the watch had brought it", async () => {
-    const made = await apply(wanted(3));
-    expect(made.spec?.replicas).toBe(3);
-    expect(live).toBe(made);
-    for (let at = 0; at < 10; at++) expect(await apply(wanted(3))).toBe(made);
+    const created = await apply(desired(3));
+    expect(created.spec?.replicas).toBe(3);
+    expect(live).toBe(created);
+    for (let attempt = 0; attempt < 10; attempt++) expect(await apply(desired(3))).toBe(created);
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(writes()).toBe(1);
   });
 
   test("with a guard writes only over what was seen", async () => {
-    const seen = await apply(wanted(3));
-    harness.kube.store.mergePatch(place, { spec: { replicas: 5 } }, other);
-    const late = applier.apply(statefulSetKind, wanted(4), seen, memory, "unchanged");
-    await expect(late).rejects.toMatchObject({ fault: { kind: "Conflict" } });
-    expect(harness.kube.store.get(place)).toMatchObject({ spec: { replicas: 5 } });
+    const observed = await apply(desired(3));
+    harness.kube.store.mergePatch(objectTarget, { spec: { replicas: 5 } }, otherWriter);
+    const staleApply = applier.apply(statefulSetKind, desired(4), observed, cache, "unchanged");
+    await expect(staleApply).rejects.toMatchObject({ fault: { kind: "Conflict" } });
+    expect(harness.kube.store.get(objectTarget)).toMatchObject({ spec: { replicas: 5 } });
     await refresh();
-    await applier.apply(statefulSetKind, wanted(4), live, memory, "unchanged");
-    expect(harness.kube.store.get(place)).toMatchObject({ spec: { replicas: 4 } });
+    await applier.apply(statefulSetKind, desired(4), live, cache, "unchanged");
+    expect(harness.kube.store.get(objectTarget)).toMatchObject({ spec: { replicas: 4 } });
   });
 
   test("writes again for another wish, whatever the order of its fields", async () => {
-    await apply(wanted(3));
-    await apply(wanted(3, { app: "kvorum", b: "2" }));
-    await apply(wanted(3, { b: "2", app: "kvorum" }));
+    await apply(desired(3));
+    await apply(desired(3, { app: "kvorum", b: "2" }));
+    await apply(desired(3, { b: "2", app: "kvorum" }));
     expect(writes()).toBe(2);
-    await apply(wanted(5));
+    await apply(desired(5));
     expect(writes()).toBe(3);
     expect(live?.spec?.replicas).toBe(5);
   });
 
   test("takes away what is not wanted any more, and leaves what others have added", async () => {
-    await apply(wanted(3, { app: "kvorum", old: "x" }));
-    harness.kube.store.mergePatch(place, { metadata: { labels: { theirs: "y" } } }, other);
+    await apply(desired(3, { app: "kvorum", old: "x" }));
+    harness.kube.store.mergePatch(objectTarget, { metadata: { labels: { theirs: "y" } } }, otherWriter);
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(live?.metadata.labels).toEqual({ app: "kvorum", theirs: "y" });
   });
 
@@ -87,55 +87,55 @@ describe("applying", () => {
     ["a label", { metadata: { labels: { app: "mine" } } }],
     ["a label that is removed", { metadata: { labels: { app: null } } }],
     ["a container", { spec: { template: { spec: { containers: [{ name: "member", image: "evil:1" }] } } } }],
-  ])("puts back what somebody else has changed: %s", async (_what, patch) => {
-    await apply(wanted(3));
-    harness.kube.store.mergePatch(place, patch as never, other);
+  ])("puts back what somebody else has changed: %s", async (_label, patch) => {
+    await apply(desired(3));
+    harness.kube.store.mergePatch(objectTarget, patch as never, otherWriter);
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(writes()).toBe(2);
-    expect(live).toMatchObject(wanted(3));
+    expect(live).toMatchObject(desired(3));
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(writes()).toBe(2);
   });
 
   test("is not disturbed by the status, by defaults, nor by what others set beside", async () => {
-    await apply(wanted(3));
+    await apply(desired(3));
     harness.kube.store.mergePatch(
-      { ...place, subresource: "status" },
+      { ...objectTarget, subresource: "status" },
       { status: { readyReplicas: 3 } },
-      { ...other, isStatus: true },
+      { ...otherWriter, isStatus: true },
     );
     harness.kube.store.mergePatch(
-      place,
+      objectTarget,
       { spec: { revisionHistoryLimit: 10 }, metadata: { annotations: { x: "y" } } },
-      other,
+      otherWriter,
     );
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(writes()).toBe(1);
   });
 
   test("makes an object anew that was deleted, also if another took its name", async () => {
-    await apply(wanted(3));
-    harness.kube.store.delete(place, {});
+    await apply(desired(3));
+    harness.kube.store.delete(objectTarget, {});
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(writes()).toBe(2);
-    harness.kube.store.delete(place, {});
-    harness.kube.store.create(place, { apiVersion: "apps/v1", kind: "StatefulSet", metadata: db }, other);
+    harness.kube.store.delete(objectTarget, {});
+    harness.kube.store.create(objectTarget, { apiVersion: "apps/v1", kind: "StatefulSet", metadata: db }, otherWriter);
     await refresh();
-    await apply(wanted(3));
+    await apply(desired(3));
     expect(writes()).toBe(3);
-    expect(live).toMatchObject(wanted(3));
+    expect(live).toMatchObject(desired(3));
   });
 
   test("after a restart changes nothing: one application, the same resource version", async () => {
-    const made = await apply(wanted(3));
+    const created = await apply(desired(3));
     applier = new Applier(client);
     await refresh();
-    expect((await apply(wanted(3))).metadata.resourceVersion).toBe(made.metadata.resourceVersion);
-    await apply(wanted(3));
+    expect((await apply(desired(3))).metadata.resourceVersion).toBe(created.metadata.resourceVersion);
+    await apply(desired(3));
     expect(writes()).toBe(2);
   });
 
@@ -144,14 +144,14 @@ describe("applying", () => {
       ({ verb }) => (verb === "apply" ? { kind: "status", code: 409, reason: "Conflict" } : undefined),
       1,
     );
-    await expect(apply(wanted(3))).rejects.toMatchObject({ fault: { kind: "Conflict" } });
-    await apply(wanted(3));
+    await expect(apply(desired(3))).rejects.toMatchObject({ fault: { kind: "Conflict" } });
+    await apply(desired(3));
     expect(live?.spec?.replicas).toBe(3);
   });
 
   test("whose answer was lost is done again without harm", async () => {
     harness.kube.fail(({ verb }) => (verb === "apply" ? { kind: "lost-answer" } : undefined), 1);
-    await harness.pass(apply(wanted(3)));
+    await harness.pass(apply(desired(3)));
     expect(live?.metadata.generation).toBe(1);
     expect(writes()).toBe(2);
   });

@@ -6,7 +6,7 @@ const LIVE = {
   labels: { a: "1" },
 };
 
-test.each<[name: string, wanted: unknown, isCovered: boolean]>([
+test.each<[name: string, desired: unknown, isCovered: boolean]>([
   ["the same", LIVE, true],
   ["less, as before defaults are filled in", { spec: { ports: [{ name: "client" }] } }, true],
   ["what is not given", { spec: { type: undefined } }, true],
@@ -14,6 +14,6 @@ test.each<[name: string, wanted: unknown, isCovered: boolean]>([
   ["a field more", { labels: { b: "1" } }, false],
   ["an item more", { spec: { ports: [{ name: "client" }, { name: "peer" }] } }, false],
   ["an object where there is none", { spec: { type: {} } }, false],
-])("an object covers %s: %#", (_name, wanted, isCovered) => {
-  expect(covers(LIVE, wanted)).toBe(isCovered);
+])("an object covers %s: %#", (_name, desired, isCovered) => {
+  expect(covers(LIVE, desired)).toBe(isCovered);
 });

@@ -8,13 +8,13 @@ let recorder: EventRecorder;
 
 beforeEach(async () => {
   harness = await KubeHarness.start();
-  const told: string[] = [];
-  dropped = told;
+  const droppedInThisTest: string[] = [];
+  dropped = droppedInThisTest;
   recorder = new EventRecorder({
     client: harness.client(),
     clock: harness.clock,
     instance: "kvorum-operator-0",
-    onDropped: ({ note }, reason) => told.push(`${note}: ${reason}`),
+    onDropped: ({ note }, reason) => droppedInThisTest.push(`${note}: ${reason}`),
   });
 });
 afterEach(() => harness.stop());
@@ -24,20 +24,20 @@ const regarding = {
   kind: "EtcdCluster",
   metadata: { name: "db", namespace: "a", uid: "u-1", resourceVersion: "7" },
 };
-const notice = (note: string, more: Partial<EventNotice> = {}): EventNotice => ({
+const notice = (note: string, overrides: Partial<EventNotice> = {}): EventNotice => ({
   regarding,
   type: "Normal",
   reason: "LearnerAdded",
   action: "AddLearner",
   note,
-  ...more,
+  ...overrides,
 });
 const events = () =>
   harness.kube.store.list({ resource: "events.k8s.io/v1/events", namespace: "a" }) as unknown as readonly {
     note: string;
     series?: { count: number };
   }[];
-const countsOf = () => events().map(({ note, series }) => `${note} ${series?.count ?? 1}`);
+const eventCounts = () => events().map(({ note, series }) => `${note} ${series?.count ?? 1}`);
 const flush = () => harness.pass(recorder.flush());
 
 describe("an event", () => {
@@ -73,21 +73,21 @@ const eventName = () => (events()[0] as unknown as { metadata: { name: string } 
 
 describe("events that repeat", () => {
   test("are one series: written at the second time, then once a minute", async () => {
-    for (let at = 0; at < 10; at++) recorder.emit(notice("again"));
+    for (let index = 0; index < 10; index++) recorder.emit(notice("again"));
     await harness.answered();
-    expect(countsOf()).toEqual(["again 2"]);
+    expect(eventCounts()).toEqual(["again 2"]);
     harness.clock.advance(60_000);
     await harness.answered();
-    expect(countsOf()).toEqual(["again 10"]);
+    expect(eventCounts()).toEqual(["again 10"]);
     harness.clock.advance(300_000);
     await harness.answered();
     expect(harness.kube.writes.length).toBe(3);
   });
 
   test("are written to the end when the operator stops", async () => {
-    for (let at = 0; at < 5; at++) recorder.emit(notice("again"));
+    for (let index = 0; index < 5; index++) recorder.emit(notice("again"));
     await flush();
-    expect(countsOf()).toEqual(["again 5"]);
+    expect(eventCounts()).toEqual(["again 5"]);
   });
 
   test("after six minutes of silence begin anew", async () => {
@@ -96,7 +96,7 @@ describe("events that repeat", () => {
     harness.clock.advance(6 * 60_000);
     recorder.emit(notice("again"));
     await flush();
-    expect(countsOf()).toEqual(["again 1", "again 1"]);
+    expect(eventCounts()).toEqual(["again 1", "again 1"]);
   });
 
   test("begin anew when the server has forgotten the series", async () => {
@@ -107,7 +107,7 @@ describe("events that repeat", () => {
     await harness.answered();
     recorder.emit(notice("again"));
     await flush();
-    expect(countsOf()).toEqual(["again 1"]);
+    expect(eventCounts()).toEqual(["again 1"]);
   });
 
   test("are told apart by what they say, and of what", async () => {
@@ -122,8 +122,8 @@ describe("events that repeat", () => {
 
 describe("too many events", () => {
   test("of one object: those above 60 and one in ten seconds are dropped", async () => {
-    for (let at = 0; at < 100; at++) {
-      recorder.emit(notice(`n${at}`));
+    for (let index = 0; index < 100; index++) {
+      recorder.emit(notice(`n${index}`));
       await harness.answered();
     }
     expect(dropped.length).toBe(40);
@@ -136,9 +136,9 @@ describe("too many events", () => {
 
   test("that wait for a slow server are dropped above 200", async () => {
     harness.kube.fail(() => ({ kind: "hang" }));
-    for (let at = 0; at < 300; at++) {
+    for (let index = 0; index < 300; index++) {
       recorder.emit(
-        notice(`n${at}`, { regarding: { ...regarding, metadata: { ...regarding.metadata, uid: String(at) } } }),
+        notice(`n${index}`, { regarding: { ...regarding, metadata: { ...regarding.metadata, uid: String(index) } } }),
       );
     }
     expect(dropped.length).toBe(100);
@@ -154,6 +154,6 @@ test.each([403, 404, 422])(
     recorder.emit(notice("fine"));
     await flush();
     expect(dropped).toEqual(["refused: create events a: as the test wants it"]);
-    expect(countsOf()).toEqual(["fine 1"]);
+    expect(eventCounts()).toEqual(["fine 1"]);
   },
 );

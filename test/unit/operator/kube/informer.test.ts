@@ -18,7 +18,7 @@ afterEach(async () => {
   await harness.stop();
 });
 
-function follow(options: Partial<InformerOptions<Pod>> = {}) {
+function startInformer(options: Partial<InformerOptions<Pod>> = {}) {
   const informer = new Informer<Pod>({
     client: harness.client(),
     kind: podKind,
@@ -40,47 +40,47 @@ function follow(options: Partial<InformerOptions<Pod>> = {}) {
   return { informer, keys };
 }
 
-const place = (name: string, namespace = "a") => target("v1/pods", namespace, name);
+const podTarget = (name: string, namespace = "a") => target("v1/pods", namespace, name);
 const writer = { manager: "test", isStatus: false };
 
 function create(name: string, namespace = "a", metadata: object = {}) {
   const pod = { apiVersion: "v1", kind: "Pod", metadata: { name, namespace, ...metadata } };
-  return harness.kube.store.create(place(name, namespace), pod, writer);
+  return harness.kube.store.create(podTarget(name, namespace), pod, writer);
 }
 
-function label(name: string, text: string): void {
-  harness.kube.store.mergePatch(place(name), { metadata: { labels: { text } } }, writer);
+function setLabel(name: string, text: string): void {
+  harness.kube.store.mergePatch(podTarget(name), { metadata: { labels: { text } } }, writer);
 }
 
-const owned = (name: string) => ({
+const ownedBy = (name: string) => ({
   ownerReferences: [{ apiVersion: "apps/v1", kind: "StatefulSet", name, uid: `uid-${name}`, controller: true }],
 });
-const lists = () => harness.kube.callsOf("list").length;
-const watched = () => harness.until("a watch", () => harness.kube.watches > 0);
-const labelOf = (informer: Informer<Pod>, name: string) => informer.get(`a/${name}`)?.metadata.labels?.["text"];
+const listCount = () => harness.kube.callsOf("list").length;
+const waitForWatch = () => harness.until("a watch", () => harness.kube.watches > 0);
+const cachedLabel = (informer: Informer<Pod>, name: string) => informer.get(`a/${name}`)?.metadata.labels?.["text"];
 
 /** Changes something and waits until it is known: the watch works. */
-async function expectFollowing(informer: Informer<Pod>, name: string, text: string): Promise<void> {
-  label(name, text);
-  await harness.untilInTime(`${name} is ${text}`, () => labelOf(informer, name) === text);
+async function expectWatchWorks(informer: Informer<Pod>, name: string, text: string): Promise<void> {
+  setLabel(name, text);
+  await harness.untilInTime(`${name} is ${text}`, () => cachedLabel(informer, name) === text);
 }
 
 describe("following", () => {
   test("begins with a list and goes on with a watch; keys are handed out, objects are read", async () => {
     create("p");
-    const { informer, keys } = follow();
+    const { informer, keys } = startInformer();
     expect(informer.hasSynced).toBe(false);
     await informer.synced();
     expect(keys).toEqual(["a/p"]);
-    await watched();
+    await waitForWatch();
     create("q");
-    label("p", "new");
-    harness.kube.store.delete(place("q"), {});
+    setLabel("p", "new");
+    harness.kube.store.delete(podTarget("q"), {});
     await harness.until("four keys", () => keys.length === 4);
     expect(keys).toEqual(["a/p", "a/q", "a/p", "a/q"]);
-    expect(labelOf(informer, "p")).toBe("new");
+    expect(cachedLabel(informer, "p")).toBe("new");
     expect(informer.list().map(({ metadata }) => metadata.name)).toEqual(["p"]);
-    expect(lists()).toBe(1);
+    expect(listCount()).toBe(1);
   });
 
   test("takes place in the namespaces that were named, and is complete when the last of them is", async () => {
@@ -91,7 +91,7 @@ describe("following", () => {
     harness.kube.fail(({ verb, namespace }) =>
       verb === "list" && namespace === "b" ? { kind: "late", until } : undefined,
     );
-    const { informer, keys } = follow({ namespaces: ["a", "b"] });
+    const { informer, keys } = startInformer({ namespaces: ["a", "b"] });
     await harness.until("the first namespace", () => keys.length === 1);
     expect(informer.hasSynced).toBe(false);
     release();
@@ -102,33 +102,33 @@ describe("following", () => {
   test("asks the server for what is labelled", async () => {
     create("p", "a", { labels: { app: "kvorum" } });
     create("q", "a", { labels: { app: "other" } });
-    const { informer } = follow({ labelSelector: "app=kvorum" });
+    const { informer } = startInformer({ labelSelector: "app=kvorum" });
     await informer.synced();
     expect(informer.list().map(({ metadata }) => metadata.name)).toEqual(["p"]);
-    await watched();
-    harness.kube.store.mergePatch(place("p"), { metadata: { labels: { app: "other" } } }, writer);
+    await waitForWatch();
+    harness.kube.store.mergePatch(podTarget("p"), { metadata: { labels: { app: "other" } } }, writer);
     await harness.until("p is out", () => informer.list().length === 0);
   });
 
   test("hands out the owners of what comes, changes hands and goes", async () => {
-    const { informer } = follow();
+    const { informer } = startInformer();
     const owners: string[] = [];
     informer.onIndexChange("owner", (key) => owners.push(key));
-    await watched();
-    create("p", "a", owned("x"));
+    await waitForWatch();
+    create("p", "a", ownedBy("x"));
     create("unowned");
     await harness.until("the owner", () => owners.length === 1);
     expect(informer.byIndex("owner", "a/x").map(({ metadata }) => metadata.name)).toEqual(["p"]);
-    harness.kube.store.mergePatch(place("p"), { metadata: owned("y") }, writer);
+    harness.kube.store.mergePatch(podTarget("p"), { metadata: ownedBy("y") }, writer);
     await harness.until("both owners", () => owners.length === 3);
-    harness.kube.store.delete(place("p"), {});
+    harness.kube.store.delete(podTarget("p"), {});
     await harness.until("the last owner", () => owners.length === 4);
     expect(owners).toEqual(["a/x", "a/x", "a/y", "a/y"]);
   });
 
   test("does not keep what others say about their fields", async () => {
     create("p");
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
     expect(informer.get("a/p")?.metadata.managedFields).toEqual([]);
   });
@@ -136,9 +136,9 @@ describe("following", () => {
   test("hands out every key again from time to time, and asks the server nothing for it", async () => {
     create("p");
     create("q");
-    const { informer, keys } = follow({ resyncPeriodMs: 60_000 });
+    const { informer, keys } = startInformer({ resyncPeriodMs: 60_000 });
     await informer.synced();
-    await watched();
+    await waitForWatch();
     const calls = harness.kube.calls.length;
     harness.clock.advance(60_000);
     expect(keys).toEqual(["a/p", "a/q", "a/p", "a/q"]);
@@ -147,15 +147,15 @@ describe("following", () => {
 
   test("reads what we wrote ourselves at once, and is not told the past by a watch that lags", async () => {
     const first = create("p");
-    const { informer, keys } = follow();
+    const { informer, keys } = startInformer();
     await informer.synced();
     harness.kube.mute();
     harness.kube.endWatches();
-    const written = harness.kube.store.mergePatch(place("p"), { metadata: { labels: { text: "ours" } } }, writer);
+    const written = harness.kube.store.mergePatch(podTarget("p"), { metadata: { labels: { text: "ours" } } }, writer);
     informer.remember(written as unknown as Pod);
-    expect(labelOf(informer, "p")).toBe("ours");
+    expect(cachedLabel(informer, "p")).toBe("ours");
     informer.remember(first as unknown as Pod);
-    expect(labelOf(informer, "p")).toBe("ours");
+    expect(cachedLabel(informer, "p")).toBe("ours");
     expect(keys).toEqual(["a/p", "a/p"]);
   });
 });
@@ -163,16 +163,16 @@ describe("following", () => {
 describe("trouble", () => {
   test("a server that is away for a minute: nothing is listed again when it is back and still knows the place", async () => {
     create("p");
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
-    await watched();
+    await waitForWatch();
     await harness.kube.down();
     const endMs = harness.clock.nowMs + 60_000;
     await harness.untilInTime("a minute", () => harness.clock.nowMs > endMs, 500);
     expect(informer.get("a/p")).toBeDefined();
     await harness.kube.up();
-    await expectFollowing(informer, "p", "after");
-    expect(lists()).toBe(1);
+    await expectWatchWorks(informer, "p", "after");
+    expect(listCount()).toBe(1);
     expect(new Set(problems)).toEqual(new Set(["failed to watch pods: Unavailable"]));
     // Never more often than every quarter of a second, and ever less often.
     expect(problems.length).toBeLessThan(20);
@@ -181,7 +181,7 @@ describe("trouble", () => {
   test("a server that is away when we start", async () => {
     create("p");
     await harness.kube.down();
-    const { informer } = follow();
+    const { informer } = startInformer();
     await harness.untilInTime("two failures", () => problems.length >= 2);
     await harness.kube.up();
     await harness.untilInTime("a list", () => informer.hasSynced);
@@ -190,16 +190,16 @@ describe("trouble", () => {
 
   test.each(["as an answer", "within the watch"])(
     "410 Gone %s: everything is listed again, and what went meanwhile is gone",
-    async (way) => {
+    async (delivery) => {
       create("p");
       create("q");
-      const { informer, keys } = follow();
+      const { informer, keys } = startInformer();
       await informer.synced();
-      await watched();
+      await waitForWatch();
       harness.kube.mute();
-      harness.kube.store.delete(place("q"), {});
+      harness.kube.store.delete(podTarget("q"), {});
       create("r");
-      if (way === "as an answer")
+      if (delivery === "as an answer")
         harness.kube.fail(({ verb }) => (verb === "watch" ? { kind: "status", code: 410 } : undefined), 1);
       else harness.kube.store.compact();
       const before = keys.length;
@@ -209,8 +209,8 @@ describe("trouble", () => {
       await harness.untilInTime("the list", () => informer.get("a/r") !== undefined);
       expect(informer.get("a/q")).toBeUndefined();
       expect(keys.slice(before).toSorted()).toEqual(["a/q", "a/r"]);
-      expect(lists()).toBe(2);
-      await expectFollowing(informer, "p", "after");
+      expect(listCount()).toBe(2);
+      await expectWatchWorks(informer, "p", "after");
     },
   );
 
@@ -221,51 +221,51 @@ describe("trouble", () => {
       7,
     );
     harness.kube.fail(({ verb }) => (verb === "watch" ? { kind: "status", code: 503 } : undefined), 3);
-    const { informer } = follow();
+    const { informer } = startInformer();
     await harness.untilInTime("the list", () => informer.hasSynced);
     await harness.untilInTime("the watch", () => harness.kube.watches === 1);
-    await expectFollowing(informer, "p", "after");
-    expect(lists()).toBe(8);
+    await expectWatchWorks(informer, "p", "after");
+    expect(listCount()).toBe(8);
   });
 
   test("a watch that falls silent is given up after three minutes, and everything is listed again", async () => {
     create("p");
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
-    await watched();
+    await waitForWatch();
     await harness.settle();
     harness.kube.mute();
-    label("p", "unheard");
+    setLabel("p", "unheard");
     await harness.settle();
-    expect(labelOf(informer, "p")).toBeUndefined();
+    expect(cachedLabel(informer, "p")).toBeUndefined();
     harness.clock.advance(179_000);
     await harness.settle();
     expect(problems).toEqual([]);
     harness.clock.advance(1_000);
-    await harness.until("the list", () => labelOf(informer, "p") === "unheard");
-    expect(lists()).toBe(2);
+    await harness.until("the list", () => cachedLabel(informer, "p") === "unheard");
+    expect(listCount()).toBe(2);
     expect(problems).toEqual(["failed to watch pods: Timeout"]);
-    await expectFollowing(informer, "p", "after");
+    await expectWatchWorks(informer, "p", "after");
   });
 
   test("bookmarks are kept: after a quiet time no place is too old", async () => {
     create("p");
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
-    await watched();
+    await waitForWatch();
     harness.kube.store.passVersions(1000);
     harness.kube.bookmark();
     await harness.settle();
     harness.kube.store.compact();
     harness.kube.endWatches();
-    await expectFollowing(informer, "p", "after");
-    expect(lists()).toBe(1);
+    await expectWatchWorks(informer, "p", "after");
+    expect(listCount()).toBe(1);
   });
 
   test("a server that ends each watch as soon as it begins is not asked in a loop", async () => {
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
-    await watched();
+    await waitForWatch();
     let ended = 0;
     const endMs = harness.clock.nowMs + 60_000;
     await harness.untilInTime(
@@ -284,33 +284,33 @@ describe("trouble", () => {
   test("a server that was set back to an earlier state is believed", async () => {
     create("p");
     create("later");
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
-    await watched();
-    label("p", "later");
-    await harness.until("it is known", () => labelOf(informer, "p") === "later");
+    await waitForWatch();
+    setLabel("p", "later");
+    await harness.until("it is known", () => cachedLabel(informer, "p") === "later");
     await harness.kube.down();
-    harness.kube.store.delete(place("later"), {});
+    harness.kube.store.delete(podTarget("later"), {});
     harness.kube.store.setVersionBack(50);
-    label("p", "earlier");
+    setLabel("p", "earlier");
     await harness.kube.up();
     // The watch from a version that is still to come is as silent as that of the real server.
-    await harness.untilInTime("the earlier state", () => labelOf(informer, "p") === "earlier", 1000);
+    await harness.untilInTime("the earlier state", () => cachedLabel(informer, "p") === "earlier", 1000);
     expect(informer.get("a/later")).toBeUndefined();
-    await expectFollowing(informer, "p", "on from there");
+    await expectWatchWorks(informer, "p", "on from there");
   });
 
   test("a kind that is not installed is said so", async () => {
     harness.kube.missing.add("v1/pods");
-    follow();
+    startInformer();
     await harness.until("the problem", () => problems.length === 1);
     expect(problems[0]).toBe("failed to watch pods: is the Pod CRD installed?: NotFound");
   });
 
   test("nothing is asked any more after stop", async () => {
-    const { informer } = follow();
+    const { informer } = startInformer();
     await informer.synced();
-    await watched();
+    await waitForWatch();
     informer.stop();
     await harness.until("no watch", () => harness.kube.watches === 0);
     const calls = harness.kube.calls.length;

@@ -2,29 +2,33 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { jsonLines, LINE_BYTES_MAX } from "../../../../operator/kube/json-lines.ts";
 
-async function* chunksOf(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
+async function* streamChunks(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
   yield* chunks;
 }
 
 async function read(chunks: readonly Buffer[]): Promise<readonly unknown[]> {
   const values: unknown[] = [];
-  for await (const value of jsonLines(chunksOf(chunks))) values.push(value);
+  for await (const value of jsonLines(streamChunks(chunks))) values.push(value);
   return values;
 }
 
 /** The same bytes, cut at other places: in the middle of a character as well. */
-function cut(bytes: Buffer, cuts: readonly number[]): readonly Buffer[] {
-  const places = [0, ...cuts.map((at) => at % (bytes.length + 1)).toSorted((a, b) => a - b), bytes.length];
-  return places.slice(1).map((end, at) => bytes.subarray(places[at], end));
+function splitAt(bytes: Buffer, splitPoints: readonly number[]): readonly Buffer[] {
+  const offsets = [
+    0,
+    ...splitPoints.map((point) => point % (bytes.length + 1)).toSorted((a, b) => a - b),
+    bytes.length,
+  ];
+  return offsets.slice(1).map((end, index) => bytes.subarray(offsets[index], end));
 }
 
 test("values arrive whole however the stream is cut", async () => {
   const values = fc.array(fc.record({ type: fc.string(), object: fc.jsonValue() }), { maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(values, fc.array(fc.nat(), { maxLength: 12 }), async (expected, cuts) => {
+    fc.asyncProperty(values, fc.array(fc.nat(), { maxLength: 12 }), async (expected, splitPoints) => {
       const bytes = Buffer.from(expected.map((value) => `${JSON.stringify(value)}\n`).join(""));
       const wire = expected.map((value) => JSON.parse(JSON.stringify(value)) as unknown);
-      expect(await read(cut(bytes, cuts))).toEqual(wire);
+      expect(await read(splitAt(bytes, splitPoints))).toEqual(wire);
     }),
   );
 });
@@ -39,13 +43,13 @@ test("what is no JSON is said, with its beginning", async () => {
 
 test("a line without an end is given up before it fills the memory", async () => {
   const chunk = Buffer.alloc(1024 * 1024, "x");
-  let given = 0;
+  let yieldedBytes = 0;
   async function* endless(): AsyncGenerator<Buffer> {
     for (;;) {
-      given += chunk.length;
+      yieldedBytes += chunk.length;
       yield chunk;
     }
   }
   await expect(jsonLines(endless()).next()).rejects.toThrow(`a line longer than ${String(LINE_BYTES_MAX)} bytes`);
-  expect(given).toBeLessThanOrEqual(LINE_BYTES_MAX + chunk.length);
+  expect(yieldedBytes).toBeLessThanOrEqual(LINE_BYTES_MAX + chunk.length);
 });

@@ -22,7 +22,7 @@ const pod = (name: string, labels: Record<string, string> = {}) => ({
 });
 const db = { namespace: "default", name: "db" };
 
-async function faultOf(promise: Promise<unknown>): Promise<KubeError> {
+async function expectKubeError(promise: Promise<unknown>): Promise<KubeError> {
   try {
     await harness.pass(promise, 500);
   } catch (error) {
@@ -68,14 +68,14 @@ describe("verbs", () => {
   test("an update of an object that has changed is a conflict", async () => {
     const created = await client.create(podKind, pod("db"));
     await client.mergePatch(podKind, db, { metadata: { labels: { by: "another" } } });
-    const { fault, status } = await faultOf(client.update(podKind, created));
+    const { fault, status } = await expectKubeError(client.update(podKind, created));
     expect({ fault, status }).toEqual({ fault: { kind: "Conflict" }, status: 409 });
   });
 
   test("a deletion asks for the uid that was seen", async () => {
     const { metadata } = await client.create(podKind, pod("db"));
     const other = client.delete(podKind, db, { preconditions: { uid: "another" } });
-    expect((await faultOf(other)).fault.kind).toBe("Conflict");
+    expect((await expectKubeError(other)).fault.kind).toBe("Conflict");
     await client.delete(podKind, db, {
       preconditions: { uid: metadata.uid, resourceVersion: metadata.resourceVersion },
     });
@@ -84,9 +84,9 @@ describe("verbs", () => {
 });
 
 function createPods(count: number): void {
-  for (let at = 0; at < count; at++) {
-    const labels = { even: String(at % 2 === 0) };
-    const name = `p${String(at).padStart(5, "0")}`;
+  for (let index = 0; index < count; index++) {
+    const labels = { even: String(index % 2 === 0) };
+    const name = `p${String(index).padStart(5, "0")}`;
     harness.kube.store.create(
       target("v1/pods", "default", name),
       { ...pod(name, labels) },
@@ -132,7 +132,7 @@ describe("lists", () => {
 });
 
 describe("faults", () => {
-  test.each<[code: number, reason: string, kind: KubeFault["kind"], tries: number]>([
+  test.each<[code: number, reason: string, kind: KubeFault["kind"], attempts: number]>([
     [400, "BadRequest", "Invalid", 1],
     [401, "Unauthorized", "Unauthorized", 1],
     [403, "Forbidden", "Forbidden", 1],
@@ -147,19 +147,19 @@ describe("faults", () => {
     [502, "", "Unavailable", 5],
     [503, "ServiceUnavailable", "Unavailable", 5],
     [504, "Timeout", "Timeout", 5],
-  ])("%i %s is %s, and is tried %i times", async (code, reason, kind, tries) => {
+  ])("%i %s is %s, and is tried %i times", async (code, reason, kind, attempts) => {
     harness.kube.fail(() => ({ kind: "status", code, reason }));
-    const error = await faultOf(client.get(podKind, db));
+    const error = await expectKubeError(client.get(podKind, db));
     expect({ kind: error.fault.kind, status: error.status }).toEqual({ kind, status: code });
     expect(error.message).toBe("get pods default/db: as the test wants it");
-    expect(harness.kube.calls.length).toBe(tries);
+    expect(harness.kube.calls.length).toBe(attempts);
   });
 
   test("what is invalid comes with the fields that the server refuses", async () => {
     const cause = { field: "spec.replicas", reason: "FieldValueInvalid", message: "must be odd" };
     const body = JSON.stringify({ code: 422, reason: "Invalid", message: "no", details: { causes: [cause] } });
     harness.kube.fail(() => ({ kind: "status", code: 422, body }));
-    const { fault } = await faultOf(client.create(podKind, pod("db")));
+    const { fault } = await expectKubeError(client.create(podKind, pod("db")));
     expect(fault).toEqual({ kind: "Invalid", causes: [cause] });
   });
 
@@ -167,7 +167,7 @@ describe("faults", () => {
     const details = { causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }] };
     const body = JSON.stringify({ code: 504, reason: "Timeout", message: "Too large resource version", details });
     harness.kube.fail(() => ({ kind: "status", code: 504, body }));
-    expect((await faultOf(client.list(podKind))).fault).toEqual({ kind: "Gone" });
+    expect((await expectKubeError(client.list(podKind))).fault).toEqual({ kind: "Gone" });
   });
 
   test.each([
@@ -176,12 +176,12 @@ describe("faults", () => {
     ["{}", "get pods default/db: the API server returned HTTP status 418 without a message"],
   ])("an answer that is no Status, %j, is said as it is", async (body, message) => {
     harness.kube.fail(() => ({ kind: "status", code: 418, body }));
-    expect((await faultOf(client.get(podKind, db))).message).toBe(message);
+    expect((await expectKubeError(client.get(podKind, db))).message).toBe(message);
   });
 
   test("a success that is no JSON is no success", async () => {
     harness.kube.fail(() => ({ kind: "status", code: 200, body: "<html>" }));
-    expect((await faultOf(client.get(podKind, db))).fault).toEqual({ kind: "Unavailable", isSent: true });
+    expect((await expectKubeError(client.get(podKind, db))).fault).toEqual({ kind: "Unavailable", isSent: true });
   });
 });
 
@@ -190,14 +190,14 @@ const create = () => client.create(podKind, pod("db"));
 const apply = () => client.apply(podKind, pod("db"));
 
 describe("retries", () => {
-  test.each<[what: string, verb: string, call: () => Promise<unknown>, tries: number]>([
+  test.each<[what: string, verb: string, call: () => Promise<unknown>, attempts: number]>([
     ["reading", "get", get, 2],
     ["applying", "apply", apply, 2],
     ["creating, of which nobody knows whether it happened,", "create", create, 1],
-  ])("after a connection that broke, %s (%s) …", async (_what, _verb, call, tries) => {
+  ])("after a connection that broke, %s (%s) …", async (_label, _verb, call, attempts) => {
     harness.kube.fail(() => ({ kind: "reset" }), 1);
     await harness.pass(call()).catch(() => {});
-    expect(harness.kube.calls.length).toBe(tries);
+    expect(harness.kube.calls.length).toBe(attempts);
   });
 
   test("what was turned away is done again whatever it is, after the time that the server asks for", async () => {
@@ -210,7 +210,7 @@ describe("retries", () => {
 
   test("who has to wait long is told so at once", async () => {
     harness.kube.fail(() => ({ kind: "status", code: 429, retryAfterSeconds: 60 }));
-    const { fault } = await faultOf(get());
+    const { fault } = await expectKubeError(get());
     expect(fault).toEqual({ kind: "TooManyRequests", retryAfterMs: 60_000 });
     expect(harness.kube.calls.length).toBe(1);
   });
@@ -218,7 +218,7 @@ describe("retries", () => {
   test("a server that is away is tried a few times and no more", async () => {
     await harness.kube.down();
     const startMs = harness.clock.nowMs;
-    const { fault, message } = await faultOf(create());
+    const { fault, message } = await expectKubeError(create());
     expect(fault).toEqual({ kind: "Unavailable", isSent: false });
     expect(message).toContain(`the API server at ${harness.kube.url} cannot be reached`);
     expect(calls.length).toBe(5);
@@ -236,7 +236,7 @@ describe("retries", () => {
   test("a server that says nothing is given up, and no attempt begins after a minute", async () => {
     harness.kube.fail(() => ({ kind: "hang" }));
     const startMs = harness.clock.nowMs;
-    const { fault, message } = await faultOf(get());
+    const { fault, message } = await expectKubeError(get());
     expect(fault.kind).toBe("Timeout");
     expect(message).toBe("get pods default/db: the API server did not respond for 30 s");
     expect(harness.kube.calls.length).toBeLessThanOrEqual(3);
@@ -245,12 +245,14 @@ describe("retries", () => {
 
   test("a call ends with its caller's patience", async () => {
     harness.kube.fail(() => ({ kind: "hang" }));
-    const patience = new AbortController();
-    const call = client.get(podKind, db, { signal: patience.signal });
+    const abortController = new AbortController();
+    const call = client.get(podKind, db, { signal: abortController.signal });
     await harness.until("the request", () => harness.kube.calls.length === 1);
-    patience.abort();
-    expect((await faultOf(call)).fault.kind).toBe("Cancelled");
-    expect((await faultOf(client.get(podKind, db, { signal: patience.signal }))).fault.kind).toBe("Cancelled");
+    abortController.abort();
+    expect((await expectKubeError(call)).fault.kind).toBe("Cancelled");
+    expect((await expectKubeError(client.get(podKind, db, { signal: abortController.signal }))).fault.kind).toBe(
+      "Cancelled",
+    );
     expect(harness.kube.calls.length).toBe(1);
   });
 });
@@ -268,7 +270,7 @@ describe("the fence", () => {
       fenced.update(podKind, pod("db")),
       fenced.delete(podKind, db),
     ];
-    const faults = await Promise.all(writes.map(async (write) => (await faultOf(write)).fault.kind));
+    const faults = await Promise.all(writes.map(async (write) => (await expectKubeError(write)).fault.kind));
     expect(new Set(faults)).toEqual(new Set(["NotLeader"]));
     expect(harness.kube.calls.length).toBe(before);
   });
@@ -280,7 +282,7 @@ describe("the fence", () => {
       isLeader = false;
       return { kind: "status", code: 503 };
     });
-    expect((await faultOf(fenced.apply(podKind, pod("db")))).fault.kind).toBe("NotLeader");
+    expect((await expectKubeError(fenced.apply(podKind, pod("db")))).fault.kind).toBe("NotLeader");
     expect(harness.kube.calls.length).toBe(1);
   });
 
@@ -292,17 +294,18 @@ describe("the fence", () => {
       return connection.credentials();
     };
     const fenced = harness.client({ mayWrite: () => isLeader, connection: { ...connection, credentials } });
-    expect((await faultOf(fenced.apply(podKind, pod("db")))).fault.kind).toBe("NotLeader");
+    expect((await expectKubeError(fenced.apply(podKind, pod("db")))).fault.kind).toBe("NotLeader");
     expect(harness.kube.calls.length).toBe(0);
   });
 });
 
-const start = (resourceVersion: string) => ({ resourceVersion, timeoutSeconds: 600, idleTimeoutMs: 60_000 });
+const watchOptions = (resourceVersion: string) => ({ resourceVersion, timeoutSeconds: 600, idleTimeoutMs: 60_000 });
 
-function follow(resourceVersion: string, signal = new AbortController().signal) {
+function startWatch(resourceVersion: string, signal = new AbortController().signal) {
   const events: WatchEvent<KubeObject>[] = [];
   const ended = (async () => {
-    for await (const event of client.watch<KubeObject>(podKind, start(resourceVersion), signal)) events.push(event);
+    for await (const event of client.watch<KubeObject>(podKind, watchOptions(resourceVersion), signal))
+      events.push(event);
   })();
   ended.catch(() => {});
   return { events, ended };
@@ -312,7 +315,7 @@ describe("watches", () => {
   test("tell what has happened since, what happens, and where they are", async () => {
     const { metadata } = await client.create(podKind, pod("a"));
     await client.create(podKind, pod("b"));
-    const { events } = follow(metadata.resourceVersion);
+    const { events } = startWatch(metadata.resourceVersion);
     await harness.until("the past", () => events.length === 1);
     await client.mergePatch(podKind, { namespace: "default", name: "a" }, { metadata: { labels: { x: "y" } } });
     await client.delete(podKind, { namespace: "default", name: "b" });
@@ -333,11 +336,11 @@ describe("watches", () => {
   test("from a place that is no longer kept are gone", async () => {
     harness.kube.store.passVersions(10);
     harness.kube.store.compact();
-    expect((await faultOf(follow("5").ended)).fault.kind).toBe("Gone");
+    expect((await expectKubeError(startWatch("5").ended)).fault.kind).toBe("Gone");
   });
 
   test("that have said nothing for too long are given up", async () => {
-    const { events, ended } = follow(String(harness.kube.store.version));
+    const { events, ended } = startWatch(String(harness.kube.store.version));
     await harness.until("the watch", () => harness.kube.watches === 1);
     await harness.settle();
     harness.clock.advance(59_000);
@@ -351,14 +354,14 @@ describe("watches", () => {
   });
 
   test("end when the server ends them, and when their reader goes", async () => {
-    const { ended } = follow(String(harness.kube.store.version));
+    const { ended } = startWatch(String(harness.kube.store.version));
     await harness.until("the watch", () => harness.kube.watches === 1);
     harness.kube.endWatches();
     await expect(ended).resolves.toBeUndefined();
-    const patience = new AbortController();
-    const second = follow(String(harness.kube.store.version), patience.signal);
+    const abortController = new AbortController();
+    const second = startWatch(String(harness.kube.store.version), abortController.signal);
     await harness.until("the watch", () => harness.kube.watches === 1);
-    patience.abort();
+    abortController.abort();
     await expect(second.ended).rejects.toMatchObject({ fault: { kind: "Cancelled" } });
     await harness.until("no watch", () => harness.kube.watches === 0);
   });

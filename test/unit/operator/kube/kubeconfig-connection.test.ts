@@ -10,18 +10,18 @@ import { systemClock } from "../../../../operator/kube/clock.ts";
 import { podKind } from "../../../../operator/kube/kinds.ts";
 import { KubeClient } from "../../../../operator/kube/kube-client.ts";
 import { kubeconfigConnection } from "../../../../operator/kube/kubeconfig-connection.ts";
-import { TestAuthority, type CertificateFiles } from "../../../support/certificates.ts";
+import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
 
 let folder: string;
-let authority: TestAuthority;
-let other: TestAuthority;
-let serving: CertificateFiles;
+let ca: TestCA;
+let otherCA: TestCA;
+let serverCertificate: CertificateFiles;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "kvorum-kubeconfig-"));
-  authority = await TestAuthority.make(folder, "one");
-  other = await TestAuthority.make(folder, "other");
-  serving = await authority.issue("server", ["127.0.0.1"]);
+  ca = await TestCA.make(folder, "one");
+  otherCA = await TestCA.make(folder, "other");
+  serverCertificate = await ca.issue("server", ["127.0.0.1"]);
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -31,7 +31,7 @@ const context = (name: string, namespace?: string) => ({
 });
 
 /** A kubeconfig with one cluster, two contexts, and a third that has no cluster. */
-function kubeconfig(cluster: object, user: object): string {
+function writeKubeconfig(cluster: object, user: object): string {
   const file = join(folder, "kubeconfig");
   const config = {
     apiVersion: "v1",
@@ -47,7 +47,7 @@ function kubeconfig(cluster: object, user: object): string {
 
 describe("a kubeconfig", () => {
   test("gives the server, the context's namespace and the token", async () => {
-    const file = kubeconfig({ "insecure-skip-tls-verify": true }, { token: "secret" });
+    const file = writeKubeconfig({ "insecure-skip-tls-verify": true }, { token: "secret" });
     const connection = kubeconfigConnection({ file });
     expect(connection).toMatchObject({ server: "https://127.0.0.1:1", namespace: "team-a" });
     expect(await connection.credentials()).toMatchObject({
@@ -58,16 +58,24 @@ describe("a kubeconfig", () => {
   });
 
   test("logs in with a name and a password", async () => {
-    const connection = kubeconfigConnection({ file: kubeconfig({}, { username: "me", password: "pw" }) });
+    const connection = kubeconfigConnection({ file: writeKubeconfig({}, { username: "me", password: "pw" }) });
     const { headers } = await connection.credentials();
     expect(headers["Authorization"]).toBe(`Basic ${Buffer.from("me:pw").toString("base64")}`);
   });
 
   test.each<[what: string, choice: () => object, message: RegExp]>([
     ["no file", () => ({ file: join(folder, "none") }), /the kubeconfig .*none cannot be read: ENOENT/],
-    ["no such context", () => ({ file: kubeconfig({}, {}), context: "x" }), /no context "x" \(contexts: first, second/],
-    ["plain HTTP", () => ({ file: kubeconfig({ server: "http://x" }, {}) }), /plain HTTP: .*insecure-skip-tls-verify/],
-  ])("that cannot be used says why: %s", (_what, choice, message) => {
+    [
+      "no such context",
+      () => ({ file: writeKubeconfig({}, {}), context: "x" }),
+      /no context "x" \(contexts: first, second/,
+    ],
+    [
+      "plain HTTP",
+      () => ({ file: writeKubeconfig({ server: "http://x" }, {}) }),
+      /plain HTTP: .*insecure-skip-tls-verify/,
+    ],
+  ])("that cannot be used says why: %s", (_label, choice, message) => {
     expect(() => kubeconfigConnection(choice())).toThrow(message);
   });
 });
@@ -75,9 +83,9 @@ describe("a kubeconfig", () => {
 /** Answers with the name in the client's certificate. */
 async function listen(): Promise<{ readonly url: string; stop(): void }> {
   const options = {
-    cert: readFileSync(serving.certFile),
-    key: readFileSync(serving.keyFile),
-    ca: readFileSync(authority.caFile),
+    cert: readFileSync(serverCertificate.certFile),
+    key: readFileSync(serverCertificate.keyFile),
+    ca: readFileSync(ca.caFile),
     requestCert: true,
     rejectUnauthorized: false,
   };
@@ -97,7 +105,7 @@ async function listen(): Promise<{ readonly url: string; stop(): void }> {
   };
 }
 
-const clientOf = (file: string) =>
+const createClient = (file: string) =>
   new KubeClient({ connection: kubeconfigConnection({ file }), clock: systemClock, random: () => 0, userAgent: "t" });
 const get = (client: KubeClient) => client.get(podKind, { namespace: "a", name: "p" }, { attemptsMax: 1 });
 const base64 = (file: string) => readFileSync(file).toString("base64");
@@ -105,21 +113,23 @@ const base64 = (file: string) => readFileSync(file).toString("base64");
 describe("TLS", () => {
   test("the server is checked against the kubeconfig's authority, and the client shows its certificate", async () => {
     const server = await listen();
-    const { certFile, keyFile } = await authority.issue("operator", [], "the-operator");
+    const { certFile, keyFile } = await ca.issue("operator", [], "the-operator");
     const user = { "client-certificate-data": base64(certFile), "client-key-data": base64(keyFile) };
-    const client = clientOf(kubeconfig({ server: server.url, "certificate-authority": authority.caFile }, user));
-    const stranger = clientOf(kubeconfig({ server: server.url, "certificate-authority": other.caFile }, user));
+    const client = createClient(writeKubeconfig({ server: server.url, "certificate-authority": ca.caFile }, user));
+    const clientWithWrongCA = createClient(
+      writeKubeconfig({ server: server.url, "certificate-authority": otherCA.caFile }, user),
+    );
     expect((await get(client)).metadata.name).toBe("the-operator");
-    await expect(get(stranger)).rejects.toMatchObject({ fault: { kind: "Unavailable", isSent: false } });
+    await expect(get(clientWithWrongCA)).rejects.toMatchObject({ fault: { kind: "Unavailable", isSent: false } });
     client.close();
-    stranger.close();
+    clientWithWrongCA.close();
     server.stop();
   });
 
   test("certificates that are changed on disk are used from the next call on; until then the connection is kept", async () => {
     const server = await listen();
-    const first = await authority.issue("first", [], "first");
-    const second = await authority.issue("second", [], "second");
+    const first = await ca.issue("first", [], "first");
+    const second = await ca.issue("second", [], "second");
     const certificate = join(folder, "rotated.crt");
     const key = join(folder, "rotated.key");
     const rotate = ({ certFile, keyFile }: CertificateFiles) => {
@@ -128,7 +138,7 @@ describe("TLS", () => {
     };
     rotate(first);
     const user = { "client-certificate": certificate, "client-key": key };
-    const client = clientOf(kubeconfig({ server: server.url, "certificate-authority": authority.caFile }, user));
+    const client = createClient(writeKubeconfig({ server: server.url, "certificate-authority": ca.caFile }, user));
     const before = await get(client);
     expect((await get(client)).metadata.uid).toBe(before.metadata.uid);
     rotate(second);

@@ -3,13 +3,13 @@ import { describe, expect, test } from "vitest";
 import { isSame, mergePatch } from "../../../../operator/kube/merge-patch.ts";
 
 /** RFC 7386, section 2, as it is written there. */
-function applied(target: unknown, patch: unknown): unknown {
+function applyMergePatch(target: unknown, patch: unknown): unknown {
   if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
   const result: Record<string, unknown> =
     typeof target === "object" && target !== null && !Array.isArray(target) ? { ...target } : {};
   for (const [name, value] of Object.entries(patch)) {
     if (value === null) delete result[name];
-    else result[name] = applied(result[name], value);
+    else result[name] = applyMergePatch(result[name], value);
   }
   return result;
 }
@@ -31,7 +31,7 @@ describe("a merge patch", () => {
       fc.property(object, object, (from, to) => {
         const patch = mergePatch(from, to);
         expect(patch === undefined).toBe(isSame(from, to));
-        expect(applied(from, patch ?? {})).toEqual(to);
+        expect(applyMergePatch(from, patch ?? {})).toEqual(to);
       }),
       { numRuns: 1000 },
     );

@@ -10,12 +10,12 @@ const object = (name: string, version: number, label = "x", namespace = "a"): Ku
 });
 const byLabel = ({ metadata }: KubeObject): readonly string[] => [metadata.labels?.["label"] ?? ""];
 
-let told: string[];
+let changes: string[];
 let cache: ObjectCache<KubeObject>;
 beforeEach(() => {
-  told = [];
+  changes = [];
   cache = new ObjectCache<KubeObject>({ label: byLabel }, (before, after) => {
-    told.push(`${before?.metadata.resourceVersion ?? "-"}>${after?.metadata.resourceVersion ?? "-"}`);
+    changes.push(`${before?.metadata.resourceVersion ?? "-"}>${after?.metadata.resourceVersion ?? "-"}`);
   });
 });
 
@@ -29,7 +29,7 @@ describe("the cache", () => {
     expect(cache.byIndex("label", "x")).toEqual([]);
     cache.remove(object("q", 4, "y"));
     expect(cache.byIndex("label", "y").map(({ metadata }) => metadata.name)).toEqual(["p"]);
-    expect(told).toEqual(["->1", "->2", "1>3", "2>-"]);
+    expect(changes).toEqual(["->1", "->2", "1>3", "2>-"]);
   });
 
   test("never goes back: what the watch brings late is dropped", () => {
@@ -38,7 +38,7 @@ describe("the cache", () => {
     cache.put(object("p", 9));
     cache.remove(object("p", 8));
     expect(cache.get("a/p")?.metadata.resourceVersion).toBe("9");
-    expect(told).toEqual(["->9"]);
+    expect(changes).toEqual(["->9"]);
   });
 
   test("keeps over a list what is later than the list", () => {
@@ -61,7 +61,7 @@ describe("the cache", () => {
     cache.replace({ items: [object("changed", 8)], resourceVersion: "10" }, undefined, true);
     expect(cache.list()).toEqual([object("changed", 8)]);
     expect(cache.byIndex("label", "later")).toEqual([]);
-    expect(told).toEqual(["->12", "->11", "12>-", "11>8"]);
+    expect(changes).toEqual(["->12", "->11", "12>-", "11>8"]);
   });
 
   test("says which indexes there are to who asks for another", () => {
@@ -88,19 +88,19 @@ test("whatever comes in whatever order, indexes and objects agree with a plain l
   fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const model = new Map<string, KubeObject>();
-      const tested = new ObjectCache<KubeObject>({ label: byLabel }, () => {});
+      const actual = new ObjectCache<KubeObject>({ label: byLabel }, () => {});
       for (const { act, name, version, label } of events) {
         const known = model.get(name);
         const knownVersion = Number(known?.metadata.resourceVersion ?? 0);
         if (act === "put" && version > knownVersion) model.set(name, object(name, version, label));
         if (act === "remove" && known && version >= knownVersion) model.delete(name);
-        if (act === "put") tested.put(object(name, version, label));
-        else tested.remove(object(name, version, label));
+        if (act === "put") actual.put(object(name, version, label));
+        else actual.remove(object(name, version, label));
       }
-      expect(new Set(tested.list())).toEqual(new Set(model.values()));
+      expect(new Set(actual.list())).toEqual(new Set(model.values()));
       for (const label of ["x", "y"]) {
-        const expected = [...model.values()].filter((found) => byLabel(found).includes(label));
-        expect(new Set(tested.byIndex("label", label))).toEqual(new Set(expected));
+        const expected = [...model.values()].filter((entry) => byLabel(entry).includes(label));
+        expect(new Set(actual.byIndex("label", label))).toEqual(new Set(expected));
       }
     }),
   );

@@ -16,9 +16,9 @@ let harness: KubeHarness;
 let client: KubeClient;
 let live: EtcdCluster;
 let remembered: EtcdCluster[];
-const memory = { remember: (object: EtcdCluster): void => void remembered.push(object) };
-const place = target("kvorum.io/v1alpha1/etcdclusters", "a", "db");
-const other = { manager: "somebody", isStatus: false };
+const cache = { remember: (object: EtcdCluster): void => void remembered.push(object) };
+const clusterTarget = target("kvorum.io/v1alpha1/etcdclusters", "a", "db");
+const otherWriter = { manager: "somebody", isStatus: false };
 
 beforeEach(async () => {
   harness = await KubeHarness.start();
@@ -34,130 +34,130 @@ describe("a status", () => {
   const status = { replicas: 3, conditions: [{ type: "Available", status: "True" }], leader: "db-1" };
 
   test("is written when it differs, and not when it does not", async () => {
-    live = await patchStatus(client, clusterKind, live, status, memory);
+    live = await patchStatus(client, clusterKind, live, status, cache);
     expect(live.status).toEqual(status);
     expect(remembered).toEqual([live]);
-    expect(await patchStatus(client, clusterKind, live, { clusterID: undefined, ...status }, memory)).toBe(live);
+    expect(await patchStatus(client, clusterKind, live, { clusterID: undefined, ...status }, cache)).toBe(live);
     expect(writes()).toBe(1);
   });
 
   test("loses what it no longer says", async () => {
-    live = await patchStatus(client, clusterKind, live, status, memory);
-    live = await patchStatus(client, clusterKind, live, { replicas: 3 }, memory);
+    live = await patchStatus(client, clusterKind, live, status, cache);
+    live = await patchStatus(client, clusterKind, live, { replicas: 3 }, cache);
     expect(live.status).toEqual({ replicas: 3 });
   });
 
   test("is never written over something that was not seen", async () => {
-    harness.kube.store.mergePatch(place, { spec: { replicas: 5 } }, other);
-    await expect(patchStatus(client, clusterKind, live, status, memory)).rejects.toMatchObject({
+    harness.kube.store.mergePatch(clusterTarget, { spec: { replicas: 5 } }, otherWriter);
+    await expect(patchStatus(client, clusterKind, live, status, cache)).rejects.toMatchObject({
       fault: { kind: "Conflict" },
     });
-    expect(harness.kube.store.get(place)["status"]).toBeUndefined();
+    expect(harness.kube.store.get(clusterTarget)["status"]).toBeUndefined();
     expect(remembered).toEqual([]);
   });
 
   test("is never written to another object of the same name", async () => {
-    harness.kube.store.delete(place, {});
+    harness.kube.store.delete(clusterTarget, {});
     await client.create(clusterKind, { metadata: { namespace: "a", name: "db" } });
-    await expect(patchStatus(client, clusterKind, live, status, memory)).rejects.toMatchObject({
+    await expect(patchStatus(client, clusterKind, live, status, cache)).rejects.toMatchObject({
       fault: { kind: "Conflict" },
     });
   });
 
   test("whose answer was lost ends in a conflict, not in silence: who wrote it looks again", async () => {
     harness.kube.fail(({ verb }) => (verb === "patch" ? { kind: "lost-answer" } : undefined), 1);
-    const written = patchStatus(client, clusterKind, live, status, memory);
+    const written = patchStatus(client, clusterKind, live, status, cache);
     await expect(harness.pass(written)).rejects.toMatchObject({ fault: { kind: "Conflict" } });
-    expect(harness.kube.store.get(place)["status"]).toEqual(status);
+    expect(harness.kube.store.get(clusterTarget)["status"]).toEqual(status);
   });
 });
 
 describe("a finalizer", () => {
   test("is put on once, beside others', and taken off, which lets the object go", async () => {
-    const ours = { name: "kvorum.io/cluster", isDesired: true };
-    harness.kube.store.mergePatch(place, { metadata: { finalizers: ["theirs"] } }, other);
+    const finalizer = { name: "kvorum.io/cluster", isDesired: true };
+    harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: ["theirs"] } }, otherWriter);
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
-    live = await setFinalizer(client, clusterKind, live, ours, memory);
-    expect(await setFinalizer(client, clusterKind, live, ours, memory)).toBe(live);
+    live = await setFinalizer(client, clusterKind, live, finalizer, cache);
+    expect(await setFinalizer(client, clusterKind, live, finalizer, cache)).toBe(live);
     expect(live.metadata.finalizers).toEqual(["theirs", "kvorum.io/cluster"]);
     expect(writes()).toBe(1);
-    live = await setFinalizer(client, clusterKind, live, { ...ours, isDesired: false }, memory);
+    live = await setFinalizer(client, clusterKind, live, { ...finalizer, isDesired: false }, cache);
     expect(live.metadata.finalizers).toEqual(["theirs"]);
   });
 
   test("that was the last of a deleted object does not put the object back into the cache", async () => {
-    const ours = { name: "kvorum.io/cluster", isDesired: true };
-    await setFinalizer(client, clusterKind, live, ours, memory);
-    harness.kube.store.delete(place, {});
+    const finalizer = { name: "kvorum.io/cluster", isDesired: true };
+    await setFinalizer(client, clusterKind, live, finalizer, cache);
+    harness.kube.store.delete(clusterTarget, {});
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
     remembered = [];
-    await setFinalizer(client, clusterKind, live, { ...ours, isDesired: false }, memory);
+    await setFinalizer(client, clusterKind, live, { ...finalizer, isDesired: false }, cache);
     expect(remembered).toEqual([]);
   });
 
   test("is not touched on an object that has changed", async () => {
-    harness.kube.store.mergePatch(place, { metadata: { finalizers: ["theirs"] } }, other);
-    const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isDesired: true }, memory);
+    harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: ["theirs"] } }, otherWriter);
+    const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isDesired: true }, cache);
     await expect(set).rejects.toMatchObject({ fault: { kind: "Conflict" } });
-    expect(harness.kube.store.get(place).metadata.finalizers).toEqual(["theirs"]);
+    expect(harness.kube.store.get(clusterTarget).metadata.finalizers).toEqual(["theirs"]);
   });
 
   test("is off an object that is gone", async () => {
-    const ours = { name: "kvorum.io/cluster", isDesired: true };
-    live = await setFinalizer(client, clusterKind, live, ours, memory);
-    harness.kube.store.mergePatch(place, { metadata: { finalizers: [] } }, other);
-    harness.kube.store.delete(place, {});
-    expect(await setFinalizer(client, clusterKind, live, { ...ours, isDesired: false }, memory)).toBe(live);
-    const again = { name: "another", isDesired: true };
-    await expect(setFinalizer(client, clusterKind, live, again, memory)).rejects.toMatchObject({
+    const finalizer = { name: "kvorum.io/cluster", isDesired: true };
+    live = await setFinalizer(client, clusterKind, live, finalizer, cache);
+    harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: [] } }, otherWriter);
+    harness.kube.store.delete(clusterTarget, {});
+    expect(await setFinalizer(client, clusterKind, live, { ...finalizer, isDesired: false }, cache)).toBe(live);
+    const anotherFinalizer = { name: "another", isDesired: true };
+    await expect(setFinalizer(client, clusterKind, live, anotherFinalizer, cache)).rejects.toMatchObject({
       fault: { kind: "NotFound" },
     });
   });
 });
 
-const podPlace = target("v1/pods", "a", "db-0");
-const make = () => client.create(podKind, { metadata: { namespace: "a", name: "db-0" } });
-const touch = () => harness.kube.store.mergePatch(podPlace, { metadata: { labels: { x: "y" } } }, other);
+const podTarget = target("v1/pods", "a", "db-0");
+const createPod = () => client.create(podKind, { metadata: { namespace: "a", name: "db-0" } });
+const modifyPod = () => harness.kube.store.mergePatch(podTarget, { metadata: { labels: { x: "y" } } }, otherWriter);
 
 describe("a deletion", () => {
   test("takes the object that was seen", async () => {
-    await deleteObject(client, podKind, await make(), "unchanged");
-    expect(harness.kube.store.find(podPlace)).toBeUndefined();
+    await deleteObject(client, podKind, await createPod(), "unchanged");
+    expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
   test("that comes too late does no harm", async () => {
-    const pod = await make();
-    harness.kube.store.delete(podPlace, {});
+    const pod = await createPod();
+    harness.kube.store.delete(podTarget, {});
     await expect(deleteObject(client, podKind, pod, "unchanged")).resolves.toBeUndefined();
   });
 
   test("spares another object of the same name", async () => {
-    const pod = await make();
-    harness.kube.store.delete(podPlace, {});
-    await make();
+    const pod = await createPod();
+    harness.kube.store.delete(podTarget, {});
+    await createPod();
     await expect(deleteObject(client, podKind, pod, "same-object")).rejects.toMatchObject({
       fault: { kind: "Conflict" },
     });
-    expect(harness.kube.store.find(podPlace)).toBeDefined();
+    expect(harness.kube.store.find(podTarget)).toBeDefined();
   });
 
   test("spares one that has changed, if that was asked for", async () => {
-    const pod = await make();
-    touch();
+    const pod = await createPod();
+    modifyPod();
     await expect(deleteObject(client, podKind, pod, "unchanged")).rejects.toMatchObject({
       fault: { kind: "Conflict" },
     });
     await deleteObject(client, podKind, pod, "same-object");
-    expect(harness.kube.store.find(podPlace)).toBeUndefined();
+    expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
   test("of what was never seen is a bug", async () => {
-    const unseen = { apiVersion: "v1", kind: "Pod", metadata: { namespace: "a", name: "db-0" } } as Pod;
-    await expect(deleteObject(client, podKind, unseen, "unchanged")).rejects.toThrow("its UID is unknown");
+    const podWithoutUid = { apiVersion: "v1", kind: "Pod", metadata: { namespace: "a", name: "db-0" } } as Pod;
+    await expect(deleteObject(client, podKind, podWithoutUid, "unchanged")).rejects.toThrow("its UID is unknown");
   });
 });
 
-const budget = (minAvailable: number) =>
+const createBudget = (minAvailable: number) =>
   client.create(disruptionBudgetKind, {
     metadata: { namespace: "a", name: "db" },
     spec: { minAvailable, selector: { matchLabels: {} }, unhealthyPodEvictionPolicy: "IfHealthyBudget" },
@@ -165,23 +165,23 @@ const budget = (minAvailable: number) =>
 
 describe("an eviction", () => {
   test("takes the pod that was seen", async () => {
-    expect(await evictPod(client, await make())).toBeUndefined();
-    expect(harness.kube.store.find(podPlace)).toBeUndefined();
+    expect(await evictPod(client, await createPod())).toBeUndefined();
+    expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
   test("is not forced on a disruption budget, and gives its words at once", async () => {
-    await budget(1);
-    const pod = await make();
+    await createBudget(1);
+    const pod = await createPod();
     expect(await evictPod(client, pod)).toContain("would violate the pod's disruption budget");
-    expect(harness.kube.store.find(podPlace)).toBeDefined();
+    expect(harness.kube.store.find(podTarget)).toBeDefined();
     expect(harness.kube.callsOf("create").filter(({ subresource }) => subresource === "eviction")).toHaveLength(1);
   });
 
   test("spares another pod of the same name, and one that is gone is fine", async () => {
-    const pod = await make();
-    harness.kube.store.delete(podPlace, {});
+    const pod = await createPod();
+    harness.kube.store.delete(podTarget, {});
     expect(await evictPod(client, pod)).toBeUndefined();
-    await make();
+    await createPod();
     await expect(evictPod(client, pod)).rejects.toMatchObject({ fault: { kind: "Conflict" } });
   });
 });

@@ -8,16 +8,16 @@ beforeEach(async () => {
 });
 afterEach(() => harness.stop());
 
-const place = target("v1/secrets", "operator", "kvorum-permit-key");
-let made = 0;
-const generate = () => `key ${String(++made)}`;
+const secretTarget = target("v1/secrets", "operator", "kvorum-permit-key");
+let generatedKeys = 0;
+const generate = () => `key ${String(++generatedKeys)}`;
 const fetchKey = () => harness.pass(permitKey(harness.client(), "operator", generate));
 
 test("the key is made once, and is the same ever after", async () => {
   const key = await fetchKey();
   expect(key).toMatch(/^key \d+$/);
   expect(await fetchKey()).toBe(key);
-  const secret = harness.kube.store.get(place);
+  const secret = harness.kube.store.get(secretTarget);
   expect(secret).toMatchObject({ type: "Opaque", immutable: true });
   expect(secret["data"]).toEqual({ [PERMIT_KEY_FIELD]: Buffer.from(key).toString("base64") });
   expect(harness.kube.writes.length).toBe(1);
@@ -36,7 +36,7 @@ test("a key that was made though nobody heard of it is the key", async () => {
 
 test("a Secret without the key is never written over: the message says what to do", async () => {
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "kvorum-permit-key" }, data: { other: "eA==" } };
-  harness.kube.store.create(place, secret, { manager: "somebody", isStatus: false });
+  harness.kube.store.create(secretTarget, secret, { manager: "somebody", isStatus: false });
   await expect(fetchKey()).rejects.toThrow(
     /Secret operator\/kvorum-permit-key has no "ed25519.pem": restore the Secret/,
   );

@@ -5,7 +5,7 @@ import { resourcePath, type ResourceKind, type ResourceTarget } from "../../../.
 
 const nodeKind: ResourceKind = { apiVersion: "v1", kind: "Node", plural: "nodes", isNamespaced: false };
 
-test.each<[kind: ResourceKind, place: ResourceTarget, path: string]>([
+test.each<[kind: ResourceKind, target: ResourceTarget, path: string]>([
   [podKind, {}, "/api/v1/pods"],
   [podKind, { namespace: "a" }, "/api/v1/namespaces/a/pods"],
   [podKind, { namespace: "a", name: "x-0" }, "/api/v1/namespaces/a/pods/x-0"],
@@ -17,8 +17,8 @@ test.each<[kind: ResourceKind, place: ResourceTarget, path: string]>([
   ],
   [nodeKind, { namespace: "", name: "n" }, "/api/v1/nodes/n"],
   [podKind, { namespace: "a/../b", name: "x?y" }, "/api/v1/namespaces/a%2F..%2Fb/pods/x%3Fy"],
-])("%j at %j is %s", (kind, place, path) => {
-  expect(resourcePath(kind, place)).toBe(path);
+])("%j at %j is %s", (kind, target, path) => {
+  expect(resourcePath(kind, target)).toBe(path);
 });
 
 test("an object of a namespaced kind is never looked for in all namespaces", () => {

@@ -22,9 +22,9 @@ const faults: readonly KubeFault[] = [
 ];
 
 /** Without jitter: the longest waits. */
-const longest = () => 1;
+const maxRandom = () => 1;
 
-test.each<[fault: KubeFault, idempotent: number | undefined, other: number | undefined]>([
+test.each<[fault: KubeFault, idempotentDelayMs: number | undefined, nonIdempotentDelayMs: number | undefined]>([
   [{ kind: "TooManyRequests" }, 200, 200],
   [{ kind: "TooManyRequests", retryAfterMs: 4000 }, 4200, 4200],
   [{ kind: "TooManyRequests", retryAfterMs: RETRY_AFTER_MAX_MS + 1 }, undefined, undefined],
@@ -35,16 +35,16 @@ test.each<[fault: KubeFault, idempotent: number | undefined, other: number | und
   [{ kind: "Conflict" }, undefined, undefined],
   [{ kind: "Invalid", causes: [] }, undefined, undefined],
   [{ kind: "NotLeader" }, undefined, undefined],
-])("the first wait after %j: %j where it does no harm, else %j", (fault, idempotent, other) => {
+])("the first wait after %j: %j where it does no harm, else %j", (fault, idempotentDelayMs, nonIdempotentDelayMs) => {
   const call = { fault, attempt: 1, attemptsMax: CALL_ATTEMPTS_MAX };
-  expect(retryDelayMs({ ...call, isIdempotent: true }, longest)).toBe(idempotent);
-  expect(retryDelayMs({ ...call, isIdempotent: false }, longest)).toBe(other);
+  expect(retryDelayMs({ ...call, isIdempotent: true }, maxRandom)).toBe(idempotentDelayMs);
+  expect(retryDelayMs({ ...call, isIdempotent: false }, maxRandom)).toBe(nonIdempotentDelayMs);
 });
 
 test("waits double, up to five seconds, and end", () => {
   const fault: KubeFault = { kind: "Timeout" };
   const waits = [1, 2, 3, 4, 5].map((attempt) =>
-    retryDelayMs({ fault, attempt, attemptsMax: 99, isIdempotent: true }, longest),
+    retryDelayMs({ fault, attempt, attemptsMax: 99, isIdempotent: true }, maxRandom),
   );
   expect(waits).toEqual([200, 400, 800, 1600, undefined]);
 });

@@ -11,7 +11,7 @@ test("so many go at once, the others one after the other", () => {
 
 test("it fills again, and never over its rim", () => {
   const bucket = new TokenBucket(limits, 0);
-  for (let at = 0; at < 3; at++) expect(bucket.tryTake(0)).toBe(true);
+  for (let index = 0; index < 3; index++) expect(bucket.tryTake(0)).toBe(true);
   expect(bucket.tryTake(499)).toBe(false);
   expect(bucket.tryTake(500)).toBe(true);
   expect([1, 2, 3, 4].map(() => bucket.tryTake(1_000_000))).toEqual([true, true, true, false]);

@@ -6,7 +6,7 @@ import {
 } from "../../../../operator/observability/health-server.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
 
-const any = { host: "127.0.0.1", port: 0 };
+const anyPort = { host: "127.0.0.1", port: 0 };
 const servers: HealthServer[] = [];
 afterEach(async () => {
   await Promise.all(servers.splice(0).map((server) => server.stop()));
@@ -16,8 +16,8 @@ async function serve(options: Partial<HealthServerOptions>): Promise<readonly st
   const registry = new Registry();
   registry.counter("seen_total", "Seen.").add(2);
   const server = new HealthServer({
-    metricsAddress: any,
-    healthAddress: any,
+    metricsAddress: anyPort,
+    healthAddress: anyPort,
     registry,
     livenessChecks: [],
     readinessChecks: [],
@@ -33,10 +33,10 @@ async function get(url: string, method = "GET"): Promise<string> {
   return `${String(response.status)} ${await response.text()}`;
 }
 
-const good: HealthCheck = { name: "ping", check: () => undefined };
+const passingCheck: HealthCheck = { name: "ping", check: () => undefined };
 
 test("metrics are at the one address, health at the other", async () => {
-  const [metrics, health] = await serve({ livenessChecks: [good] });
+  const [metrics, health] = await serve({ livenessChecks: [passingCheck] });
   expect(await get(`${metrics!}/metrics`)).toContain("seen_total 2");
   expect(await get(`${health!}/healthz`)).toBe("200 [+]ping ok\nok\n");
   expect(await get(`${health!}/readyz?verbose`)).toBe("200 ok\n");
@@ -48,8 +48,8 @@ test("metrics are at the one address, health at the other", async () => {
 test("what is not well is said, and with it the answer turns", async () => {
   let problem: string | undefined = "pods are not listed yet";
   const [, health] = await serve({
-    livenessChecks: [good],
-    readinessChecks: [good, { name: "informers", check: () => problem }],
+    livenessChecks: [passingCheck],
+    readinessChecks: [passingCheck, { name: "informers", check: () => problem }],
   });
   expect(await get(`${health!}/readyz`)).toBe("503 [+]ping ok\n[-]informers: pods are not listed yet\nfailed\n");
   expect(await get(`${health!}/healthz`)).toMatch(/^200/);
@@ -58,9 +58,9 @@ test("what is not well is said, and with it the answer turns", async () => {
 });
 
 test("one address may serve both, and none nothing", async () => {
-  const [only] = await serve({ metricsAddress: undefined });
-  expect(await get(`${only!}/healthz`)).toMatch(/^200/);
-  const { port } = new URL(only!);
+  const [healthUrl] = await serve({ metricsAddress: undefined });
+  expect(await get(`${healthUrl!}/healthz`)).toMatch(/^200/);
+  const { port } = new URL(healthUrl!);
   await servers.pop()!.stop();
   const shared = { host: "127.0.0.1", port: Number(port) };
   const addresses = await serve({ metricsAddress: shared, healthAddress: shared });
@@ -71,8 +71,8 @@ test("one address may serve both, and none nothing", async () => {
 });
 
 test("an address that is taken is named with its flag", async () => {
-  const [taken] = await serve({});
-  const { port } = new URL(taken!);
+  const [usedUrl] = await serve({});
+  const { port } = new URL(usedUrl!);
   await expect(serve({ healthAddress: { host: "127.0.0.1", port: Number(port) } })).rejects.toThrow(
     `cannot listen on --health-addr 127.0.0.1:${port}`,
   );

@@ -12,7 +12,7 @@ import type { RunningMember } from "../../../../operator/types/cluster/running-m
 export const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
 
 /** A cluster `x` of so many members, all of it well, led by x-0; and what is different about it. */
-export function observed(size: number, { cluster, ...different }: Different = {}): Observation {
+export function observed(size: number, { cluster, ...overrides }: ObservationOverrides = {}): Observation {
   const ordinals = Array.from({ length: size }, (_, ordinal) => ordinal);
   return {
     nowMs: NOW_MS,
@@ -34,16 +34,16 @@ export function observed(size: number, { cluster, ...different }: Different = {}
     members: ordinals.map((ordinal) => voter(ordinal)),
     objects: [],
     refusals: [],
-    ...different,
+    ...overrides,
   };
 }
 
-interface Different extends Partial<Omit<Observation, "cluster">> {
+interface ObservationOverrides extends Partial<Omit<Observation, "cluster">> {
   readonly cluster?: Partial<Cluster>;
 }
 
-export function pod(ordinal: number, different: Partial<Pod> = {}): Pod {
-  const process = different.process ?? running(ordinal);
+export function pod(ordinal: number, overrides: Partial<Pod> = {}): Pod {
+  const process = overrides.process ?? running(ordinal);
   return {
     ordinal,
     name: `x-${ordinal}`,
@@ -52,7 +52,7 @@ export function pod(ordinal: number, different: Partial<Pod> = {}): Pod {
     ready: process.kind === "Running" && process.healthy,
     upToDate: true,
     sinceMs: NOW_MS - 5000,
-    ...different,
+    ...overrides,
     process,
   };
 }
@@ -62,11 +62,11 @@ export function waiting(ordinal: number, volume: "Empty" | "Granted" | "Owned" |
   return pod(ordinal, { process: { kind: "Waiting", volume } });
 }
 
-export function unreachable(ordinal: number, different: Partial<Pod> = {}, message?: string): Pod {
-  return pod(ordinal, { ...different, process: { kind: "Unreachable", ...(message !== undefined && { message }) } });
+export function unreachable(ordinal: number, overrides: Partial<Pod> = {}, message?: string): Pod {
+  return pod(ordinal, { ...overrides, process: { kind: "Unreachable", ...(message !== undefined && { message }) } });
 }
 
-export function running(ordinal: number, different: Partial<RunningMember> = {}): Process {
+export function running(ordinal: number, overrides: Partial<RunningMember> = {}): Process {
   return {
     kind: "Running",
     memberId: `m${ordinal}`,
@@ -82,7 +82,7 @@ export function running(ordinal: number, different: Partial<RunningMember> = {})
     raftTerm: 2,
     raftIndex: 10,
     errors: [],
-    ...different,
+    ...overrides,
   };
 }
 
@@ -94,6 +94,6 @@ export function learnerAt(ordinal: number, id = `m${ordinal}`): Member {
   return { id, ordinal, name: "", isLearner: true };
 }
 
-export function claim(ordinal: number, different: Partial<Claim> = {}): Claim {
-  return { ordinal, uid: `c${ordinal}`, terminating: false, isOwned: true, ...different };
+export function claim(ordinal: number, overrides: Partial<Claim> = {}): Claim {
+  return { ordinal, uid: `c${ordinal}`, terminating: false, isOwned: true, ...overrides };
 }

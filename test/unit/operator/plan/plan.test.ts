@@ -2,48 +2,48 @@ import { describe, expect, test } from "vitest";
 import type { Observation } from "../../../../operator/plan/cluster/observation.ts";
 import type { Operation } from "../../../../operator/plan/cluster/operation.ts";
 import { plan } from "../../../../operator/plan/plan.ts";
-import { tell } from "../../../simulation/operator/story.ts";
+import { describeDecision } from "../../../simulation/operator/story.ts";
 import { NOW_MS, claim, learnerAt, observed, pod, running, unreachable, voter, waiting } from "./observed.ts";
 
-type Row = readonly [situation: string, observation: Observation, step: string, says?: string | RegExp];
+type Row = readonly [situation: string, observation: Observation, step: string, message?: string | RegExp];
 
-function inFlight(different: Partial<Operation>): { readonly clusterId: string; readonly operation: Operation } {
+function inFlight(overrides: Partial<Operation>): { readonly clusterId: string; readonly operation: Operation } {
   const operation = {
     type: "ScaleUp",
     phase: "GrantJoin",
     target: "x-1",
     startedMs: NOW_MS - 1000,
     attempt: 1,
-    ...different,
+    ...overrides,
   } as const;
   return { clusterId: "c1", operation };
 }
 
 /** A pod whose member wants a login. */
-function closed(ordinal: number, healthy = true): Observation["pods"][number] {
+function loginRequiredPod(ordinal: number, healthy = true): Observation["pods"][number] {
   const process = { kind: "LoginRequired", memberId: `m${ordinal}`, clusterId: "c1", healthy } as const;
   return pod(ordinal, { process, ready: healthy });
 }
 
-const MINUTES_MS = 60_000;
-const without = (ordinal: number, size: number): Observation["pods"] => {
-  return Array.from({ length: size }, (_, at) => (at === ordinal ? unreachable(at) : pod(at)));
+const MINUTE_MS = 60_000;
+const podsWithOneUnreachable = (ordinal: number, size: number): Observation["pods"] => {
+  return Array.from({ length: size }, (_, index) => (index === ordinal ? unreachable(index) : pod(index)));
 };
 
 /** x-1 on its way in beside x-0. */
-function withLearner(different: Partial<Observation> = {}): Observation {
-  return observed(2, { members: [voter(0), learnerAt(1)], ...different });
+function withLearner(overrides: Partial<Observation> = {}): Observation {
+  return observed(2, { members: [voter(0), learnerAt(1)], ...overrides });
 }
 
 /** x-2 has lost its disk, and a successor was added for it. */
-function withSuccessor(different: Partial<Observation> = {}): Observation {
+function withSuccessor(overrides: Partial<Observation> = {}): Observation {
   const members = [voter(0), voter(1), voter(2), learnerAt(2, "m9")];
-  return observed(3, { members, pods: [pod(0), pod(1), waiting(2, "Lost")], ...different });
+  return observed(3, { members, pods: [pod(0), pod(1), waiting(2, "Lost")], ...overrides });
 }
 
-const DELETION = { policy: "SnapshotThenDelete", startedMs: NOW_MS - MINUTES_MS, volumeBackups: [] } as const;
-const deleting = (different: Partial<NonNullable<Observation["cluster"]["deletion"]>>): Observation["cluster"] => {
-  return { ...observed(3).cluster, deletion: { ...DELETION, ...different } };
+const DELETION = { policy: "SnapshotThenDelete", startedMs: NOW_MS - MINUTE_MS, volumeBackups: [] } as const;
+const deleting = (overrides: Partial<NonNullable<Observation["cluster"]["deletion"]>>): Observation["cluster"] => {
+  return { ...observed(3).cluster, deletion: { ...DELETION, ...overrides } };
 };
 
 const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
@@ -263,7 +263,9 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "pods whose containers do not run get the template of now, one after the other",
         observed(3, {
           members: undefined,
-          pods: [0, 1, 2].map((at) => unreachable(at, { upToDate: at === 0, problem: "OOMKilled, exit code 137" })),
+          pods: [0, 1, 2].map((index) =>
+            unreachable(index, { upToDate: index === 0, problem: "OOMKilled, exit code 137" }),
+          ),
         }),
         "DeletePod x-1",
       ],
@@ -271,13 +273,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "and those that have it are waited for",
         observed(2, {
           members: undefined,
-          pods: [0, 1].map((at) => unreachable(at, { problem: "CrashLoopBackOff, exit code 137" })),
+          pods: [0, 1].map((index) => unreachable(index, { problem: "CrashLoopBackOff, exit code 137" })),
         }),
         "Wait QuorumLost",
       ],
       [
         "members that serve, and tell nothing without a login, are a quorum",
-        observed(3, { members: undefined, pods: [closed(0), closed(1), unreachable(2)] }),
+        observed(3, { members: undefined, pods: [loginRequiredPod(0), loginRequiredPod(1), unreachable(2)] }),
         "Wait LoginRequired",
         /etcdctl --user root auth disable; x-2 does not respond/,
       ],
@@ -286,7 +288,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         observed(3, {
           cluster: { tls: { mode: "Disabled", isAhead: true } },
           members: undefined,
-          pods: [closed(0), closed(1), { ...closed(2), upToDate: false }],
+          pods: [loginRequiredPod(0), loginRequiredPod(1), { ...loginRequiredPod(2), upToDate: false }],
         }),
         "DeletePod x-2",
       ],
@@ -295,13 +297,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         observed(3, {
           cluster: { tls: { mode: "Disabled", isAhead: true } },
           members: undefined,
-          pods: [closed(0), unreachable(1), { ...closed(2), upToDate: false }],
+          pods: [loginRequiredPod(0), unreachable(1), { ...loginRequiredPod(2), upToDate: false }],
         }),
         "Wait LoginRequired",
       ],
       [
         "members that want a login and do not serve are none",
-        observed(3, { members: undefined, pods: [closed(0, false), unreachable(1), unreachable(2)] }),
+        observed(3, { members: undefined, pods: [loginRequiredPod(0, false), unreachable(1), unreachable(2)] }),
         "Wait QuorumLost",
         "x-0 requires a login",
       ],
@@ -348,9 +350,9 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         withLearner({
           pods: [
             pod(0),
-            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 9 * MINUTES_MS }),
+            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 9 * MINUTE_MS }),
           ],
-          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
         }),
         "Wait LearnerCatchingUp",
       ],
@@ -359,9 +361,9 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         withLearner({
           pods: [
             pod(0),
-            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 10 * MINUTES_MS }),
+            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 10 * MINUTE_MS }),
           ],
-          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
         }),
         "RemoveMember 1",
       ],
@@ -369,26 +371,26 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "of 10 minutes is removed",
         withLearner({
           pods: [pod(0), unreachable(1)],
-          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
         }),
         "RemoveMember 1",
         "has not caught up since 2026-01-02T02:54:05Z",
       ],
       [
         "of 10 minutes that was never asked to vote is asked first",
-        withLearner({ recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }) }),
+        withLearner({ recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
         "Promote 1",
       ],
       [
         "of 10 minutes that was asked is removed",
-        withLearner({ recorded: inFlight({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }) }),
+        withLearner({ recorded: inFlight({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
         "RemoveMember 1",
       ],
       [
         "that comes after one that was given up has its own 10 minutes",
         withLearner({
           pods: [pod(0), unreachable(1)],
-          recorded: inFlight({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTE_MS }),
         }),
         "Wait LearnerCatchingUp",
       ],
@@ -448,7 +450,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "a voter whose kubelet does not find out for a minute has something the matter with its pod",
-        observed(3, { pods: [pod(0), pod(1), pod(2, { ready: false, sinceMs: NOW_MS - MINUTES_MS })] }),
+        observed(3, { pods: [pod(0), pod(1), pod(2, { ready: false, sinceMs: NOW_MS - MINUTE_MS })] }),
         "Wait MemberUnhealthy",
         "x-2 is not ready since",
       ],
@@ -498,7 +500,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "a pod that is no member, and has run and not answered for 10 minutes, gets a new volume",
         observed(3, {
           members: [voter(0), voter(1)],
-          pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 10 * MINUTES_MS })],
+          pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 10 * MINUTE_MS })],
         }),
         "DeleteClaim 2",
       ],
@@ -506,13 +508,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "one whose image takes longer to pull does not, nor one of which another clock says so",
         observed(3, {
           members: [voter(0), voter(1)],
-          pods: [pod(0), pod(1), unreachable(2, { sinceMs: NOW_MS - 60 * MINUTES_MS })],
+          pods: [pod(0), pod(1), unreachable(2, { sinceMs: NOW_MS - 60 * MINUTE_MS })],
         }),
         "Wait ScalingUp",
       ],
       [
         "a voter that has been out of reach for a day does not",
-        observed(3, { pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 1440 * MINUTES_MS })] }),
+        observed(3, { pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 1440 * MINUTE_MS })] }),
         "Wait MemberUnhealthy",
       ],
     ],
@@ -641,35 +643,35 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
 ];
 
 describe.each(RULES)("%s", (_, rows) => {
-  for (const [situation, observation, step, says = ""] of rows) {
+  for (const [situation, observation, step, message = ""] of rows) {
     test(situation, () => {
       const decision = plan(observation);
-      expect(tell(decision)).toBe(step);
-      expect(decision.message).toMatch(says);
+      expect(describeDecision(decision)).toBe(step);
+      expect(decision.message).toMatch(message);
     });
   }
 });
 
 describe("what is written down", () => {
   test("an attempt more begins with the next learner, its time with the sight of it", () => {
-    const given = { memberId: "m9", podUid: "p9", attempt: 2, startedMs: NOW_MS - 20 * MINUTES_MS };
-    const again = plan(
-      observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: inFlight(given) }),
+    const previous = { memberId: "m9", podUid: "p9", attempt: 2, startedMs: NOW_MS - 20 * MINUTE_MS };
+    const retry = plan(
+      observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: inFlight(previous) }),
     );
-    expect(again.operation).toEqual({
+    expect(retry.operation).toEqual({
       type: "ScaleUp",
       phase: "AddLearner",
       target: "x-1",
-      startedMs: given.startedMs,
+      startedMs: previous.startedMs,
       attempt: 3,
     });
-    const seen = plan(
+    const afterLearnerAdded = plan(
       withLearner({
         pods: [pod(0), waiting(1, "Empty")],
-        recorded: inFlight({ ...again.operation }),
+        recorded: inFlight({ ...retry.operation }),
       }),
     );
-    expect(seen.operation).toEqual({
+    expect(afterLearnerAdded.operation).toEqual({
       type: "ScaleUp",
       phase: "GrantJoin",
       target: "x-1",
@@ -696,7 +698,7 @@ describe("what is written down", () => {
 
   test("the same observation gives the same message, so that a wait writes no status twice", () => {
     const later = { nowMs: NOW_MS + 1000 };
-    const sick = observed(3, { pods: without(1, 3) });
-    expect(plan({ ...sick, ...later })).toEqual(plan(sick));
+    const unhealthy = observed(3, { pods: podsWithOneUnreachable(1, 3) });
+    expect(plan({ ...unhealthy, ...later })).toEqual(plan(unhealthy));
   });
 });

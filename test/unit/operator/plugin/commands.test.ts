@@ -9,7 +9,7 @@ import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
-import { isLetIn } from "../../../support/network-policy.ts";
+import { allowsIngress } from "../../../support/network-policy.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -66,11 +66,12 @@ function create(kind, object, status) {
 
 async function run(line, input = "") {
   const printed = { stdout: "", stderr: "" };
-  const into = (name) => new Writable({ write: (data, _encoding, done) => done(void (printed[name] += data)) });
+  const captureStream = (name) =>
+    new Writable({ write: (data, _encoding, done) => done(void (printed[name] += data)) });
   const code = await pluginMain(line.split(" "), {
     stdin: Readable.from([input]),
-    stdout: into("stdout"),
-    stderr: into("stderr"),
+    stdout: captureStream("stdout"),
+    stderr: captureStream("stderr"),
   });
   return { code, ...printed };
 }
@@ -78,14 +79,14 @@ async function run(line, input = "") {
 const writes = () => kube.calls.filter(({ verb }) => !["get", "list"].includes(verb));
 
 /** Gives the next object of a kind this status, as the operator would. */
-function finishes(kind, resource, status) {
+function setStatusOnCreate(kind, resource, status) {
   kube.store.onChange(({ type, object }) => {
     if (type === "ADDED" && object.kind === kind)
       queueMicrotask(() => objects.setStatus(resource, object.metadata.name, status));
   });
 }
 
-function backedUp(name, completedAt, spec = {}) {
+function createVerifiedBackup(name, completedAt, spec = {}) {
   create("backups", etcdBackup(spec, name), {
     phase: "Verified",
     revision: 40,
@@ -142,7 +143,10 @@ describe("status", () => {
     expect(kube.calls.map(({ resource }) => resource)).not.toContain("v1/secrets");
   });
 
-  const sick = { reason: "MemberUnhealthy", message: "x-1 does not respond; see docs/runbooks/member-unhealthy.md" };
+  const unhealthy = {
+    reason: "MemberUnhealthy",
+    message: "x-1 does not respond; see docs/runbooks/member-unhealthy.md",
+  };
   test.each([
     [{}, []],
     [{ observedGeneration: -1 }, ["NotObserved"]],
@@ -151,8 +155,8 @@ describe("status", () => {
     [
       {
         conditions: [
-          { type: "Degraded", status: "True", ...sick },
-          { type: "Progressing", status: "False", ...sick },
+          { type: "Degraded", status: "True", ...unhealthy },
+          { type: "Progressing", status: "False", ...unhealthy },
         ],
       },
       ["MemberUnhealthy"],
@@ -178,7 +182,7 @@ describe("backup", () => {
   });
 
   test("with -o, standard output has only the finished object", async () => {
-    finishes("EtcdBackup", "backups", { phase: "Verified", revision: 7 });
+    setStatusOnCreate("EtcdBackup", "backups", { phase: "Verified", revision: 7 });
     expect(parse((await run("backup x --name 123 -o yaml")).stdout)).toMatchObject({
       metadata: { name: "123" },
       status: { revision: 7 },
@@ -195,33 +199,33 @@ describe("backup", () => {
       code: 1,
       stderr: expect.stringContaining("timed out"),
     });
-    finishes("EtcdBackup", "backups", { phase: "Failed", message: "no bucket" });
+    setStatusOnCreate("EtcdBackup", "backups", { phase: "Failed", message: "no bucket" });
     expect(await run("backup x")).toMatchObject({ code: 1, stderr: "error: the backup failed: no bucket\n" });
   });
 });
 
-const specOf = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
+const restoreSpec = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
 
 describe("restore", () => {
   test("it takes the newest backup that had a quorum, and the original's settings without its Service type", async () => {
-    backedUp("newer", "2026-02-01T00:00:00Z");
-    backedUp("older", "2026-01-01T00:00:00Z");
-    backedUp("survivor", "2026-03-01T00:00:00Z", { member: "x-1" });
-    const spec = await specOf("x");
+    createVerifiedBackup("newer", "2026-02-01T00:00:00Z");
+    createVerifiedBackup("older", "2026-01-01T00:00:00Z");
+    createVerifiedBackup("survivor", "2026-03-01T00:00:00Z", { member: "x-1" });
+    const spec = await restoreSpec("x");
     expect(spec).toMatchObject({ clusterName: "x-restored", source: { backupRef: { name: "newer" } } });
     expect(spec.template).toMatchObject({ storage: { size: "3Gi" }, tls: { mode: "Required" } });
     expect(spec.template.service).toBeUndefined();
   });
 
   test("the final backup of a deleted cluster counts, although it names a member", async () => {
-    backedUp("older", "2026-01-01T00:00:00Z");
-    backedUp("x-final-abcd1234", "2026-02-01T00:00:00Z", { member: "x-1", fromVolume: true });
+    createVerifiedBackup("older", "2026-01-01T00:00:00Z");
+    createVerifiedBackup("x-final-abcd1234", "2026-02-01T00:00:00Z", { member: "x-1", fromVolume: true });
     objects.setStatus("backups", "x-final-abcd1234", { clusterUID: "abcd1234-0000" });
-    expect((await specOf("x")).source.backupRef.name).toBe("x-final-abcd1234");
+    expect((await restoreSpec("x")).source.backupRef.name).toBe("x-final-abcd1234");
   });
 
   test("a cluster that is gone is looked up in the store", async () => {
-    expect(await specOf("gone --into gone --size 40Gi")).toEqual({
+    expect(await restoreSpec("gone --into gone --size 40Gi")).toEqual({
       clusterName: "gone",
       source: { latest: { storeRef: { name: "s" }, clusterName: "gone" } },
       template: { storage: { size: "40Gi" }, server: { quotaBackendBytes: 20 * 2 ** 30 } },
@@ -229,10 +233,10 @@ describe("restore", () => {
   });
 
   test("it names the source's namespace and UID, and takes nothing from a local cluster of that name", async () => {
-    backedUp("local", "2026-01-01T00:00:00Z");
+    createVerifiedBackup("local", "2026-01-01T00:00:00Z");
     const flags = "x --source-namespace shop --source-uid u1";
     const source = { namespace: "shop", clusterUID: "u1" };
-    expect(await specOf(flags)).toEqual({
+    expect(await restoreSpec(flags)).toEqual({
       clusterName: "x-restored",
       source: { latest: { storeRef: { name: "s" }, clusterName: "x", ...source } },
       template: {},
@@ -242,7 +246,7 @@ describe("restore", () => {
   });
 
   test("a failure whose remedy is a field also names the flag", async () => {
-    finishes("EtcdRestore", "restores", { phase: "Failed", message: "set fromArchive.clusterUID" });
+    setStatusOnCreate("EtcdRestore", "restores", { phase: "Failed", message: "set fromArchive.clusterUID" });
     expect((await run("restore x --to 7")).stderr).toContain("--source-uid");
   });
 
@@ -252,7 +256,7 @@ describe("restore", () => {
     ["no\n", 0],
     ["Y\r\n", 1],
   ])("in place, it says what is lost, and the answer %j makes %i objects", async (answer, count) => {
-    backedUp("b", "2026-01-01T00:00:00Z");
+    createVerifiedBackup("b", "2026-01-01T00:00:00Z");
     const { code, stderr } = await run("restore x --in-place --no-wait", answer);
     expect(stderr).toContain("Every write after revision 40 is lost (at least 10 revisions)");
     expect([writes().length, code]).toEqual([count, 1 - count]);
@@ -317,7 +321,7 @@ test("report has the events and the logs for a user who may read only the core A
   expect(all.match(/about [xy]|the log of \w+|cannot read/g)).toEqual(["about x", `the log of ${MEMBER_CONTAINER}`]);
 });
 
-const imported = (flags) => run(`import y --endpoints https://a:1 ${flags} --dry-run`);
+const dryRunImport = (flags) => run(`import y --endpoints https://a:1 ${flags} --dry-run`);
 
 describe("import", () => {
   test.each([
@@ -326,10 +330,10 @@ describe("import", () => {
     ["--client-namespaces web --client-namespaces jobs", [true, true, true]],
     ["--client-namespaces *", [true, true, true]],
   ])("with %s, the pods of ns, web and jobs are admitted: %j", async (flags, admitted) => {
-    const { stdout, stderr } = await imported(flags);
+    const { stdout, stderr } = await dryRunImport(flags);
     const { clients: from = [{ podSelector: {} }] } = parse(stdout).items[1].spec.template.access ?? {};
     const policy = { metadata: { namespace: "ns" }, spec: { ingress: [{ from, ports: [{ port: 2379 }] }] } };
-    expect(["ns", "web", "jobs"].map((namespace) => isLetIn(policy, { namespace, labels: {} }, 2379))).toEqual(
+    expect(["ns", "web", "jobs"].map((namespace) => allowsIngress(policy, { namespace, labels: {} }, 2379))).toEqual(
       admitted,
     );
     expect(stderr.includes("will admit only pods in ns")).toBe(!admitted[1]);
@@ -340,37 +344,38 @@ describe("import", () => {
     ["--source-skip-verify", { insecureSkipTLSVerify: true }],
     ["--endpoints https://b:1", { endpoints: ["https://a:1", "https://b:1"] }],
   ])("%s reaches the backup", async (flags, fields) => {
-    const { items } = parse((await imported(flags)).stdout);
+    const { items } = parse((await dryRunImport(flags)).stdout);
     expect(items[0].spec.external).toEqual({ endpoints: ["https://a:1"], ...fields });
   });
 });
 
-const onlyOf = (resource) => objects.list(resource)[0].metadata.name;
-const deletes = (resource) => () => objects.delete(resource, onlyOf(resource));
-const changes = (spec) => () => objects.patch("clusters", "x", { spec });
-const restartsAt = (time) => () => {
+const firstObjectName = (resource) => objects.list(resource)[0].metadata.name;
+const deleteAction = (resource) => () => objects.delete(resource, firstObjectName(resource));
+const patchSpecAction = (spec) => () => objects.patch("clusters", "x", { spec });
+const restartAction = (time) => () => {
   const annotations = { "kubectl.kubernetes.io/restartedAt": time };
   objects.patch("statefulSets", "x", { spec: { template: { metadata: { annotations } } } });
 };
-const cancels = () => objects.patch("claims", "data-x-0", { metadata: { annotations: { "kvorum.io/renew": null } } });
-const recreates = (resource, object) => () => {
+const cancelRenewal = () =>
+  objects.patch("claims", "data-x-0", { metadata: { annotations: { "kvorum.io/renew": null } } });
+const recreateAction = (resource, object) => () => {
   objects.delete(resource, object.metadata.name);
   objects.create(resource, object);
 };
 
 describe("a command stops waiting when its change is withdrawn or replaced", () => {
   test.each([
-    ["renew x", "the renewal of data-x-0 was canceled", cancels],
-    ["renew x", "x is hibernated", changes({ replicas: 0 })],
-    ["renew x", "EtcdCluster x was deleted", recreates("clusters", etcdCluster({}))],
-    ["restart x", "the restart was undone", restartsAt(null)],
-    ["restart x", "replaced by a later one", restartsAt("2030-01-01T00:00:00Z")],
-    ["restart x", "x is paused", changes({ paused: true })],
-    ["recover x", "spec.recovery was removed", changes({ recovery: null })],
-    ["recover x", "replaced by another recovery", changes({ recovery: { attempt: 2 } })],
-    ["backup x --name b", "EtcdBackup b was deleted", recreates("backups", etcdBackup({}, "b"))],
-    ["restore x", "was deleted", deletes("restores")],
-    ["import y --endpoints a:1", "was deleted", deletes("restores")],
+    ["renew x", "the renewal of data-x-0 was canceled", cancelRenewal],
+    ["renew x", "x is hibernated", patchSpecAction({ replicas: 0 })],
+    ["renew x", "EtcdCluster x was deleted", recreateAction("clusters", etcdCluster({}))],
+    ["restart x", "the restart was undone", restartAction(null)],
+    ["restart x", "replaced by a later one", restartAction("2030-01-01T00:00:00Z")],
+    ["restart x", "x is paused", patchSpecAction({ paused: true })],
+    ["recover x", "spec.recovery was removed", patchSpecAction({ recovery: null })],
+    ["recover x", "replaced by another recovery", patchSpecAction({ recovery: { attempt: 2 } })],
+    ["backup x --name b", "EtcdBackup b was deleted", recreateAction("backups", etcdBackup({}, "b"))],
+    ["restore x", "was deleted", deleteAction("restores")],
+    ["import y --endpoints a:1", "was deleted", deleteAction("restores")],
   ])("%s: %s", async (line, message, withdraw) => {
     const labels = { ...memberSelector("x"), "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
     objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name: "data-x-0", labels } });
@@ -389,7 +394,7 @@ describe("a command stops waiting when its change is withdrawn or replaced", () 
   });
 });
 
-function stalls(message) {
+function stallExpansion(message) {
   const conditions = [{ type: "Ready", status: "False", reason: "ExpansionStalled", message }];
   objects.create("statefulSets", { kind: "StatefulSet", metadata: { name: "x" }, spec: { template: {} } });
   objects.setStatus("clusters", "x", { conditions });
@@ -397,13 +402,13 @@ function stalls(message) {
 
 describe("a command on a cluster whose expansion has stalled", () => {
   test("ends when its own work is done", async () => {
-    stalls("the volume expansion has stalled");
+    stallExpansion("the volume expansion has stalled");
     const stdout = expect.stringContaining("all members of x have restarted");
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 0, stdout });
   });
 
   test("restart fails if a higher quota holds up all restarts", async () => {
-    stalls(`the quota of 4Gi waits for that, ${RESTARTS_DELAYED_TEXT}`);
+    stallExpansion(`the quota of 4Gi waits for that, ${RESTARTS_DELAYED_TEXT}`);
     objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") } });
     const stderr = expect.stringContaining("ExpansionStalled: the quota");
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 1, stderr });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ownMemberSettings } from "../../../../operator/cli/own-member-settings.ts";
 import { withoutOverriddenVariables } from "../../../../operator/etcd/etcdctl-settings.ts";
-import { TestAuthority } from "../../../support/certificates.ts";
+import { TestCA } from "../../../support/certificates.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 const POD = { POD_NAME: "my-x-1", POD_NAMESPACE: "ns" };
@@ -18,14 +18,14 @@ test("a flag replaces its variable, unless it is a value after --", () => {
 test.each([
   ["my-x-1", "127.0.0.1", "https://127.0.0.1:2379"],
   ["", "*.my-x-peers.ns.svc", "https://my-x-1.my-x-peers.ns.svc:2379"],
-])("in a pod, a certificate in %j for %s leads to %s", async (own, host, endpoint) => {
+])("in a pod, a certificate in %j for %s leads to %s", async (subfolder, host, endpoint) => {
   const folder = tempFolder();
   expect(ownMemberSettings(POD, folder)).toEqual({});
-  const { certFile } = await (await TestAuthority.make(tempFolder(), "ca")).issue("member", [host]);
-  mkdirSync(join(folder, own), { recursive: true });
-  copyFileSync(certFile, join(folder, own, "tls.crt"));
+  const { certFile } = await (await TestCA.make(tempFolder(), "ca")).issue("member", [host]);
+  mkdirSync(join(folder, subfolder), { recursive: true });
+  copyFileSync(certFile, join(folder, subfolder, "tls.crt"));
   expect(ownMemberSettings(POD, folder)).toMatchObject({
     ETCDCTL_ENDPOINTS: endpoint,
-    ETCDCTL_KEY: join(folder, own, "tls.key"),
+    ETCDCTL_KEY: join(folder, subfolder, "tls.key"),
   });
 });

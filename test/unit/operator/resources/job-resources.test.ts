@@ -3,8 +3,8 @@ import type { Job } from "../../../../operator/resources/kubernetes-objects.ts";
 import { everyJob } from "../../../support/operator-jobs.ts";
 import { BUCKET } from "../../../support/operator-objects.ts";
 
-const OF_JOBS = { requests: { cpu: "100m" }, limits: { cpu: "2", memory: "512Mi", "ephemeral-storage": "4Gi" } };
-const OF_MEMBERS = { requests: { memory: "2Gi" }, limits: { memory: "2Gi" } };
+const JOB_RESOURCES = { requests: { cpu: "100m" }, limits: { cpu: "2", memory: "512Mi", "ephemeral-storage": "4Gi" } };
+const MEMBER_RESOURCES = { requests: { memory: "2Gi" }, limits: { memory: "2Gi" } };
 
 function resourcesOf({ spec }: Job) {
   const { initContainers = [], containers } = spec.template.spec;
@@ -12,8 +12,8 @@ function resourcesOf({ spec }: Job) {
 }
 
 test("spec.jobs.resources of the store reaches every container of every Job", () => {
-  const jobs = Object.values(everyJob({ ...BUCKET, jobs: { resources: OF_JOBS } }));
-  expect(jobs.flatMap(resourcesOf)).toEqual(Array.from({ length: 7 }, () => OF_JOBS));
+  const jobs = Object.values(everyJob({ ...BUCKET, jobs: { resources: JOB_RESOURCES } }));
+  expect(jobs.flatMap(resourcesOf)).toEqual(Array.from({ length: 7 }, () => JOB_RESOURCES));
 });
 
 test("without the field no Job has a limit", () => {
@@ -22,6 +22,6 @@ test("without the field no Job has a limit", () => {
 });
 
 test("the container that builds the first member's data keeps the member's resources, so its node fits the member", () => {
-  const { restore } = everyJob({ ...BUCKET, jobs: { resources: OF_JOBS } }, { resources: OF_MEMBERS });
-  expect(resourcesOf(restore)).toEqual([OF_JOBS, OF_MEMBERS]);
+  const { restore } = everyJob({ ...BUCKET, jobs: { resources: JOB_RESOURCES } }, { resources: MEMBER_RESOURCES });
+  expect(resourcesOf(restore)).toEqual([JOB_RESOURCES, MEMBER_RESOURCES]);
 });

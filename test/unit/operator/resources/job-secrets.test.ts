@@ -4,7 +4,7 @@ import { BUCKET } from "../../../support/operator-objects.ts";
 import { everyJob } from "../../../support/operator-jobs.ts";
 
 /** The container that speaks to the store. */
-const speaker = ({ initContainers, containers }: PodSpec) => (initContainers ?? containers)[0];
+const storeContainer = ({ initContainers, containers }: PodSpec) => (initContainers ?? containers)[0];
 
 test.each(Object.entries(everyJob(BUCKET)))(
   "a Job that is to %s has what is secret as files: nothing in its environment comes from a Secret",
@@ -23,16 +23,16 @@ test("a Job that is to use the role of its ServiceAccount never uses that of its
   const jobs = everyJob({ s3: { bucket: "b", serviceAccountName: "backups" } });
   for (const { spec } of Object.values(jobs)) {
     expect(spec.template.spec.serviceAccountName).toBe("backups");
-    expect(speaker(spec.template.spec)?.env).toEqual([{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }]);
+    expect(storeContainer(spec.template.spec)?.env).toEqual([{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }]);
   }
 });
 
 test("the key of the encryption is with the Jobs that read or write a snapshot, and with no other", () => {
   const jobs = Object.entries(everyJob({ ...BUCKET, encryption: { keySecretRef: { name: "backup-key" } } }));
-  const having = jobs.filter(([, { spec }]) => JSON.stringify(spec.template.spec.volumes).includes("backup-key"));
-  expect(having.map(([purpose]) => purpose)).toEqual(["upload", "verify", "check", "restore"]);
-  for (const [, { spec }] of having) {
-    const container = speaker(spec.template.spec);
+  const jobsWithKey = jobs.filter(([, { spec }]) => JSON.stringify(spec.template.spec.volumes).includes("backup-key"));
+  expect(jobsWithKey.map(([purpose]) => purpose)).toEqual(["upload", "verify", "check", "restore"]);
+  for (const [, { spec }] of jobsWithKey) {
+    const container = storeContainer(spec.template.spec);
     expect(container?.command).toContain("--encryption-key-file=/etc/kvorum/encryption/key.txt");
     const mount = { name: "encryption", mountPath: "/etc/kvorum/encryption", readOnly: true };
     expect(container?.volumeMounts).toContainEqual(mount);
@@ -42,7 +42,7 @@ test("the key of the encryption is with the Jobs that read or write a snapshot, 
 test("every Job is told the store's proxy, and has its login as files", () => {
   const proxy = { url: "http://proxy:3128", noProxy: ["a", ".b"], credentialsSecretRef: { name: "login" } };
   for (const { spec } of Object.values(everyJob({ s3: { bucket: "b", serviceAccountName: "backups", proxy } }))) {
-    expect(speaker(spec.template.spec)?.command.filter((word) => word.includes("proxy"))).toEqual([
+    expect(storeContainer(spec.template.spec)?.command.filter((arg) => arg.includes("proxy"))).toEqual([
       "--s3-proxy=http://proxy:3128",
       "--s3-no-proxy=a,.b",
       "--s3-proxy-credentials-folder=/etc/kvorum/s3-proxy",
@@ -57,7 +57,7 @@ test("every Job is told the store's proxy, and has its login as files", () => {
 test("every Job of a store in Azure has the account's key as a file, and asks for no identity", () => {
   const azure = { account: "acme", container: "backups", prefix: "a/b", credentialsSecretRef: { name: "key" } };
   for (const { spec } of Object.values(everyJob({ azure }))) {
-    expect(speaker(spec.template.spec)?.command.filter((word) => word.includes("az"))).toEqual([
+    expect(storeContainer(spec.template.spec)?.command.filter((arg) => arg.includes("az"))).toEqual([
       "--store=az://backups/a/b",
       "--azure-account=acme",
       "--azure-credentials-folder=/etc/kvorum/azure-credentials",
@@ -75,6 +75,6 @@ test("every Job that uses a workload identity in Azure has the webhook's label, 
   for (const { spec } of Object.values(everyJob({ azure }))) {
     const { metadata, spec: pod } = spec.template;
     expect([pod.serviceAccountName, metadata.labels["azure.workload.identity/use"]]).toEqual(["backups", "true"]);
-    expect(pod.containers.map(({ image }) => image)).toEqual([speaker(pod)?.image]);
+    expect(pod.containers.map(({ image }) => image)).toEqual([storeContainer(pod)?.image]);
   }
 });

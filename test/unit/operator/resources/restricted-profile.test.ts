@@ -19,29 +19,29 @@ const ALLOWED_VOLUMES = new Set([
 ]);
 
 /** What the restricted profile has against a pod. */
-function objections(pod: PodSpec): readonly string[] {
+function profileViolations(pod: PodSpec): readonly string[] {
   const { securityContext, initContainers = [], containers, volumes } = pod;
-  const found: string[] = [];
-  const demand = (isMet: boolean, what: string): void => void (isMet || found.push(what));
-  demand(!Object.keys(pod).some((field) => field.startsWith("host")), "host namespaces");
-  demand(securityContext.runAsNonRoot && securityContext.runAsUser !== 0, "runs as root");
-  demand(securityContext.seccompProfile.type === "RuntimeDefault", "seccomp");
+  const violations: string[] = [];
+  const check = (isMet: boolean, violation: string): void => void (isMet || violations.push(violation));
+  check(!Object.keys(pod).some((field) => field.startsWith("host")), "host namespaces");
+  check(securityContext.runAsNonRoot && securityContext.runAsUser !== 0, "runs as root");
+  check(securityContext.seccompProfile.type === "RuntimeDefault", "seccomp");
   for (const volume of volumes) {
     const kinds = Object.keys(volume).filter((field) => field !== "name");
-    demand(
+    check(
       kinds.every((kind) => ALLOWED_VOLUMES.has(kind)),
       `volume ${kinds.join()}`,
     );
   }
   for (const container of [...initContainers, ...containers]) {
     const security: Readonly<Record<string, unknown>> = { ...container.securityContext };
-    demand(security["allowPrivilegeEscalation"] === false, `${container.name}: privilege escalation`);
-    demand(security["readOnlyRootFilesystem"] === true, `${container.name}: root file system`);
-    demand(security["privileged"] === undefined, `${container.name}: privileged`);
-    demand(JSON.stringify(security["capabilities"]) === '{"drop":["ALL"]}', `${container.name}: capabilities`);
-    demand(!(container.ports ?? []).some((port) => "hostPort" in port), `${container.name}: host ports`);
+    check(security["allowPrivilegeEscalation"] === false, `${container.name}: privilege escalation`);
+    check(security["readOnlyRootFilesystem"] === true, `${container.name}: root file system`);
+    check(security["privileged"] === undefined, `${container.name}: privileged`);
+    check(JSON.stringify(security["capabilities"]) === '{"drop":["ALL"]}', `${container.name}: capabilities`);
+    check(!(container.ports ?? []).some((port) => "hostPort" in port), `${container.name}: host ports`);
   }
-  return found;
+  return violations;
 }
 
 const member = podTemplate(etcdCluster(), PLATFORM).spec;
@@ -52,20 +52,20 @@ describe("the restricted profile of the Pod Security Standards has nothing again
     ["a member", member],
     ...jobs.map(({ metadata, spec }) => [`the Job ${metadata.name}`, spec.template.spec] as [string, PodSpec]),
   ])("%s", (_, pod) => {
-    expect(objections(pod)).toEqual([]);
+    expect(profileViolations(pod)).toEqual([]);
     expect(pod.automountServiceAccountToken).toBe(false);
   });
 
   test("but it would have against others", () => {
     const security = { allowPrivilegeEscalation: true, capabilities: { add: ["SYS_ADMIN"] } };
-    const loose = {
+    const insecurePod = {
       ...member,
       hostNetwork: true,
       securityContext: { ...member.securityContext, runAsUser: 0 },
       containers: member.containers.map((container) => ({ ...container, securityContext: security })),
       volumes: [{ name: "host", hostPath: { path: "/" } }],
     } as unknown as PodSpec;
-    expect(objections(loose)).toEqual([
+    expect(profileViolations(insecurePod)).toEqual([
       "host namespaces",
       "runs as root",
       "volume hostPath",
@@ -81,6 +81,6 @@ test.each([true, false])("members and Jobs name their user unless admission assi
   const job = restoreJob(etcdCluster(), { store: etcdBackupStore(BUCKET), key: "k" }, platform);
   for (const { spec } of [podTemplate(etcdCluster(), platform), job.spec.template]) {
     expect(JSON.stringify(spec).match(/"(runAsUser|runAsGroup|fsGroup)"/g) ?? []).toHaveLength(assignsUserIds ? 0 : 3);
-    expect(objections(spec)).toEqual([]);
+    expect(profileViolations(spec)).toEqual([]);
   }
 });

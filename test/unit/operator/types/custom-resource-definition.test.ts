@@ -5,23 +5,23 @@ import { customResourceDefinition, KINDS } from "../../../../operator/types/cust
 import { EVENT_REASONS } from "../../../../operator/types/event-reason.ts";
 import type { Schema } from "../../../../operator/types/schema/schema.ts";
 
-interface Place {
+interface SchemaField {
   readonly path: string;
   readonly schema: Schema;
 }
 
 /** Every field below a schema. */
-function fieldsOf(schema: Schema, path: string): readonly Place[] {
+function fieldsOf(schema: Schema, path: string): readonly SchemaField[] {
   const inner = [
     ...Object.entries(schema.properties ?? {}).map(([name, field]) => ({ path: `${path}.${name}`, schema: field })),
     ...(schema.items ? [{ path: `${path}[]`, schema: schema.items }] : []),
     ...(schema.additionalProperties ? [{ path: `${path}{}`, schema: schema.additionalProperties }] : []),
   ];
-  return inner.flatMap((place) => [place, ...fieldsOf(place.schema, place.path)]);
+  return inner.flatMap((field) => [field, ...fieldsOf(field.schema, field.path)]);
 }
 
 const FIELDS = KINDS.flatMap(({ kind, schema }) => fieldsOf(schema, kind));
-const pathsOf = (places: readonly Place[]): readonly string[] => places.map(({ path }) => path);
+const pathsOf = (fields: readonly SchemaField[]): readonly string[] => fields.map(({ path }) => path);
 
 test("there is a file for each kind, and no other", () => {
   expect(readdirSync("crds").toSorted()).toEqual(KINDS.map(({ plural }) => `kvorum.io_${plural}.yaml`).toSorted());
@@ -40,10 +40,10 @@ describe("every field", () => {
   });
 
   test("has a bound, because rules over unbounded fields are refused for their cost", () => {
-    const texts = FIELDS.filter(
+    const strings = FIELDS.filter(
       ({ schema }) => schema.type === "string" && !schema.enum && schema.format !== "date-time",
     );
-    expect(pathsOf(texts.filter(({ schema }) => schema.maxLength === undefined))).toEqual([]);
+    expect(pathsOf(strings.filter(({ schema }) => schema.maxLength === undefined))).toEqual([]);
     const lists = FIELDS.filter(({ schema }) => schema.type === "array");
     expect(pathsOf(lists.filter(({ schema }) => schema.maxItems === undefined))).toEqual([]);
     const maps = FIELDS.filter(({ schema }) => schema.additionalProperties !== undefined);
@@ -70,10 +70,10 @@ describe("every field", () => {
 });
 
 test("an object that would be taken by default has its defaults written out to the leaves", () => {
-  const cluster = JSON.parse(JSON.stringify(KINDS.map(customResourceDefinition))) as readonly {
+  const definitions = JSON.parse(JSON.stringify(KINDS.map(customResourceDefinition))) as readonly {
     readonly spec: { readonly versions: readonly { readonly schema: { readonly openAPIV3Schema: Schema } }[] };
   }[];
-  const spec = cluster[0]?.spec.versions[0]?.schema.openAPIV3Schema.properties?.["spec"];
+  const spec = definitions[0]?.spec.versions[0]?.schema.openAPIV3Schema.properties?.["spec"];
   expect(spec?.properties?.["server"]?.default).toEqual({ heartbeatInterval: "100ms", electionTimeout: "1s" });
 });
 

@@ -23,7 +23,7 @@ import {
   formatLabelSelector,
 } from "../../../../operator/types/names.ts";
 
-const X = { name: "x", namespace: "ns" };
+const CLUSTER = { name: "x", namespace: "ns" };
 const LABEL_MAX = 63;
 const DNS_LABEL = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const clusterName = fc.stringMatching(/^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$/);
@@ -68,14 +68,14 @@ describe("whose a peer URL is", () => {
     ["nonsense", undefined],
     ["", undefined],
   ])("%s: %s", (url, ordinal) => {
-    expect(ordinalOfPeerUrl(X, url)).toBe(ordinal);
+    expect(ordinalOfPeerUrl(CLUSTER, url)).toBe(ordinal);
   });
 });
 
 test("what a client types and what members tell each other are different addresses", () => {
-  expect(clientUrl(X)).toBe("http://x-client.ns.svc:2379");
-  expect(memberClientUrl(X, 2)).toBe("http://x-2.x-peers.ns.svc:2379");
-  expect(peerUrl(X, 2)).toBe("http://x-2.x-peers.ns.svc:2380");
+  expect(clientUrl(CLUSTER)).toBe("http://x-client.ns.svc:2379");
+  expect(memberClientUrl(CLUSTER, 2)).toBe("http://x-2.x-peers.ns.svc:2379");
+  expect(peerUrl(CLUSTER, 2)).toBe("http://x-2.x-peers.ns.svc:2380");
 });
 
 test("every name that follows from an allowed name is a DNS label", () => {

@@ -22,29 +22,29 @@ test.each([
   ["the whole namespace", "ns/", "", "\0", "ns/", "ns0"],
   ["a prefix that ends with the highest byte", "n\xff", "a", "\0", "n\xffa", "o"],
   ["a prefix of nothing but the highest byte: to the end", "\xff\xff", "a", "\0", "\xff\xffa", "\0"],
-])("an interval in a namespace: %s", (_what, prefix, key, end, wantedKey, wantedEnd) => {
+])("an interval in a namespace: %s", (_label, prefix, key, end, expectedKey, expectedEnd) => {
   const namespace = new KeyNamespace(bytes(prefix));
   const interval = namespace.interval({ key: bytes(key), rangeEnd: bytes(end) });
-  expect([latin1(interval.key), latin1(interval.rangeEnd)]).toEqual([wantedKey, wantedEnd]);
+  expect([latin1(interval.key), latin1(interval.rangeEnd)]).toEqual([expectedKey, expectedEnd]);
 });
 
 test("a key is in an interval exactly if it is there under the namespace, and comes back as it was", () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 4 }).map((array) => Uint8Array.from(array));
   const prefix = fc.uint8Array({ minLength: 1, maxLength: 3 }).map((array) => Uint8Array.from(array));
   fc.assert(
-    fc.property(prefix, key, key, key, (before, from, end, asked) => {
-      const namespace = new KeyNamespace(before);
-      const inside = namespace.interval({ key: from, rangeEnd: end });
-      const stored = namespace.interval({ key: asked, rangeEnd: NONE }).key;
-      expect(holds(inside, stored)).toBe(holds({ key: from, rangeEnd: end }, asked));
-      expect(namespace.stripPrefix(stored)).toEqual(asked);
+    fc.property(prefix, key, key, key, (prefixBytes, from, end, candidate) => {
+      const namespace = new KeyNamespace(prefixBytes);
+      const prefixed = namespace.interval({ key: from, rangeEnd: end });
+      const stored = namespace.interval({ key: candidate, rangeEnd: NONE }).key;
+      expect(contains(prefixed, stored)).toBe(contains({ key: from, rangeEnd: end }, candidate));
+      expect(namespace.stripPrefix(stored)).toEqual(candidate);
     }),
   );
 });
 
-function holds({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }, asked: Uint8Array): boolean {
-  const isToTheEnd = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  return Buffer.compare(key, asked) <= 0 && (isToTheEnd || Buffer.compare(asked, rangeEnd) < 0);
+function contains({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }, candidate: Uint8Array): boolean {
+  const isOpenEnded = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return Buffer.compare(key, candidate) <= 0 && (isOpenEnded || Buffer.compare(candidate, rangeEnd) < 0);
 }
 
 test("a key of somebody else is not inside", () => {
@@ -55,12 +55,12 @@ test("a key of somebody else is not inside", () => {
 test("an empty key is refused, for with the prefix it would be one", () => {
   const namespace = new KeyNamespace(bytes("ns/"));
   const empty = { case: "requestPut", value: { value: bytes("v") } } as const;
-  for (const refused of [
+  for (const call of [
     () => namespace.put(create(PutRequestSchema, { value: bytes("v") })),
     () => namespace.range(create(RangeRequestSchema, {})),
     () => namespace.txn(create(TxnRequestSchema, { success: [{ request: empty }] })),
   ]) {
-    expect(refused).toThrow(expect.objectContaining({ fault: "empty-key" }));
+    expect(call).toThrow(expect.objectContaining({ fault: "empty-key" }));
   }
 });
 
@@ -71,8 +71,8 @@ test("a transaction is moved in with its comparisons and with the transactions i
     success: [put("a"), { request: { case: "requestTxn", value: { failure: [put("b")] } } }],
     failure: [{ request: { case: "requestDeleteRange", value: { key: bytes("x"), rangeEnd: bytes("\0") } } }],
   });
-  const inside = new KeyNamespace(bytes("ns/")).txn(request);
-  expect(JSON.stringify(inside, asText)).toBe(
+  const prefixed = new KeyNamespace(bytes("ns/")).txn(request);
+  expect(JSON.stringify(prefixed, asText)).toBe(
     JSON.stringify(
       create(TxnRequestSchema, {
         compare: [{ key: bytes("ns/c"), rangeEnd: bytes("ns/d") }],
@@ -94,8 +94,8 @@ test("answers lose the prefix wherever they name a key", () => {
   const namespace = new KeyNamespace(bytes("ns/"));
   const range = create(RangeResponseSchema, { kvs: [{ key: bytes("ns/a") }] });
   const deleted = create(DeleteRangeResponseSchema, { prevKvs: [{ key: bytes("ns/b") }] });
-  const answer = { case: "responsePut", value: { prevKv: { key: bytes("ns/c") } } } as const;
-  const inner = create(TxnResponseSchema, { responses: [{ response: answer }] });
+  const putResponse = { case: "responsePut", value: { prevKv: { key: bytes("ns/c") } } } as const;
+  const inner = create(TxnResponseSchema, { responses: [{ response: putResponse }] });
   const txn = namespace.stripTxn(
     create(TxnResponseSchema, {
       responses: [

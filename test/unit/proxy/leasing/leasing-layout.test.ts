@@ -21,7 +21,9 @@ test.each([
   ["a range behind them", "m", "z", ["l/m-l/z"]],
   ["everything", "\0", "\0", ["l/\0-l0", "l/-l0"]],
   ["everything from a key behind them", "m", "\0", ["l/m-l0"]],
-])("a change of %s concerns the leasing keys of its keys, and those within it", (_what, key, rangeEnd, over) => {
+])("a change of %s concerns the leasing keys of its keys, and those within it", (_label, key, rangeEnd, expected) => {
   const found = layout.affectedLeasingKeys({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
-  expect(found.map(({ key: from, rangeEnd: to }) => text(from) + (to.length > 0 ? `-${text(to)}` : ""))).toEqual(over);
+  expect(found.map(({ key: from, rangeEnd: to }) => text(from) + (to.length > 0 ? `-${text(to)}` : ""))).toEqual(
+    expected,
+  );
 });

@@ -6,7 +6,7 @@ import type { WatchSink } from "../../../../server/proxy/watch/watch-ranges.ts";
 import { ManualTiming, settled } from "../../../support/manual-timing.ts";
 
 /** A session over a cluster that does as the test says. */
-function world() {
+function setUp() {
   const timing = new ManualTiming();
   const log: string[] = [];
   const cluster = {
@@ -47,7 +47,7 @@ function world() {
 }
 
 test("a lease that is renewed lasts, and the watch goes on from where the lease was granted", async () => {
-  const { timing, log, session, sinks } = world();
+  const { timing, log, session, sinks } = setUp();
   await timing.advance(600_000);
   expect(session.leaseId).toBe(1n);
   expect(sinks.map(({ nextRevision }) => nextRevision)).toEqual([11n]);
@@ -55,7 +55,7 @@ test("a lease that is renewed lasts, and the watch goes on from where the lease 
 });
 
 test("nothing is owned when the lease may have ended, even if no timer has said so", async () => {
-  const { cluster, session } = world();
+  const { cluster, session } = setUp();
   await settled();
   cluster.lateMs = 59_499;
   expect(session.leaseId).toBe(1n);
@@ -64,7 +64,7 @@ test("nothing is owned when the lease may have ended, even if no timer has said 
 });
 
 test("a renewal that comes after the lease may have ended is too late: others may not have been heard meanwhile", async () => {
-  const { cluster, timing, log, session } = world();
+  const { cluster, timing, log, session } = setUp();
   const renewal = Promise.withResolvers<number>();
   cluster.renew = () => renewal.promise;
   await timing.advance(20_000);
@@ -81,8 +81,8 @@ test.each([
   ["the lease has ended", async () => 0, "the lease expired or was revoked"],
   ["no answer comes", () => new Promise<number>(() => undefined), "the cluster did not renew the lease in time"],
   ["it is refused", () => Promise.reject(new Error("no")), "no"],
-])("when %s, all is over and another session begins", async (_what, renew, reason) => {
-  const { cluster, timing, log, session } = world();
+])("when %s, all is over and another session begins", async (_label, renew, reason) => {
+  const { cluster, timing, log, session } = setUp();
   cluster.renew = renew;
   await timing.advance(60_000);
   expect(log.slice(0, 4)).toEqual([
@@ -97,7 +97,7 @@ test.each([
 });
 
 test("when the watch ends, all is over: nobody would be heard any more", async () => {
-  const { timing, log, session, sinks } = world();
+  const { timing, log, session, sinks } = setUp();
   await settled();
   sinks[0]!.deliver(create(WatchResponseSchema, { canceled: true, compactRevision: 20n }));
   await settled();
@@ -112,15 +112,15 @@ test.each([
   ["a word on how far it has come", { header: { revision: 40n } }, 41n],
   ["its beginning", { created: true, header: { revision: 40n } }, 11n],
   ["a word from a member that is behind", { header: { revision: 5n } }, 11n],
-])("after %s the watch would go on at the right revision", async (_what, response, next) => {
-  const { sinks } = world();
+])("after %s the watch would go on at the right revision", async (_label, response, next) => {
+  const { sinks } = setUp();
   await settled();
   sinks[0]!.deliver(create(WatchResponseSchema, response));
   expect(sinks[0]!.nextRevision).toBe(next);
 });
 
 test("what is closed gives the lease back and begins no other", async () => {
-  const { timing, log, session } = world();
+  const { timing, log, session } = setUp();
   await settled();
   await session.close();
   await timing.advance(100_000);

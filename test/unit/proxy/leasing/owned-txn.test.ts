@@ -12,32 +12,32 @@ import { NO_ORIGIN, originWith } from "../../../../server/proxy/upstream/upstrea
 import type { UpstreamKv } from "../../../../server/proxy/upstream/upstream-kv.ts";
 import { bytes } from "../../../support/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
-import { deleteOp, leasedWorld, put, putOp, read, readOp, valueIs } from "../leased-world.ts";
+import { deleteOp, startLeasingProxies, put, putOp, read, readOp, valueIs } from "../leased-world.ts";
 
 type Init = MessageInitShape<typeof TxnRequestSchema>;
 
 const run = (kv: UpstreamKv, init: Init, origin = NO_ORIGIN) => kv.txn(create(TxnRequestSchema, init), origin);
 
 /** Two proxies, the first of which owns a, which has been changed, and b, which does not exist; nobody owns c. */
-async function world() {
-  const the = await leasedWorld();
-  for (const value of ["0", "1"]) await put(the.cluster.direct, "a", value);
-  await put(the.cluster.direct, "c", "1");
-  for (const key of ["a", "b"]) await read(the.first.kv, key);
-  const { first } = the;
+async function setUp() {
+  const fixture = await startLeasingProxies();
+  for (const value of ["0", "1"]) await put(fixture.cluster.direct, "a", value);
+  await put(fixture.cluster.direct, "c", "1");
+  for (const key of ["a", "b"]) await read(fixture.first.kv, key);
+  const { first } = fixture;
   /** Which calls of the cluster a transaction takes. */
-  const callsOf = async (init: Init, origin = NO_ORIGIN): Promise<readonly string[]> => {
-    const asked = first.calls.length;
+  const upstreamCallsFor = async (init: Init, origin = NO_ORIGIN): Promise<readonly string[]> => {
+    const callsBefore = first.calls.length;
     await run(first.kv, init, origin).catch(() => undefined);
-    return first.calls.slice(asked);
+    return first.calls.slice(callsBefore);
   };
-  return { ...the, callsOf };
+  return { ...fixture, upstreamCallsFor };
 }
 
 /** All of an answer but whose it is. */
-const said = ({ header, ...rest }: TxnResponse) => ({ ...rest, revision: header?.revision });
+const comparable = ({ header, ...rest }: TxnResponse) => ({ ...rest, revision: header?.revision });
 
-const NOTHING: readonly string[] = [];
+const NO_CALLS: readonly string[] = [];
 
 test.each<readonly [what: string, txn: Init]>([
   ["reads", { success: [readOp("a"), readOp("b"), readOp("a", { keysOnly: true })] }],
@@ -49,10 +49,10 @@ test.each<readonly [what: string, txn: Init]>([
     { compare: [valueIs("a", "2")], success: [putOp("a", "3"), deleteOp("c")], failure: [readOp("a")] },
   ],
   ["a compare that does not hold, before one that is not known", { compare: [valueIs("b", "1"), valueIs("c", "1")] }],
-])("a transaction with %s of owned keys is answered from memory, as by the cluster", async (_what, txn) => {
-  const { cluster, first, callsOf } = await world();
-  expect(await callsOf(txn)).toEqual(NOTHING);
-  expect(said(await run(first.kv, txn))).toEqual(said(await run(cluster.direct, txn)));
+])("a transaction with %s of owned keys is answered from memory, as by the cluster", async (_label, txn) => {
+  const { cluster, first, upstreamCallsFor } = await setUp();
+  expect(await upstreamCallsFor(txn)).toEqual(NO_CALLS);
+  expect(comparable(await run(first.kv, txn))).toEqual(comparable(await run(cluster.direct, txn)));
 });
 
 test.each<readonly [what: string, txn: Init]>([
@@ -65,9 +65,9 @@ test.each<readonly [what: string, txn: Init]>([
   ["a change on the branch that it takes", { compare: [valueIs("a", "1")], success: [putOp("a", "2")] }],
   ["a transaction within", { success: [{ request: { case: "requestTxn", value: { success: [readOp("a")] } } }] }],
   ["more in it than a cluster may take", { success: Array.from({ length: 129 }, () => readOp("a")) }],
-])("a transaction with %s goes to the cluster", async (_what, txn) => {
-  const { callsOf } = await world();
-  expect(await callsOf(txn)).toEqual(["txn"]);
+])("a transaction with %s goes to the cluster", async (_label, txn) => {
+  const { upstreamCallsFor } = await setUp();
+  expect(await upstreamCallsFor(txn)).toEqual(["txn"]);
 });
 
 test.each<readonly [what: string, txn: Init]>([
@@ -81,28 +81,28 @@ test.each<readonly [what: string, txn: Init]>([
   ["a sort order that there is not", { success: [readOp("a", { sortOrder: 9 })] }],
   ["an operation that is none", { success: [{ request: { case: undefined } }] }],
   ["a compare of no key", { compare: [valueIs("a", "2"), valueIs("", "1")] }],
-])("a transaction with %s on the branch that it does not take is for the cluster to refuse", async (_what, txn) => {
-  const { callsOf } = await world();
-  const calls = await callsOf({ compare: [valueIs("a", "2")], failure: [readOp("a")], ...txn });
-  expect(calls).not.toEqual(NOTHING);
+])("a transaction with %s on the branch that it does not take is for the cluster to refuse", async (_label, txn) => {
+  const { upstreamCallsFor } = await setUp();
+  const calls = await upstreamCallsFor({ compare: [valueIs("a", "2")], failure: [readOp("a")], ...txn });
+  expect(calls).not.toEqual(NO_CALLS);
 });
 
 test("who gives a name is answered by the cluster, which knows what the user may read", async () => {
-  const { callsOf } = await world();
-  expect(await callsOf({ success: [readOp("a")] }, originWith({ token: "t" }))).toEqual(["txn"]);
+  const { upstreamCallsFor } = await setUp();
+  expect(await upstreamCallsFor({ success: [readOp("a")] }, originWith({ token: "t" }))).toEqual(["txn"]);
 });
 
 test("after another one has changed a key of it, a transaction sees that", async () => {
-  const { first, second } = await world();
+  const { first, second } = await setUp();
   await put(second.kv, "a", "2");
   const { succeeded, responses } = await run(first.kv, { compare: [valueIs("a", "2")], success: [readOp("b")] });
   expect([succeeded, responses.length]).toEqual([true, 1]);
 });
 
 test("while a change of a key in it is on its way, the cluster is asked; when it has come, nobody is", async () => {
-  const gates: (() => void)[] = [];
+  const heldMessages: (() => void)[] = [];
   let isHeld = false;
-  const pause = () => (isHeld ? new Promise<void>((resolve) => gates.push(resolve)) : Promise.resolve());
+  const pause = () => (isHeld ? new Promise<void>((resolve) => heldMessages.push(resolve)) : Promise.resolve());
   const cluster = new LeasedCluster();
   const proxy = cluster.proxy({ pause, watchPause: () => Promise.resolve() });
   onTestFinished(async () => {
@@ -114,19 +114,19 @@ test("while a change of a key in it is on its way, the cluster is asked; when it
   isHeld = true;
   const write = put(proxy.kv, "a", "1");
   await cluster.advance(0);
-  const asked = proxy.calls.length;
-  const during = run(proxy.kv, { success: [readOp("a")] });
+  const callsBefore = proxy.calls.length;
+  const concurrentTxn = run(proxy.kv, { success: [readOp("a")] });
   await cluster.advance(0);
-  expect(proxy.calls.slice(asked)).toEqual(["txn"]);
+  expect(proxy.calls.slice(callsBefore)).toEqual(["txn"]);
   isHeld = false;
-  for (const open of gates.splice(0)) open();
-  await Promise.all([write, during]);
+  for (const release of heldMessages.splice(0)) release();
+  await Promise.all([write, concurrentTxn]);
   await run(proxy.kv, { compare: [valueIs("a", "1")], success: [readOp("a")] });
-  expect(proxy.calls).toHaveLength(asked + 1);
+  expect(proxy.calls).toHaveLength(callsBefore + 1);
 });
 
 test("whatever is compared with whatever, and read however: the answer is the cluster's", async () => {
-  const { cluster, first, callsOf } = await world();
+  const { cluster, first, upstreamCallsFor } = await setUp();
   const key = fc.constantFrom("a", "b");
   const small = fc.bigInt({ min: 0n, max: 5n });
   const targetUnion = fc.oneof(
@@ -143,15 +143,15 @@ test("whatever is compared with whatever, and read however: the answer is the cl
   const bounds = { minModRevision: small, maxModRevision: small, minCreateRevision: small, maxCreateRevision: small };
   const options = fc.record({ ...bounds, keysOnly: fc.boolean(), countOnly: fc.boolean() }, { requiredKeys: [] });
   const reads = fc.array(
-    fc.tuple(key, options).map(([name, more]) => readOp(name, more)),
+    fc.tuple(key, options).map(([name, readOptions]) => readOp(name, readOptions)),
     { maxLength: 3 },
   );
   const txn = fc.record({ compare: fc.array(compare, { minLength: 1, maxLength: 3 }), success: reads, failure: reads });
   await fc.assert(
-    fc.asyncProperty(txn, async (some) => {
-      const request = some as Init;
-      expect(await callsOf(request)).toEqual(NOTHING);
-      expect(said(await run(first.kv, request))).toEqual(said(await run(cluster.direct, request)));
+    fc.asyncProperty(txn, async (generated) => {
+      const request = generated as Init;
+      expect(await upstreamCallsFor(request)).toEqual(NO_CALLS);
+      expect(comparable(await run(first.kv, request))).toEqual(comparable(await run(cluster.direct, request)));
     }),
     { numRuns: 500 },
   );

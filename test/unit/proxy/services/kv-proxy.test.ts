@@ -26,7 +26,7 @@ const CALL: CallContext = {
 const read = create(RangeRequestSchema, { key: KEY, serializable: true });
 
 /** A cluster in which each read is answered with the number of reads so far; a put waits until it is let go. */
-function world() {
+function setUp() {
   let reads = 0n;
   const released = Promise.withResolvers<void>();
   const kv: UpstreamKv = {
@@ -44,51 +44,51 @@ function world() {
     compact: async () => create(CompactionResponseSchema),
   };
   const { service, counts } = kvProxy(kv);
-  const asked = async (): Promise<bigint> => (await service.range(read, CALL)).count;
-  return { service, counts, asked, release: released.resolve };
+  const readCount = async (): Promise<bigint> => (await service.range(read, CALL)).count;
+  return { service, counts, readCount, release: released.resolve };
 }
 
 test("a second read comes from the cache, and hits and misses are counted", async () => {
-  const { asked, counts } = world();
-  expect([await asked(), await asked()]).toEqual([1n, 1n]);
+  const { readCount, counts } = setUp();
+  expect([await readCount(), await readCount()]).toEqual([1n, 1n]);
   expect([counts.hits, counts.misses, counts.keys]).toEqual([1, 1, 1]);
 });
 
 test("RangeStream is unimplemented as in etcd's proxy, so that clients go back to Range", () => {
-  expect(() => world().service.rangeStream(CALL as never)).toThrow(
+  expect(() => setUp().service.rangeStream(CALL as never)).toThrow(
     expect.objectContaining({ code: Code.UNIMPLEMENTED }),
   );
 });
 
 test("what was read while a change was on its way is not kept", async () => {
-  const { service, asked, release } = world();
+  const { service, readCount, release } = setUp();
   const put = service.put(create(PutRequestSchema, { key: KEY }), CALL);
-  expect(await asked()).toBe(1n);
+  expect(await readCount()).toBe(1n);
   release();
   await put;
-  expect(await asked()).toBe(2n);
+  expect(await readCount()).toBe(2n);
 });
 
 test("the reads of a transaction that changes nothing are kept", async () => {
-  const { service, asked } = world();
+  const { service, readCount } = setUp();
   const success = [{ request: { case: "requestRange" as const, value: { key: KEY } } }];
   await service.txn(create(TxnRequestSchema, { success }), CALL);
-  expect(await asked()).toBe(100n);
+  expect(await readCount()).toBe(100n);
 });
 
 test("a transaction makes forget what it may change and what it compares", async () => {
-  const { service, asked } = world();
-  await asked();
+  const { service, readCount } = setUp();
+  await readCount();
   await service.txn(create(TxnRequestSchema, { compare: [{ key: KEY }] }), CALL);
-  expect(await asked()).toBe(2n);
+  expect(await readCount()).toBe(2n);
   const nested = { failure: [{ request: { case: "requestDeleteRange" as const, value: { key: KEY } } }] };
   const success = [{ request: { case: "requestTxn" as const, value: nested } }];
   await service.txn(create(TxnRequestSchema, { success }), CALL);
-  expect(await asked()).toBe(3n);
+  expect(await readCount()).toBe(3n);
 });
 
 test("after a compaction older revisions are refused without asking", async () => {
-  const { service, counts } = world();
+  const { service, counts } = setUp();
   const old = create(RangeRequestSchema, { key: KEY, serializable: true, revision: 3n });
   await service.range(old, CALL);
   await service.compact(create(CompactionRequestSchema, { revision: 5n }), CALL);

@@ -33,7 +33,7 @@ test("a lower priority is used before a higher one, which is used when nobody el
 test("weights are shares, and who has none is picked once in a hundred times", () => {
   const picker = new RemotePicker([remote(1, 0, 30), remote(2, 0, 10), remote(3, 0, 0)], seededRandom(7));
   const all = picks(picker, 20_000);
-  const share = (port: number): number => all.filter((one) => one === port).length / all.length;
+  const share = (port: number): number => all.filter((picked) => picked === port).length / all.length;
   expect(share(1)).toBeCloseTo(0.99 * 0.75, 1);
   expect(share(2)).toBeCloseTo(0.99 * 0.25, 1);
   expect(share(3)).toBeGreaterThan(0.005);

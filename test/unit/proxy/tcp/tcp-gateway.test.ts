@@ -9,12 +9,12 @@ import { recordingGuard } from "../../../support/strict-guard.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 
 /** A member that says its name to whoever has ended its side, after what it was told. */
-async function member(name: string, port = 0): Promise<Remote & { readonly stop: () => Promise<void> }> {
+async function startMember(name: string, port = 0): Promise<Remote & { readonly stop: () => Promise<void> }> {
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    let heard = "";
+    let received = "";
     socket.on("error", () => {});
-    socket.on("data", (piece) => (heard += String(piece)));
-    socket.on("end", () => socket.end(`${name} heard ${heard}`));
+    socket.on("data", (piece) => (received += String(piece)));
+    socket.on("end", () => socket.end(`${name} heard ${received}`));
   });
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
   const stop = (): Promise<void> => new Promise((resolve) => server.close(() => resolve()));
@@ -22,38 +22,38 @@ async function member(name: string, port = 0): Promise<Remote & { readonly stop:
   return { host: "127.0.0.1", port: (server.address() as AddressInfo).port, priority: 0, weight: 0, stop };
 }
 
-async function gateway(remotes: readonly Remote[], random = seededRandom(1)) {
+async function startGateway(remotes: readonly Remote[], random = seededRandom(1)) {
   const lines: string[] = [];
   const bugs: unknown[] = [];
-  const note = (message: string, fields: Readonly<Record<string, unknown>> = {}): void => {
+  const record = (message: string, fields: Readonly<Record<string, unknown>> = {}): void => {
     const { address } = fields;
     lines.push(typeof address === "string" ? `${message} ${address}` : message);
   };
-  const logger: Logger = { debug: note, info: note, warn: note, error: note };
+  const logger: Logger = { debug: record, info: record, warn: record, error: record };
   const clock = new ManualClock();
   const guard = recordingGuard(bugs);
   const options = { remotes, retryDelayMs: 1000, maxConnections: 100, guard, logger, clock, random };
-  const made = new TcpGateway(options);
-  const port = await made.listen({ host: "127.0.0.1", port: 0 });
-  onTestFinished(() => made.close());
+  const tcpGateway = new TcpGateway(options);
+  const port = await tcpGateway.listen({ host: "127.0.0.1", port: 0 });
+  onTestFinished(() => tcpGateway.close());
   return { port, clock, lines, bugs };
 }
 
 /** What is answered to a word; empty: the connection was cut. */
-function say(port: number, word: string): Promise<string> {
+function send(port: number, message: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true });
-    let answer = "";
+    let response = "";
     socket.on("error", () => {});
-    socket.on("data", (piece) => (answer += String(piece)));
-    socket.on("close", () => resolve(answer));
-    socket.end(word);
+    socket.on("data", (piece) => (response += String(piece)));
+    socket.on("close", () => resolve(response));
+    socket.end(message);
   });
 }
 
 test("connections go to the members in turn, and each side may end before the other", async () => {
-  const { port, lines } = await gateway([await member("a"), await member("b")]);
-  expect([await say(port, "1"), await say(port, "2"), await say(port, "3")]).toEqual([
+  const { port, lines } = await startGateway([await startMember("a"), await startMember("b")]);
+  expect([await send(port, "1"), await send(port, "2"), await send(port, "3")]).toEqual([
     "a heard 1",
     "b heard 2",
     "a heard 3",
@@ -62,28 +62,28 @@ test("connections go to the members in turn, and each side may end before the ot
 });
 
 test("who refuses is left alone until the delay is over, and used again when it answers then", async () => {
-  const gone = await member("gone");
-  await gone.stop();
-  const { port, clock, lines } = await gateway([gone, await member("b")]);
-  expect([await say(port, "1"), await say(port, "2")]).toEqual(["b heard 1", "b heard 2"]);
-  const address = `127.0.0.1:${String(gone.port)}`;
+  const stopped = await startMember("gone");
+  await stopped.stop();
+  const { port, clock, lines } = await startGateway([stopped, await startMember("b")]);
+  expect([await send(port, "1"), await send(port, "2")]).toEqual(["b heard 1", "b heard 2"]);
+  const address = `127.0.0.1:${String(stopped.port)}`;
   expect(lines.slice(1)).toEqual([`deactivated endpoint ${address}`]);
   clock.advance(1000);
   await waitUntil("the second failure is logged", () => (lines.length === 3 ? true : undefined));
   expect(lines[2]).toBe(`failed to activate endpoint (stay inactive for another interval) ${address}`);
-  await member("back", gone.port);
+  await startMember("back", stopped.port);
   clock.advance(1000);
   await waitUntil("it is used again", () => (lines.length === 4 ? true : undefined));
   expect(lines[3]).toBe(`activated ${address}`);
-  const answers = [await say(port, "3"), await say(port, "4")];
-  expect(new Set(answers.map((answer) => answer.split(" ")[0]))).toEqual(new Set(["b", "back"]));
+  const responses = [await send(port, "3"), await send(port, "4")];
+  expect(new Set(responses.map((response) => response.split(" ")[0]))).toEqual(new Set(["b", "back"]));
 });
 
 test("with nobody left a client is hung up on", async () => {
-  const gone = await member("gone");
-  await gone.stop();
-  const { port } = await gateway([gone]);
-  expect(await say(port, "1")).toBe("");
+  const stopped = await startMember("gone");
+  await stopped.stop();
+  const { port } = await startGateway([stopped]);
+  expect(await send(port, "1")).toBe("");
 });
 
 test("a bug that is met for one client hangs up on that client alone", async () => {
@@ -94,9 +94,9 @@ test("a bug that is met for one client hangs up on that client alone", async () 
       return 0;
     },
   };
-  const { port, bugs } = await gateway([{ ...(await member("a")), weight: 1 }], random);
-  expect(await say(port, "1")).toBe("");
+  const { port, bugs } = await startGateway([{ ...(await startMember("a")), weight: 1 }], random);
+  expect(await send(port, "1")).toBe("");
   isBroken = false;
-  expect(await say(port, "2")).toBe("a heard 2");
+  expect(await send(port, "2")).toBe("a heard 2");
   expect(bugs).toEqual([new Error("a bug")]);
 });

@@ -10,7 +10,7 @@ const { range, put } = KV.method;
 const RANGE = create(RangeRequestSchema, { key: Uint8Array.of(1) });
 const PUT = create(PutRequestSchema, { key: Uint8Array.of(1) });
 
-function upstreamOf(...endpoints: string[]): Upstream {
+function createUpstream(...endpoints: string[]): Upstream {
   const upstream = new Upstream(endpoints, { tls: undefined });
   onTestFinished(() => upstream.close());
   return upstream;
@@ -21,24 +21,24 @@ const unavailable = (): never => {
   throw new RpcError(Code.UNAVAILABLE, "etcdserver: request timed out");
 };
 
-async function goneMember(): Promise<string> {
+async function unreachableEndpoint(): Promise<string> {
   const { endpoint, stop } = await fakeEtcd({});
   stop();
   return endpoint;
 }
 
 test("calls go to the connected endpoints in turn", async () => {
-  const upstream = upstreamOf((await member(1n)).endpoint, (await member(2n)).endpoint);
-  const answered = new Set<bigint>();
+  const upstream = createUpstream((await member(1n)).endpoint, (await member(2n)).endpoint);
+  const responders = new Set<bigint>();
   await waitUntil("both have answered", async () => {
-    answered.add((await upstream.unary(range, RANGE)).count);
-    return answered.size === 2 ? true : undefined;
+    responders.add((await upstream.unary(range, RANGE)).count);
+    return responders.size === 2 ? true : undefined;
   });
 });
 
 test("neither a read nor a change is lost at an endpoint where nobody is", async () => {
   const good = await member(1n);
-  const upstream = upstreamOf(await goneMember(), good.endpoint);
+  const upstream = createUpstream(await unreachableEndpoint(), good.endpoint);
   for (let round = 0; round < 3; round++) {
     await upstream.unary(range, RANGE);
     await upstream.unary(put, PUT);
@@ -49,9 +49,9 @@ test("neither a read nor a change is lost at an endpoint where nobody is", async
 test("a read that a member cannot answer is asked of the next one, a change is not: it may have happened", async () => {
   const bad = await fakeEtcd({ kv: { range: unavailable, put: unavailable } });
   const good = await member(1n);
-  const both = upstreamOf(bad.endpoint, good.endpoint);
+  const both = createUpstream(bad.endpoint, good.endpoint);
   for (let round = 0; round < 4; round++) expect((await both.unary(range, RANGE)).count).toBe(1n);
-  const alone = upstreamOf(bad.endpoint);
+  const alone = createUpstream(bad.endpoint);
   const before = bad.calls.length;
   await expect(alone.unary(put, PUT)).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   expect(bad.calls.slice(before)).toEqual(["Put"]);
@@ -62,7 +62,7 @@ const refuse = (): never => {
 };
 
 test("a refusal comes back as it is", async () => {
-  const upstream = upstreamOf((await fakeEtcd({ kv: { range: refuse } })).endpoint);
+  const upstream = createUpstream((await fakeEtcd({ kv: { range: refuse } })).endpoint);
   await expect(upstream.unary(range, RANGE)).rejects.toMatchObject({
     code: Code.PERMISSION_DENIED,
     message: "etcdserver: permission denied",
@@ -70,18 +70,18 @@ test("a refusal comes back as it is", async () => {
 });
 
 test("when the caller gives up, so does the call of the cluster", async () => {
-  const upstream = upstreamOf((await fakeEtcd({ kv: { range: () => new Promise(() => {}) } })).endpoint);
-  const gone = Promise.withResolvers<void>();
-  const origin = { metadata: () => undefined, onCancelled: (run: () => void) => void gone.promise.then(run) };
+  const upstream = createUpstream((await fakeEtcd({ kv: { range: () => new Promise(() => {}) } })).endpoint);
+  const cancellation = Promise.withResolvers<void>();
+  const origin = { metadata: () => undefined, onCancelled: (run: () => void) => void cancellation.promise.then(run) };
   const calls = [upstream.unary(range, RANGE, { ...origin, onCancelled: (run) => run() })];
   calls.push(upstream.unary(range, RANGE, origin));
-  gone.resolve();
+  cancellation.resolve();
   for (const call of calls) await expect(call).rejects.toMatchObject({ code: Code.CANCELED });
 });
 
 test("new endpoints are asked from then on, and those that are gone no more", async () => {
   const [old, fresh] = [await member(1n), await member(2n)];
-  const upstream = upstreamOf(old.endpoint);
+  const upstream = createUpstream(old.endpoint);
   await upstream.unary(range, RANGE);
   upstream.replaceEndpoints([fresh.endpoint]);
   expect(upstream.endpoints).toEqual([fresh.endpoint]);

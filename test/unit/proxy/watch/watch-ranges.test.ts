@@ -17,18 +17,18 @@ interface FakeWatch {
   readonly sink: WatchSink;
   readonly token: string | undefined;
   isOpen: boolean;
-  say(response: MessageInitShape<typeof WatchResponseSchema>): void;
+  send(response: MessageInitShape<typeof WatchResponseSchema>): void;
 }
 
 /** A cluster whose watches say what the test wants. */
-function cluster(): { readonly ranges: WatchRanges; readonly watches: FakeWatch[] } {
+function fakeCluster(): { readonly ranges: WatchRanges; readonly watches: FakeWatch[] } {
   const watches: FakeWatch[] = [];
   const ranges = new WatchRanges((_keys, token, sink) => {
     const watch: FakeWatch = {
       sink,
       token,
       isOpen: true,
-      say: (response) => sink.deliver(create(WatchResponseSchema, response)),
+      send: (response) => sink.deliver(create(WatchResponseSchema, response)),
     };
     watches.push(watch);
     return {
@@ -42,23 +42,27 @@ function cluster(): { readonly ranges: WatchRanges; readonly watches: FakeWatch[
 
 interface Watcher {
   readonly receiver: WatchReceiver;
-  readonly news: WatchNotification[];
+  readonly notifications: WatchNotification[];
   /** The revisions of the events that it has got. */
   readonly revisions: () => bigint[];
 }
 
-function watcher(wishes: Partial<WatchReceiverOptions> = {}): Watcher {
-  const news: WatchNotification[] = [];
-  const all = {
+function watcher(overrides: Partial<WatchReceiverOptions> = {}): Watcher {
+  const notifications: WatchNotification[] = [];
+  const options = {
     startRevision: 0n,
     progressNotify: false,
     includePrevKv: false,
     noPut: false,
     noDelete: false,
-    ...wishes,
+    ...overrides,
   };
-  const receiver = new WatchReceiver(all, (item) => news.push(item));
-  return { receiver, news, revisions: () => news.flatMap(({ events }) => events.map(({ kv }) => kv!.modRevision)) };
+  const receiver = new WatchReceiver(options, (item) => notifications.push(item));
+  return {
+    receiver,
+    notifications,
+    revisions: () => notifications.flatMap(({ events }) => events.map(({ kv }) => kv!.modRevision)),
+  };
 }
 
 const created = (revision: bigint) => ({ header: { revision }, created: true });
@@ -68,17 +72,17 @@ const put = (...revisions: bigint[]) => ({
 });
 
 test("a watcher that has joined one at a compacted revision goes on without it", () => {
-  const { ranges, watches } = cluster();
+  const { ranges, watches } = fakeCluster();
   const [old, recent] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
   ranges.add(KEYS, old.receiver, "old");
   ranges.add(KEYS, recent.receiver, "recent");
-  watches[0]!.say(created(10n));
-  watches[0]!.say({ canceled: true, compactRevision: 5n });
-  expect(old.news.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
+  watches[0]!.send(created(10n));
+  watches[0]!.send({ canceled: true, compactRevision: 5n });
+  expect(old.notifications.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
   expect(watches[1]).toMatchObject({ token: "recent", sink: { nextRevision: 5n } });
-  watches[1]!.say(created(10n));
-  watches[1]!.say(put(5n));
-  expect(recent.news.map((news) => [news.created, news.canceled])).toEqual([
+  watches[1]!.send(created(10n));
+  watches[1]!.send(put(5n));
+  expect(recent.notifications.map((notification) => [notification.created, notification.canceled])).toEqual([
     [true, false],
     [false, false],
   ]);
@@ -86,53 +90,53 @@ test("a watcher that has joined one at a compacted revision goes on without it",
 });
 
 test("a watcher goes on in its own name when the token of the one whom it has joined is refused", () => {
-  const { ranges, watches } = cluster();
+  const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   ranges.add(KEYS, first.receiver, "expired");
   ranges.add(KEYS, second.receiver, "good");
-  watches[0]!.say(created(10n));
-  watches[0]!.say({ created: true, canceled: true, cancelReason: "invalid auth token" });
-  expect([first, second].map(({ news }) => news.at(-1)?.canceled)).toEqual([true, false]);
+  watches[0]!.send(created(10n));
+  watches[0]!.send({ created: true, canceled: true, cancelReason: "invalid auth token" });
+  expect([first, second].map(({ notifications }) => notifications.at(-1)?.canceled)).toEqual([true, false]);
   expect(watches[1]).toMatchObject({ token: "good", sink: { nextRevision: 11n } });
 });
 
 test("two watchers that begin together share one watch of the cluster, and both hear that it was created", () => {
-  const { ranges, watches } = cluster();
-  const [one, two] = [watcher(), watcher()];
-  for (const { receiver } of [one, two]) ranges.add(KEYS, receiver, undefined);
-  watches[0]!.say(created(10n));
-  watches[0]!.say(put(11n));
+  const { ranges, watches } = fakeCluster();
+  const [first, second] = [watcher(), watcher()];
+  for (const { receiver } of [first, second]) ranges.add(KEYS, receiver, undefined);
+  watches[0]!.send(created(10n));
+  watches[0]!.send(put(11n));
   expect(watches).toHaveLength(1);
-  for (const { news, revisions } of [one, two]) {
-    expect([news.map((item) => item.created), revisions()]).toEqual([[true, false], [11n]]);
+  for (const { notifications, revisions } of [first, second]) {
+    expect([notifications.map((item) => item.created), revisions()]).toEqual([[true, false], [11n]]);
   }
   expect([ranges.coalescedWatchers, ranges.coalescedEvents]).toEqual([1, 2]);
 });
 
 test("a watcher that comes later for what comes next gets a watch of its own until both are at the same place", () => {
-  const { ranges, watches } = cluster();
-  const [one, two] = [watcher(), watcher()];
-  ranges.add(KEYS, one.receiver, undefined);
-  watches[0]!.say(created(10n));
-  ranges.add(KEYS, two.receiver, undefined);
+  const { ranges, watches } = fakeCluster();
+  const [first, second] = [watcher(), watcher()];
+  ranges.add(KEYS, first.receiver, undefined);
+  watches[0]!.send(created(10n));
+  ranges.add(KEYS, second.receiver, undefined);
   expect(watches).toHaveLength(2);
-  watches[1]!.say(created(10n));
+  watches[1]!.send(created(10n));
   expect(watches.filter(({ isOpen }) => isOpen)).toHaveLength(1);
-  watches.find(({ isOpen }) => isOpen)!.say(put(11n));
-  expect([one.revisions(), two.revisions()]).toEqual([[11n], [11n]]);
+  watches.find(({ isOpen }) => isOpen)!.send(put(11n));
+  expect([first.revisions(), second.revisions()]).toEqual([[11n], [11n]]);
   expect(ranges.coalescedWatchers).toBe(1);
 });
 
 test("a watcher that names a revision which is still to come joins at once and is told that it was created", () => {
-  const { ranges, watches } = cluster();
-  const [one, two] = [watcher(), watcher({ startRevision: 12n })];
-  ranges.add(KEYS, one.receiver, undefined);
-  watches[0]!.say(created(10n));
-  ranges.add(KEYS, two.receiver, undefined);
-  expect(two.news).toMatchObject([{ created: true, header: { revision: 10n } }]);
-  watches[0]!.say(put(11n));
-  watches[0]!.say(put(12n, 12n));
-  expect([one.revisions(), two.revisions()]).toEqual([
+  const { ranges, watches } = fakeCluster();
+  const [first, second] = [watcher(), watcher({ startRevision: 12n })];
+  ranges.add(KEYS, first.receiver, undefined);
+  watches[0]!.send(created(10n));
+  ranges.add(KEYS, second.receiver, undefined);
+  expect(second.notifications).toMatchObject([{ created: true, header: { revision: 10n } }]);
+  watches[0]!.send(put(11n));
+  watches[0]!.send(put(12n, 12n));
+  expect([first.revisions(), second.revisions()]).toEqual([
     [11n, 12n, 12n],
     [12n, 12n],
   ]);
@@ -140,83 +144,84 @@ test("a watcher that names a revision which is still to come joins at once and i
 });
 
 test("who reads history is not joined to the others before its events are", () => {
-  const { ranges, watches } = cluster();
+  const { ranges, watches } = fakeCluster();
   const [now, old] = [watcher(), watcher({ startRevision: 2n })];
   ranges.add(KEYS, now.receiver, undefined);
-  watches[0]!.say(created(10n));
+  watches[0]!.send(created(10n));
   ranges.add(KEYS, old.receiver, undefined);
-  watches[1]!.say(created(10n));
+  watches[1]!.send(created(10n));
   // The header is that of the store, far ahead of the events.
-  watches[1]!.say({ ...put(2n, 3n), header: { revision: 10n } });
-  watches[0]!.say(put(11n));
+  watches[1]!.send({ ...put(2n, 3n), header: { revision: 10n } });
+  watches[0]!.send(put(11n));
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, true]);
-  watches[1]!.say(put(4n, 11n));
+  watches[1]!.send(put(4n, 11n));
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, false]);
   expect(old.revisions()).toEqual([2n, 3n, 4n, 11n]);
   expect(now.revisions()).toEqual([11n]);
 });
 
 test("each gets what it wants: filters, previous values and progress", () => {
-  const { ranges, watches } = cluster();
+  const { ranges, watches } = fakeCluster();
   const all = watcher({ includePrevKv: true, progressNotify: true });
   const deletes = watcher({ noPut: true });
   for (const { receiver } of [all, deletes]) ranges.add(KEYS, receiver, undefined);
-  watches[0]!.say(created(10n));
-  watches[0]!.say(put(11n));
-  watches[0]!.say({ header: { revision: 12n }, events: [{ type: EventType.DELETE, kv: { modRevision: 12n } }] });
-  watches[0]!.say({ header: { revision: 20n } });
-  expect(all.news.map(({ events }) => events.map(({ prevKv }) => prevKv?.modRevision))).toEqual([
+  watches[0]!.send(created(10n));
+  watches[0]!.send(put(11n));
+  watches[0]!.send({ header: { revision: 12n }, events: [{ type: EventType.DELETE, kv: { modRevision: 12n } }] });
+  watches[0]!.send({ header: { revision: 20n } });
+  expect(all.notifications.map(({ events }) => events.map(({ prevKv }) => prevKv?.modRevision))).toEqual([
     [],
     [1n],
     [undefined],
     [],
   ]);
-  expect(deletes.news.map(({ created: isCreated, events }) => [isCreated, events.length])).toEqual([
+  expect(deletes.notifications.map(({ created: isCreated, events }) => [isCreated, events.length])).toEqual([
     [true, 0],
     [false, 1],
   ]);
 });
 
 test("the watch of the cluster ends with the last watcher, and not before", () => {
-  const { ranges, watches } = cluster();
-  const [one, two] = [watcher(), watcher()];
-  for (const { receiver } of [one, two]) ranges.add(KEYS, receiver, undefined);
-  watches[0]!.say(created(10n));
-  ranges.remove(one.receiver);
+  const { ranges, watches } = fakeCluster();
+  const [first, second] = [watcher(), watcher()];
+  for (const { receiver } of [first, second]) ranges.add(KEYS, receiver, undefined);
+  watches[0]!.send(created(10n));
+  ranges.remove(first.receiver);
   expect(watches[0]!.isOpen).toBe(true);
-  ranges.remove(two.receiver);
-  ranges.remove(two.receiver);
+  ranges.remove(second.receiver);
+  ranges.remove(second.receiver);
   expect(watches[0]!.isOpen).toBe(false);
   expect(ranges.coalescedWatchers).toBe(0);
 });
 
 test("what the cluster cancels is told to all and is gone: the next watcher begins anew", () => {
-  const { ranges, watches } = cluster();
-  const [one, two] = [watcher({ startRevision: 3n }), watcher({ startRevision: 3n })];
-  for (const { receiver } of [one, two]) ranges.add(KEYS, receiver, undefined);
-  watches[0]!.say(created(10n));
-  watches[0]!.say({ header: { revision: 10n }, canceled: true, compactRevision: 5n });
-  for (const { news } of [one, two]) expect(news.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
-  ranges.remove(one.receiver);
+  const { ranges, watches } = fakeCluster();
+  const [first, second] = [watcher({ startRevision: 3n }), watcher({ startRevision: 3n })];
+  for (const { receiver } of [first, second]) ranges.add(KEYS, receiver, undefined);
+  watches[0]!.send(created(10n));
+  watches[0]!.send({ header: { revision: 10n }, canceled: true, compactRevision: 5n });
+  for (const { notifications } of [first, second])
+    expect(notifications.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
+  ranges.remove(first.receiver);
   ranges.add(KEYS, watcher({ startRevision: 20n }).receiver, undefined);
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([false, true]);
 });
 
 test("a watch of the future is not joined by who begins before it, whatever revision its progress says", () => {
-  const { ranges, watches } = cluster();
+  const { ranges, watches } = fakeCluster();
   const [future, present] = [watcher({ startRevision: 7n }), watcher({ startRevision: 6n })];
   ranges.add(KEYS, future.receiver, undefined);
-  watches[0]!.say(created(5n));
-  watches[0]!.say({ header: { revision: 5n } });
+  watches[0]!.send(created(5n));
+  watches[0]!.send({ header: { revision: 5n } });
   ranges.add(KEYS, present.receiver, undefined);
   expect(watches).toHaveLength(2);
-  watches[1]!.say(created(5n));
-  watches[1]!.say(put(6n));
+  watches[1]!.send(created(5n));
+  watches[1]!.send(put(6n));
   expect([future.revisions(), present.revisions()]).toEqual([[], [6n]]);
 });
 
 test("other keys are another watch, even where key and end are the same bytes one after the other", () => {
-  const { ranges, watches } = cluster();
+  const { ranges, watches } = fakeCluster();
   ranges.add({ key: bytes("a"), rangeEnd: bytes("bc") }, watcher().receiver, undefined);
   ranges.add({ key: bytes("ab"), rangeEnd: bytes("c") }, watcher().receiver, "token");
   expect(watches.map(({ token }) => token)).toEqual([undefined, "token"]);
@@ -234,46 +239,50 @@ test("whoever comes and goes, and however watches keep pace and break: each gets
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       let revision = 5n;
       const positions = new Map<FakeWatch, bigint>();
-      const { ranges, watches } = cluster();
-      const present: { watcher: Watcher; wants: bigint | undefined }[] = [];
+      const { ranges, watches } = fakeCluster();
+      const active: { watcher: Watcher; requestedRevision: bigint | undefined }[] = [];
       const advance = (watch: FakeWatch, steps: number): void => {
         for (let step = 0; step < steps && watch.isOpen; step++) {
-          const at = positions.get(watch);
-          if (at === undefined) {
+          const position = positions.get(watch);
+          if (position === undefined) {
             const start = watch.sink.nextRevision;
             positions.set(watch, start === 0n ? revision + 1n : start);
-            watch.say(created(revision));
-          } else if (at <= revision) {
-            positions.set(watch, at + 1n);
-            watch.say({ ...put(at), header: { revision } });
-          } else watch.say({ header: { revision } });
+            watch.send(created(revision));
+          } else if (position <= revision) {
+            positions.set(watch, position + 1n);
+            watch.send({ ...put(position), header: { revision } });
+          } else watch.send({ header: { revision } });
         }
       };
-      for (const one of actions) {
-        if (one.kind === "write") revision++;
-        else if (one.kind === "join") {
-          const wants = one.isNow ? undefined : revision + 2n - BigInt(one.back);
-          const joined = watcher({ startRevision: wants ?? 0n });
-          present.push({ watcher: joined, wants });
+      for (const nextAction of actions) {
+        if (nextAction.kind === "write") revision++;
+        else if (nextAction.kind === "join") {
+          const requestedRevision = nextAction.isNow ? undefined : revision + 2n - BigInt(nextAction.back);
+          const joined = watcher({ startRevision: requestedRevision ?? 0n });
+          active.push({ watcher: joined, requestedRevision });
           ranges.add(KEYS, joined.receiver, undefined);
-        } else if (one.kind === "leave") {
-          for (const { watcher: left } of present.splice(one.which, 1)) ranges.remove(left.receiver);
-        } else if (one.kind === "break") {
+        } else if (nextAction.kind === "leave") {
+          for (const { watcher: removed } of active.splice(nextAction.which, 1)) ranges.remove(removed.receiver);
+        } else if (nextAction.kind === "break") {
           // A watch that has begun goes on where it says.
-          const broken = watches.filter(({ isOpen }) => isOpen)[one.which];
+          const broken = watches.filter(({ isOpen }) => isOpen)[nextAction.which];
           if (broken && positions.has(broken)) positions.set(broken, broken.sink.nextRevision);
-        } else for (const watch of watches.filter(({ isOpen }) => isOpen).slice(one.which)) advance(watch, one.steps);
+        } else
+          for (const watch of watches.filter(({ isOpen }) => isOpen).slice(nextAction.which))
+            advance(watch, nextAction.steps);
       }
       for (let round = 0; round < 100; round++) for (const watch of watches) advance(watch, 1);
-      for (const { watcher: stayed, wants } of present) {
-        const from = wants ?? stayed.news.find(({ created: isCreated }) => isCreated)!.header!.revision + 1n;
+      for (const { watcher: remaining, requestedRevision } of active) {
+        const from =
+          requestedRevision ??
+          remaining.notifications.find(({ created: isCreated }) => isCreated)!.header!.revision + 1n;
         const expected: bigint[] = [];
-        for (let at = from; at <= revision; at++) expected.push(at);
-        expect(stayed.revisions()).toEqual(expected);
-        expect(stayed.news.filter(({ created: isCreated }) => isCreated)).toHaveLength(1);
+        for (let position = from; position <= revision; position++) expected.push(position);
+        expect(remaining.revisions()).toEqual(expected);
+        expect(remaining.notifications.filter(({ created: isCreated }) => isCreated)).toHaveLength(1);
       }
       const open = watches.filter(({ isOpen }) => isOpen).length;
-      expect(ranges.coalescedWatchers).toBe(present.length - open);
+      expect(ranges.coalescedWatchers).toBe(active.length - open);
     }),
     { numRuns: 300 },
   );

@@ -9,15 +9,15 @@ import { MemoryStore } from "../../../support/memory-store.ts";
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** Member 1 of three, or of as many as there are answers; one list of answers for each of the others. */
-function failureCheck(...others: readonly (readonly EntryOutcome[])[]) {
+function setUp(...others: readonly (readonly EntryOutcome[])[]) {
   const machine = new TestMachine();
   const failures: unknown[] = [];
-  const voters = [1n, ...others.map((_, at) => BigInt(at + 2))];
-  const asked = others.map(() => 0);
+  const voters = [1n, ...others.map((_, peerIndex) => BigInt(peerIndex + 2))];
+  const requestCounts = others.map(() => 0);
   const calls = {
     entryOutcome: async ([url = ""]: readonly string[]) => {
-      const at = Number(url);
-      return others[at]?.[Math.min(asked[at]!++, others[at].length - 1)] ?? "pending";
+      const peerIndex = Number(url);
+      return others[peerIndex]?.[Math.min(requestCounts[peerIndex]!++, others[peerIndex].length - 1)] ?? "pending";
     },
   } as unknown as PeerCalls;
   const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -44,14 +44,14 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "passed over" | "alone"
   ["one of three, the others have applied it", [["applied"], ["pending", "applied"]], "alone"],
   ["one of three, the others differ", [["applied"], ["pending", "failed"]], "passed over"],
 ])("%s with an entry that it cannot work out", async (_, others, expected) => {
-  const { subject } = failureCheck(...others);
-  const end = subject.confirmSkip(7, new Error("a bug"));
-  if (expected === "alone") await expect(end).rejects.toThrow(DivergenceError);
-  else await end;
+  const { subject } = setUp(...others);
+  const confirmation = subject.confirmSkip(7, new Error("a bug"));
+  if (expected === "alone") await expect(confirmation).rejects.toThrow(DivergenceError);
+  else await confirmation;
 });
 
 test("a member that has applied what most others could not ends, and does not start again on that data", async () => {
-  const { subject, machine, failures } = failureCheck(["failed"], ["failed"]);
+  const { subject, machine, failures } = setUp(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
   expect(subject.reportOutcome(3)).toBe("pending");
   expect(subject.reportOutcome(2)).toBe("applied");
@@ -61,7 +61,7 @@ test("a member that has applied what most others could not ends, and does not st
 });
 
 test("a member that is asked by one that is alone with its bug goes on", async () => {
-  const { subject, machine, failures } = failureCheck(["failed"], ["applied"]);
+  const { subject, machine, failures } = setUp(["failed"], ["applied"]);
   machine.put("a", "1");
   expect(subject.reportOutcome(1)).toBe("applied");
   await new Promise((resolve) => {

@@ -15,7 +15,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const SELF = 1n;
-const EVERY_MS = 60_000;
+const INTERVAL_MS = 60_000;
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** A peer's answer, or why there is none; by the revision that is asked for. */
@@ -25,7 +25,7 @@ function hash(revision: number, value: number, compactRevision = revision): Peer
   return { revision: revision + 10, hash: value, compactRevision, hashRevision: revision };
 }
 
-interface Variant {
+interface SetupOptions {
   readonly isLeader?: boolean;
   /** What this member has when it has caught up with the log. */
   readonly later?: readonly [revision: number, hash: number, compactRevision?: number] | undefined;
@@ -34,21 +34,21 @@ interface Variant {
 
 /** The hashes of this member's finished compactions, newest first, and its peers, of which the first is member 2. */
 function setUp(
-  own: readonly (readonly [revision: number, hash: number])[],
+  localHashes: readonly (readonly [revision: number, hash: number])[],
   peers: readonly Peer[],
   {
     isLeader = true,
-    later = own[0],
-    periods = { compactHashCheckMs: EVERY_MS, corruptCheckMs: undefined },
-  }: Variant = {},
+    later = localHashes[0],
+    periods = { compactHashCheckMs: INTERVAL_MS, corruptCheckMs: undefined },
+  }: SetupOptions = {},
 ) {
   const clock = new ManualClock();
   const leadership = new Leadership();
   leadership.update(isLeader ? SELF : 2n, isLeader, 0);
   const proposed: Command[] = [];
-  const asked: [bigint, number][] = [];
-  const hashes = own.map(([revision, value]) => ({ revision, hash: value, compactRevision: revision }));
-  let now = hashes[0];
+  const requests: [bigint, number][] = [];
+  const hashes = localHashes.map(([revision, value]) => ({ revision, hash: value, compactRevision: revision }));
+  let currentHash = hashes[0];
   const members = [SELF, ...peers.map((_, position) => BigInt(position + 2))].map((id) => ({
     id,
     peerUrls: [String(id)],
@@ -59,17 +59,17 @@ function setUp(
     leadership,
     logger,
     replica: { machine: { membership: { members }, mvcc: { cachedHashes: () => hashes } } } as never,
-    hashing: { hashKv: async () => now } as unknown as Hashing,
+    hashing: { hashKv: async () => currentHash } as unknown as Hashing,
     catchUp: async () => {
       const [revision = 0, value = 0, compactRevision = revision] = later ?? [];
-      now = { revision, hash: value, compactRevision };
+      currentHash = { revision, hash: value, compactRevision };
     },
     calls: {
       hashKv: async ([url = ""]: readonly string[], revision: number) => {
-        asked.push([BigInt(url), revision]);
-        const answer = peers[Number(url) - 2]?.(revision);
-        if (answer === undefined || answer instanceof Error) throw answer ?? new Error("nobody");
-        return answer;
+        requests.push([BigInt(url), revision]);
+        const response = peers[Number(url) - 2]?.(revision);
+        if (response === undefined || response instanceof Error) throw response ?? new Error("nobody");
+        return response;
       },
     } as unknown as PeerCalls,
     propose: async (command) => {
@@ -77,11 +77,11 @@ function setUp(
     },
     ...periods,
   });
-  const pass = async (): Promise<void> => {
-    clock.advance(EVERY_MS);
+  const runInterval = async (): Promise<void> => {
+    clock.advance(INTERVAL_MS);
     await new Promise((resolve) => setImmediate(resolve));
   };
-  return { check, clock, proposed, asked, pass };
+  return { check, clock, proposed, requests, runInterval };
 }
 
 const down: Peer = () => new PeerCallError("connection refused");
@@ -89,66 +89,66 @@ const behindRevision30: Peer = (revision) => (revision === 30 ? new DomainError(
 const compactedFurther: Peer = () => new DomainError("compacted");
 
 const same: Peer = (revision) => ({ ...hash(revision, 5), revision });
-const otherData: Peer = (revision) => ({ ...hash(revision, 6), revision });
+const differentHash: Peer = (revision) => ({ ...hash(revision, 6), revision });
 const ahead: Peer = (revision) => ({ ...hash(revision, 5), revision: revision + 1 });
 const otherRange: Peer = (revision) => ({ ...hash(revision, 6, revision - 1), revision });
-const compactedUnseen: Peer = (revision) => ({ ...hash(revision, 5, revision + 1), revision });
+const compactedAheadOfLeader: Peer = (revision) => ({ ...hash(revision, 5, revision + 1), revision });
 
-const corrupt = (memberID: bigint): Command => ({
+const corruptAlarm = (memberID: bigint): Command => ({
   alarm: { action: AlarmAction.ACTIVATE, memberID, alarm: AlarmType.CORRUPT },
 });
 
 describe("before it serves, a member", () => {
   test.each<[string, readonly Peer[]]>([
-    ["whose peers have the same", [(r) => hash(r, 5), (r) => hash(r, 5)]],
+    ["whose peers have the same", [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]],
     ["whose peers say nothing", [down, compactedFurther]],
-    ["whose peer has hashed another range", [(r) => hash(r, 6, 3)]],
-    ["whose peer has hashed up to another revision", [(r) => ({ ...hash(r, 6), hashRevision: r - 1 })]],
+    ["whose peer has hashed another range", [(rev) => hash(rev, 6, 3)]],
+    ["whose peer has hashed up to another revision", [(rev) => ({ ...hash(rev, 6), hashRevision: rev - 1 })]],
     ["that is alone", []],
   ])("%s goes on", async (_, peers) => {
-    const { check, asked, proposed } = setUp([[20, 5]], peers);
+    const { check, requests, proposed } = setUp([[20, 5]], peers);
     await expect(check.runInitialCheck()).resolves.toBeUndefined();
-    expect([asked.length, proposed]).toEqual([peers.length, []]);
+    expect([requests.length, proposed]).toEqual([peers.length, []]);
   });
 
   test("whose peer has other data refuses, and names it", async () => {
-    const refused = setUp([[20, 5]], [(r) => hash(r, 5), (r) => hash(r, 6)]).check.runInitialCheck();
-    await expect(refused).rejects.toThrow(CorruptionError);
-    await expect(refused).rejects.toThrow("differs from that of 3");
+    const initialCheck = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 6)]).check.runInitialCheck();
+    await expect(initialCheck).rejects.toThrow(CorruptionError);
+    await expect(initialCheck).rejects.toThrow("differs from that of 3");
   });
 });
 
 describe("the check of finished compactions", () => {
   test("raises the alarm against the member whose hash is another", async () => {
-    const { proposed, pass } = setUp([[20, 5]], [(r) => hash(r, 5), (r) => hash(r, 6)]);
-    await pass();
-    expect(proposed).toEqual([corrupt(3n)]);
+    const { proposed, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 6)]);
+    await runInterval();
+    expect(proposed).toEqual([corruptAlarm(3n)]);
   });
 
   test.each<[string, readonly number[], readonly bigint[]]>([
     ["the leader, whom all others contradict", [6, 6], [SELF]],
     ["the cluster, where all differ", [6, 7], [0n]],
     ["both of a minority", [5, 5, 6, 7], [4n, 5n]],
-  ])("raises the alarm against %s", async (_, values, wanted) => {
-    const { proposed, pass } = setUp(
+  ])("raises the alarm against %s", async (_, values, expected) => {
+    const { proposed, runInterval } = setUp(
       [[20, 5]],
-      values.map((value) => (r) => hash(r, value)),
+      values.map((value) => (rev) => hash(rev, value)),
     );
-    await pass();
-    expect(proposed).toEqual(wanted.map(corrupt));
+    await runInterval();
+    expect(proposed).toEqual(expected.map(corruptAlarm));
   });
 
   test("is the leader's: a follower asks nobody", async () => {
-    const { asked, pass } = setUp([[20, 5]], [(r) => hash(r, 6)], { isLeader: false });
-    await pass();
-    expect(asked).toEqual([]);
+    const { requests, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 6)], { isLeader: false });
+    await runInterval();
+    expect(requests).toEqual([]);
   });
 
   test("does not ask again about a compaction on which all agreed", async () => {
-    const { asked, proposed, pass } = setUp([[20, 5]], [(r) => hash(r, 5), (r) => hash(r, 5)]);
-    await pass();
-    await pass();
-    expect(asked).toEqual([
+    const { requests, proposed, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]);
+    await runInterval();
+    await runInterval();
+    expect(requests).toEqual([
       [2n, 20],
       [3n, 20],
     ]);
@@ -156,28 +156,28 @@ describe("the check of finished compactions", () => {
   });
 
   test("asks about an older compaction when not everybody has finished the newest", async () => {
-    const { asked, proposed, pass } = setUp(
+    const { requests, proposed, runInterval } = setUp(
       [
         [30, 9],
         [20, 5],
       ],
       [behindRevision30],
     );
-    await pass();
-    expect(asked.map(([, revision]) => revision)).toEqual([30, 20]);
-    expect(proposed).toEqual([corrupt(0n)]);
+    await runInterval();
+    expect(requests.map(([, revision]) => revision)).toEqual([30, 20]);
+    expect(proposed).toEqual([corruptAlarm(0n)]);
   });
 
   test("ends with the member", async () => {
-    const { check, asked, pass } = setUp([[20, 5]], [(r) => hash(r, 5)]);
+    const { check, requests, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5)]);
     check.stop();
-    await pass();
-    expect(asked).toEqual([]);
+    await runInterval();
+    expect(requests).toEqual([]);
   });
 });
 
 describe("the comparison of the whole data", () => {
-  const periods = { compactHashCheckMs: undefined, corruptCheckMs: EVERY_MS };
+  const periods = { compactHashCheckMs: undefined, corruptCheckMs: INTERVAL_MS };
 
   test.each<[string, Peer]>([
     ["that agrees", same],
@@ -185,37 +185,37 @@ describe("the comparison of the whole data", () => {
     ["that has compacted further and says so", compactedFurther],
     ["that has hashed another range", otherRange],
   ])("leaves a peer alone %s", async (_, peer) => {
-    const { proposed, asked, pass } = setUp([[20, 5]], [peer], { periods });
-    await pass();
-    expect(asked).toEqual([[2n, 20]]);
+    const { proposed, requests, runInterval } = setUp([[20, 5]], [peer], { periods });
+    await runInterval();
+    expect(requests).toEqual([[2n, 20]]);
     expect(proposed).toEqual([]);
   });
 
   test.each<[string, Peer]>([
-    ["has other data", otherData],
+    ["has other data", differentHash],
     ["is ahead of a leader that knows the whole log", ahead],
-    ["has compacted what the leader has not", compactedUnseen],
+    ["has compacted what the leader has not", compactedAheadOfLeader],
   ])("raises one alarm against a peer that %s", async (_, peer) => {
-    const { proposed, pass } = setUp([[20, 5]], [same, peer, peer], { periods });
-    await pass();
-    expect(proposed).toEqual([corrupt(3n)]);
+    const { proposed, runInterval } = setUp([[20, 5]], [same, peer, peer], { periods });
+    await runInterval();
+    expect(proposed).toEqual([corruptAlarm(3n)]);
   });
 
   test("takes a peer that is ahead of what the leader had before it caught up for what it is", async () => {
-    const { proposed, pass } = setUp([[20, 5]], [ahead], { periods, later: [21, 7, 20] });
-    await pass();
+    const { proposed, runInterval } = setUp([[20, 5]], [ahead], { periods, later: [21, 7, 20] });
+    await runInterval();
     expect(proposed).toEqual([]);
   });
 
   test("raises the alarm against the leader itself when its own data changes by itself", async () => {
-    const { proposed, pass } = setUp([[20, 5]], [same], { periods, later: [20, 6] });
-    await pass();
-    expect(proposed).toEqual([corrupt(SELF)]);
+    const { proposed, runInterval } = setUp([[20, 5]], [same], { periods, later: [20, 6] });
+    await runInterval();
+    expect(proposed).toEqual([corruptAlarm(SELF)]);
   });
 
   test("is the leader's: a follower asks nobody", async () => {
-    const { asked, pass } = setUp([[20, 5]], [down], { periods, isLeader: false });
-    await pass();
-    expect(asked).toEqual([]);
+    const { requests, runInterval } = setUp([[20, 5]], [down], { periods, isLeader: false });
+    await runInterval();
+    expect(requests).toEqual([]);
   });
 });

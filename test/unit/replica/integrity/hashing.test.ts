@@ -11,26 +11,26 @@ import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("HashKV at a compaction that has just begun is the hash that every member keeps of it", async () => {
-  const kept: HashKvResult = { revision: 5, compactRevision: 0, hash: 42 };
+  const compactionHash: HashKvResult = { revision: 5, compactRevision: 0, hash: 42 };
   const jobs: readonly CompactionJob[] = [{ revision: 5, previousRevision: 0, isResumed: false }];
   let cached: HashKvResult | undefined;
   const mvcc = { compactionJobs: jobs, cachedHash: () => cached };
   const hashing = new Hashing({ replica: { machine: { mvcc } } } as unknown as HashingOptions);
-  let answer: HashKvResult | undefined;
+  let result: HashKvResult | undefined;
   void hashing.hashKv(5).then((hash) => {
-    answer = hash;
+    result = hash;
   });
-  await turn();
+  await nextIteration();
   hashing.onCompactionHashed();
-  await turn();
-  expect(answer).toBeUndefined();
-  cached = kept;
+  await nextIteration();
+  expect(result).toBeUndefined();
+  cached = compactionHash;
   hashing.onCompactionHashed();
-  await turn();
-  expect(answer).toBe(kept);
+  await nextIteration();
+  expect(result).toBe(compactionHash);
 });
 
 test("a hash whose scan is cut in the middle is computed again from the start", async () => {
@@ -50,16 +50,19 @@ test("a hash whose scan is cut in the middle is computed again from the start", 
   const scan = store.scan.bind(store);
   let slices = 0;
   store.scan = (range) => {
-    const whole = scan(range);
-    return { ...whole, next: (limit) => (++slices === 2 ? Promise.reject(new ScanAbortedError()) : whole.next(limit)) };
+    const originalScan = scan(range);
+    return {
+      ...originalScan,
+      next: (limit) => (++slices === 2 ? Promise.reject(new ScanAbortedError()) : originalScan.next(limit)),
+    };
   };
   const actual: unknown[] = [await hashing.hashAt(point)];
   slices = 0;
   actual.push(await hashing.hash());
   expect(actual).toEqual(expected);
-  const asker = { isCancelled: true };
-  await expect(hashing.hashKv(0, asker)).rejects.toThrow("canceled");
-  await expect(hashing.hash(asker)).rejects.toThrow("canceled");
+  const context = { isCancelled: true };
+  await expect(hashing.hashKv(0, context)).rejects.toThrow("canceled");
+  await expect(hashing.hash(context)).rejects.toThrow("canceled");
 });
 
 test("HashKV that a snapshot overtakes is that of the new state, not of its rows by the old one's index", async () => {
@@ -78,7 +81,7 @@ test("HashKV that a snapshot overtakes is that of the new state, not of its rows
     workQueue: new WorkQueue(clock, SLICED_WORK),
   });
   const installed = flusher.whileStopped(async () => {
-    await turn();
+    await nextIteration();
     Object.assign(replica, { machine: after.machine, store: new MemoryStore() });
   });
   await expect(hashing.hashKv(5)).rejects.toThrow("compacted");

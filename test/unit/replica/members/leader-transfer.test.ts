@@ -7,7 +7,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 const SELF = 1n;
 
 /** A member; `sinceMs` is since when it is connected. */
-interface Kind {
+interface MemberSpec {
   readonly isLearner?: boolean;
   readonly isLeaving?: true;
   readonly sinceMs?: number;
@@ -15,11 +15,11 @@ interface Kind {
 }
 
 /** This member is the first; it leads unless another leader is named. */
-function setUp(kinds: readonly Kind[], leader = SELF) {
+function setUp(specs: readonly MemberSpec[], leader = SELF) {
   const clock = new ManualClock();
   const leadership = new Leadership();
   leadership.update(leader, leader === SELF, clock.nowMs);
-  const members: Member[] = kinds.map(({ isLearner = false, isLeaving }, position) => ({
+  const members: Member[] = specs.map(({ isLearner = false, isLeaving }, position) => ({
     id: BigInt(position + 1),
     name: "",
     peerUrls: [],
@@ -29,8 +29,8 @@ function setUp(kinds: readonly Kind[], leader = SELF) {
     ...(isLeaving && { isLeaving }),
   }));
   const transfers: bigint[] = [];
-  const standings = new Map(
-    kinds.map(({ match = 0, sinceMs }, position) => [
+  const progress = new Map(
+    specs.map(({ match = 0, sinceMs }, position) => [
       BigInt(position + 1),
       { match, activeSinceMs: sinceMs, isSeenSincePause: true },
     ]),
@@ -41,7 +41,7 @@ function setUp(kinds: readonly Kind[], leader = SELF) {
     leadership,
     log: {
       transferLeader: (id) => void transfers.push(id),
-      clusterProgress: async () => ({ isCurrent: true, members: standings }),
+      clusterProgress: async () => ({ isCurrent: true, members: progress }),
     },
     members: () => members,
     electionTimeoutMs: 100,
@@ -53,12 +53,12 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-test.each<[string, readonly Kind[], bigint, bigint, string]>([
+test.each<[string, readonly MemberSpec[], bigint, bigint, string]>([
   ["a follower moves nothing", [{}, {}], 2n, 2n, "not-leader"],
   ["a learner cannot lead", [{}, { isLearner: true }], SELF, 2n, "bad-leader-transferee"],
   ["nobody leads whom nobody knows", [{}, {}], SELF, 9n, "bad-leader-transferee"],
-])("%s", async (_, kinds, leader, target, fault) => {
-  const { transfer, transfers } = setUp(kinds, leader);
+])("%s", async (_, specs, leader, target, fault) => {
+  const { transfer, transfers } = setUp(specs, leader);
   await expect(transfer.transferTo(target, 1000)).rejects.toMatchObject({ fault });
   expect(transfers).toEqual([]);
 });
@@ -92,7 +92,7 @@ test("a transfer is over when somebody leads, and has failed if that is not the 
 test("a second transfer waits for the first, or until raft has given that up", async () => {
   const { transfer, transfers, leadership, clock } = setUp([{}, { sinceMs: 1 }, {}]);
   void transfer.transferTo(3n, 1000).catch(() => undefined);
-  const away = transfer.transferAway(1000);
+  const shutdownTransfer = transfer.transferAway(1000);
   await settle();
   clock.advance(99);
   await settle();
@@ -101,7 +101,7 @@ test("a second transfer waits for the first, or until raft has given that up", a
   await settle();
   expect(transfers).toEqual([3n, 2n]);
   leadership.update(2n, false, 0);
-  expect(await away).toBe(true);
+  expect(await shutdownTransfer).toBe(true);
 
   const fast = setUp([{}, { sinceMs: 1 }, {}]);
   const moved = fast.transfer.transferTo(3n, 1000);
@@ -125,42 +125,42 @@ test("a transfer that takes too long is told so, and a late one changes nothing"
 });
 
 test("before a shutdown the voter that has been connected longest leads on", async () => {
-  const kinds = [
+  const specs = [
     {},
     { sinceMs: 500 },
     { sinceMs: 100 },
     { sinceMs: 1, isLearner: true },
     { sinceMs: 2, isLeaving: true as const },
   ];
-  const { transfer, transfers, leadership } = setUp(kinds);
-  const away = transfer.transferAway(1000);
+  const { transfer, transfers, leadership } = setUp(specs);
+  const shutdownTransfer = transfer.transferAway(1000);
   await settle();
   expect(transfers).toEqual([3n]);
   leadership.update(3n, false, 0);
-  expect(await away).toBe(true);
+  expect(await shutdownTransfer).toBe(true);
 });
 
-test.each<[string, readonly Kind[], bigint]>([
+test.each<[string, readonly MemberSpec[], bigint]>([
   ["nobody is connected", [{}, {}], SELF],
   ["this member does not lead", [{}, { sinceMs: 1 }], 2n],
-])("before a shutdown nothing moves when %s", async (_, kinds, leader) => {
-  const { transfer, transfers } = setUp(kinds, leader);
+])("before a shutdown nothing moves when %s", async (_, specs, leader) => {
+  const { transfer, transfers } = setUp(specs, leader);
   expect(await transfer.transferAway(1000)).toBe(false);
   expect(transfers).toEqual([]);
 });
 
 test("a leader that is to go is relieved by this follower, which waits for it only so long", async () => {
   const { transfer, transfers, clock } = setUp([{}, {}], 2n);
-  let isOver = false;
+  let isFinished = false;
   const moved = transfer.transferFrom(2n, 100).then(() => {
-    isOver = true;
+    isFinished = true;
   });
   expect(transfers).toEqual([SELF]);
   for (let passedMs = 0; passedMs < 80; passedMs += 20) {
     clock.advance(20);
     await settle();
   }
-  expect(isOver).toBe(false);
+  expect(isFinished).toBe(false);
   clock.advance(20);
   await moved;
 });

@@ -12,13 +12,13 @@ import { TestMachine } from "../../../support/test-machine.ts";
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
 /** `healthy`, `fresh` (connected just now) and `down` voters, `unstarted` ones (no name), and a `learner`; the first is this member. */
-type Kind = "healthy" | "fresh" | "down" | "unstarted" | "learner";
+type MemberKind = "healthy" | "fresh" | "down" | "unstarted" | "learner";
 
 type ChangesLog = MemberChangesOptions["log"];
 
 /** Member changes on the leader of a cluster of such members; whatever gets past the guards is refused by raft's stand-in. */
-function changesWith(
-  kinds: readonly Kind[],
+function createMemberChanges(
+  kinds: readonly MemberKind[],
   match: readonly number[] = [],
   { clock = new ManualClock(), log = {} }: { readonly clock?: ManualClock; readonly log?: Partial<ChangesLog> } = {},
 ) {
@@ -38,15 +38,15 @@ function changesWith(
     if (kind === "down" || kind === "unstarted") return undefined;
     return clock.nowMs - (kind === "fresh" ? 1000 : 60_000);
   };
-  const standingOf = (id: bigint): MemberProgress => ({
+  const memberProgress = (id: bigint): MemberProgress => ({
     match: match[Number(id) - 1] ?? 0,
     activeSinceMs: activeSinceMs(id),
     isSeenSincePause: true,
   });
-  const wholeLog: ChangesLog = {
+  const fakeLog: ChangesLog = {
     clusterProgress: async () => ({
       isCurrent: true,
-      members: new Map(kinds.map((_, position) => [BigInt(position + 1), standingOf(BigInt(position + 1))])),
+      members: new Map(kinds.map((_, position) => [BigInt(position + 1), memberProgress(BigInt(position + 1))])),
     }),
     proposeConfChange: () => Promise.reject(new Error("proposed")),
     withdrawProposals: () => undefined,
@@ -59,7 +59,7 @@ function changesWith(
     leadership,
     selfId: 1n,
     replica: { machine, store: new MemoryStore(), storeFolder: "", confState },
-    log: wholeLog,
+    log: fakeLog,
     nextId: () => 1n,
     strictReconfigCheck: true,
     requestTimeoutMs: 1000,
@@ -71,7 +71,7 @@ function changesWith(
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 
 /** A log that takes nothing until it can. */
-function takenIf(canPropose: () => boolean): ChangesLog["proposeConfChange"] {
+function proposeIf(canPropose: () => boolean): ChangesLog["proposeConfChange"] {
   return () => (canPropose() ? Promise.reject(new Error("proposed")) : Promise.resolve("dropped"));
 }
 
@@ -80,8 +80,8 @@ describe("a change that nobody waits for any more is never begun", () => {
     const clock = new ManualClock();
     let canPropose = false;
     const withdrawProposals = vi.fn();
-    const log = { withdrawProposals, proposeConfChange: takenIf(() => canPropose) };
-    const changes = changesWith(["healthy"], [], { clock, log });
+    const log = { withdrawProposals, proposeConfChange: proposeIf(() => canPropose) };
+    const changes = createMemberChanges(["healthy"], [], { clock, log });
     const failed = expect(changes.add(["http://new:2380"], false, INTERNAL_CONTEXT)).rejects.toThrow("timeout");
     await settle();
     clock.advance(1000);
@@ -94,12 +94,15 @@ describe("a change that nobody waits for any more is never begun", () => {
 
   test("when its caller hangs up", async () => {
     const clock = new ManualClock();
-    const asker = { isCancelled: false };
+    const context = { isCancelled: false };
     let canPropose = false;
-    const changes = changesWith(["healthy"], [], { clock, log: { proposeConfChange: takenIf(() => canPropose) } });
-    const failed = expect(changes.add(["http://new:2380"], false, asker)).rejects.toThrow("canceled");
+    const changes = createMemberChanges(["healthy"], [], {
+      clock,
+      log: { proposeConfChange: proposeIf(() => canPropose) },
+    });
+    const failed = expect(changes.add(["http://new:2380"], false, context)).rejects.toThrow("canceled");
     await settle();
-    asker.isCancelled = true;
+    context.isCancelled = true;
     canPropose = true;
     clock.advance(100);
     await failed;
@@ -108,7 +111,7 @@ describe("a change that nobody waits for any more is never begun", () => {
 
 describe("with the strict reconfiguration check, as etcd", () => {
   // etcd server/etcdserver/api/membership: IsReadyToAddVotingMember; server.go: mayAddMember.
-  test.each<[string, readonly Kind[], string]>([
+  test.each<[string, readonly MemberKind[], string]>([
     ["one member may grow to two", ["healthy"], "proposed"],
     ["no third is added while the second has not started", ["healthy", "unstarted"], "not-enough-started"],
     ["a third may come when two are healthy", ["healthy", "healthy"], "proposed"],
@@ -118,11 +121,13 @@ describe("with the strict reconfiguration check, as etcd", () => {
     ["a fourth may not come while one of three is down", ["healthy", "healthy", "down"], "unhealthy"],
     ["learners do not count", ["healthy", "healthy", "learner"], "proposed"],
   ])("voters: %s", async (_, kinds, expected) => {
-    await expect(changesWith(kinds).add(["http://new:2380"], false, INTERNAL_CONTEXT)).rejects.toThrow(expected);
+    await expect(createMemberChanges(kinds).add(["http://new:2380"], false, INTERNAL_CONTEXT)).rejects.toThrow(
+      expected,
+    );
   });
 
   // etcd: mayRemoveMember, IsReadyToRemoveVotingMember.
-  test.each<[string, readonly Kind[], bigint, string]>([
+  test.each<[string, readonly MemberKind[], bigint, string]>([
     ["one of three healthy ones may go", ["healthy", "healthy", "healthy"], 2n, "proposed"],
     ["one that is down may go", ["healthy", "healthy", "down"], 3n, "proposed"],
     ["a healthy one may not go while another is down", ["healthy", "healthy", "down"], 2n, "unhealthy"],
@@ -131,7 +136,7 @@ describe("with the strict reconfiguration check, as etcd", () => {
     ["one that never started may go", ["healthy", "unstarted"], 2n, "proposed"],
     ["a learner may always go", ["healthy", "down", "learner"], 3n, "proposed"],
   ])("removal: %s", async (_, kinds, id, expected) => {
-    await expect(changesWith(kinds).remove(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
+    await expect(createMemberChanges(kinds).remove(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });
 
   test.each<[string, boolean, string]>([
@@ -141,31 +146,31 @@ describe("with the strict reconfiguration check, as etcd", () => {
     const clock = new ManualClock();
     let isSeenSincePause = false;
     const clusterProgress = async (): Promise<ClusterProgress> => {
-      const standing = { match: 0, activeSinceMs: clock.nowMs - 60_000, isSeenSincePause };
-      return { isCurrent: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, standing])) };
+      const progress = { match: 0, activeSinceMs: clock.nowMs - 60_000, isSeenSincePause };
+      return { isCurrent: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, progress])) };
     };
-    const changes = changesWith(["healthy", "healthy"], [], { clock, log: { clusterProgress } });
+    const changes = createMemberChanges(["healthy", "healthy"], [], { clock, log: { clusterProgress } });
     let outcome = "waiting";
-    const asked = changes.add(["http://new:2380"], false, INTERNAL_CONTEXT).catch((error: unknown) => {
+    const request = changes.add(["http://new:2380"], false, INTERNAL_CONTEXT).catch((error: unknown) => {
       outcome = (error as Error).message;
     });
-    for (let looks = 0; looks < 200; looks++) {
+    for (let polls = 0; polls < 200; polls++) {
       await settle();
-      if (looks < 5) expect(outcome).toBe("waiting");
+      if (polls < 5) expect(outcome).toBe("waiting");
       else isSeenSincePause = isBack;
       clock.advance(10);
     }
-    await asked;
+    await request;
     expect(outcome).toBe(expected);
   });
 
   // etcd: isLearnerReady, with readyPercentThreshold 0.9.
-  test.each<[string, readonly Kind[], readonly number[], bigint, string]>([
+  test.each<[string, readonly MemberKind[], readonly number[], bigint, string]>([
     ["a learner with nine tenths of the log may vote", ["healthy", "learner"], [100, 90], 2n, "proposed"],
     ["one with less may not", ["healthy", "learner"], [100, 89], 2n, "learner-not-ready"],
     ["a voter is no learner", ["healthy", "healthy"], [100, 100], 2n, "member-not-learner"],
     ["nobody is promoted whom nobody knows", ["healthy"], [100], 9n, "member-not-found"],
   ])("promotion: %s", async (_, kinds, match, id, expected) => {
-    await expect(changesWith(kinds, match).promote(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
+    await expect(createMemberChanges(kinds, match).promote(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });
 });

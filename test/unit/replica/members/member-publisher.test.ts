@@ -3,9 +3,9 @@ import { MemberPublisher } from "../../../../server/replica/members/member-publi
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 
-const OWN = { name: "m1", clientUrls: ["http://m1:2379"] };
+const OWN_ATTRIBUTES = { name: "m1", clientUrls: ["http://m1:2379"] };
 
-function setUp(attributes: typeof OWN | undefined) {
+function setUp(attributes: typeof OWN_ATTRIBUTES | undefined) {
   const clock = new ManualClock();
   const state = { attributes, leader: 0n };
   const proposal = Promise.withResolvers<void>();
@@ -14,7 +14,7 @@ function setUp(attributes: typeof OWN | undefined) {
     clock,
     selfId: 1n,
     clusterId: 2n,
-    ...OWN,
+    ...OWN_ATTRIBUTES,
     logger: silentLogger,
     propose,
     leadership: state,
@@ -30,20 +30,20 @@ const settle = (): Promise<unknown> => new Promise(setImmediate);
 test("a new member is there as soon as a database that it received names it", async () => {
   const { clock, state, isPublished } = setUp(undefined);
   // As its founders wrote it down: found by DNS, a member has another name, and nobody knows its client URLs.
-  for (const founded of [undefined, { name: "0", clientUrls: [] }, { name: "m1", clientUrls: [] }]) {
-    state.attributes = founded;
+  for (const initialAttributes of [undefined, { name: "0", clientUrls: [] }, { name: "m1", clientUrls: [] }]) {
+    state.attributes = initialAttributes;
     clock.advance(500);
     await settle();
     expect(isPublished).not.toHaveBeenCalled();
   }
-  state.attributes = OWN;
+  state.attributes = OWN_ATTRIBUTES;
   clock.advance(100);
   await settle();
   expect(isPublished).toHaveBeenCalled();
 });
 
 test("one that starts again is there when the cluster has heard of it anew", async () => {
-  const { clock, proposal, isPublished } = setUp(OWN);
+  const { clock, proposal, isPublished } = setUp(OWN_ATTRIBUTES);
   clock.advance(1000);
   await settle();
   expect(isPublished).not.toHaveBeenCalled();
@@ -53,7 +53,7 @@ test("one that starts again is there when the cluster has heard of it anew", asy
 });
 
 test("a proposal that a leader does not answer is followed by another, less and less often", async () => {
-  const { clock, state, proposal, propose } = setUp(OWN);
+  const { clock, state, proposal, propose } = setUp(OWN_ATTRIBUTES);
   const proposalsAfter = (ms: number): number => {
     clock.advance(ms);
     return propose.mock.calls.length;

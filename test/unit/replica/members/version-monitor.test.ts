@@ -16,15 +16,15 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-const none = (): Promise<never> => Promise.reject(new Error("cannot be reached"));
+const unreachable = (): Promise<never> => Promise.reject(new Error("cannot be reached"));
 
-function answer(etcdserver: string, kvorum?: string): PeerVersion {
+function peerVersion(etcdserver: string, kvorum?: string): PeerVersion {
   return { etcdserver, etcdcluster: "not_decided", storage: "", ...(kvorum !== undefined && { kvorum }) };
 }
 
 /** Member 1 with two peers that say these versions; undefined: no answer. */
 function monitorWith(
-  answers: readonly (PeerVersion | undefined)[],
+  versions: readonly (PeerVersion | undefined)[],
   names: readonly string[] = ["m1", "m2", "m3"],
   pauseDetector?: ConstructorParameters<typeof Leadership>[0],
 ) {
@@ -37,17 +37,17 @@ function monitorWith(
     const change = { id: 0n, type: ConfChangeType.AddNode, nodeId: id, context };
     machine.applyConfChange({ index: position + 1, term: 1 }, change);
   });
-  const said = [...answers];
+  const peerVersions = [...versions];
   const version = ([url = ""]: readonly string[]) => {
-    const found = said[Number(/\d+/.exec(url)?.[0]) - 2];
-    return found ? Promise.resolve(found) : none();
+    const found = peerVersions[Number(/\d+/.exec(url)?.[0]) - 2];
+    return found ? Promise.resolve(found) : unreachable();
   };
   const calls = { version } as unknown as PeerCalls;
   const proposed: (string | undefined)[] = [];
-  const jobs: (boolean | undefined)[] = [];
+  const downgradeUpdates: (boolean | undefined)[] = [];
   const leadership = new Leadership(pauseDetector);
   const propose = async (command: Command) => {
-    if (command.downgradeInfoSet) jobs.push(command.downgradeInfoSet.enabled);
+    if (command.downgradeInfoSet) downgradeUpdates.push(command.downgradeInfoSet.enabled);
     else proposed.push(command.clusterVersionSet?.ver);
   };
   const replica = { machine, store: new MemoryStore(), storeFolder: "", confState };
@@ -56,39 +56,43 @@ function monitorWith(
   const read = async (after: number, maxBytes: number) => entriesAfter(log, after, maxBytes);
   const options = { selfId: 1n, replica, leadership, log: { read }, calls, clock, logger, propose };
   const monitor = new VersionMonitor(options);
-  return { monitor, machine, leadership, log, clock, proposed, jobs, said };
+  return { monitor, machine, leadership, log, clock, proposed, downgradeUpdates, peerVersions };
 }
 
-const turn = (): Promise<unknown> => new Promise(setImmediate);
+const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 
 describe("the cluster's version", () => {
   test.each([
-    ["ours if all others are as new", [answer("3.6.16"), answer("3.6.1")], "3.6.0"],
-    ["that of the oldest member", [answer("3.5.9"), answer("3.6.1")], "3.5.0"],
-    ["the lowest there is while somebody does not answer", [answer("3.6.1"), undefined], "3.0.0"],
-  ])("is %s", async (_, answers, expected) => {
-    const { leadership, proposed } = monitorWith(answers);
+    ["ours if all others are as new", [peerVersion("3.6.16"), peerVersion("3.6.1")], "3.6.0"],
+    ["that of the oldest member", [peerVersion("3.5.9"), peerVersion("3.6.1")], "3.5.0"],
+    ["the lowest there is while somebody does not answer", [peerVersion("3.6.1"), undefined], "3.0.0"],
+  ])("is %s", async (_, versions, expected) => {
+    const { leadership, proposed } = monitorWith(versions);
     leadership.update(1n, true, 0);
-    await turn();
+    await nextIteration();
     expect(proposed).toEqual([expected]);
   });
 
   test("is decided as soon as a new leader is confirmed, also if it asks the others just then", async () => {
     const pauseDetector = { isCurrent: false, check: () => undefined };
-    const { monitor, leadership, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")], undefined, pauseDetector);
+    const { monitor, leadership, proposed } = monitorWith(
+      [peerVersion("3.6.1"), peerVersion("3.6.1")],
+      undefined,
+      pauseDetector,
+    );
     leadership.update(1n, true, 0);
     pauseDetector.isCurrent = true;
     monitor.onLeadershipConfirmed();
     expect(proposed).toEqual([]);
-    await turn();
+    await nextIteration();
     expect(proposed).toEqual(["3.6.0"]);
   });
 
   test("is decided by the leader only", async () => {
-    const { leadership, clock, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")]);
+    const { leadership, clock, proposed } = monitorWith([peerVersion("3.6.1"), peerVersion("3.6.1")]);
     leadership.update(2n, false, 0);
     clock.advance(10_000);
-    await turn();
+    await nextIteration();
     expect(proposed).toEqual([]);
   });
 });
@@ -98,28 +102,31 @@ describe("a downgrade to 3.6", () => {
     ["makes 3.6 the cluster's version", ["3.7.0", "3.7.4"], ["3.6.0"], []],
     ["waits for the last member once that is so", ["3.6.0", "3.7.4"], [], []],
     ["is done when all members are of that version", ["3.6.0", "3.6.9"], [], [false]],
-  ])("%s", async (_, [clusterVersion, theirs], expected, expectedJobs) => {
-    const { machine, leadership, proposed, jobs } = monitorWith([answer(theirs), answer(theirs)]);
+  ])("%s", async (_, [clusterVersion, serverVersion], expected, expectedDowngradeUpdates) => {
+    const { machine, leadership, proposed, downgradeUpdates } = monitorWith([
+      peerVersion(serverVersion),
+      peerVersion(serverVersion),
+    ]);
     machine.membership.setClusterVersion(clusterVersion);
     machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.6.0" });
     leadership.update(1n, true, 0);
-    await turn();
-    expect([proposed, jobs]).toEqual([expected, expectedJobs]);
+    await nextIteration();
+    expect([proposed, downgradeUpdates]).toEqual([expected, expectedDowngradeUpdates]);
   });
 
   test("changes nothing while somebody does not answer", async () => {
-    const { machine, leadership, proposed, jobs } = monitorWith([answer("3.6.1"), undefined]);
+    const { machine, leadership, proposed, downgradeUpdates } = monitorWith([peerVersion("3.6.1"), undefined]);
     machine.membership.setClusterVersion("3.6.0");
     machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
     leadership.update(1n, true, 0);
-    await turn();
-    expect([proposed, jobs]).toEqual([[], []]);
+    await nextIteration();
+    expect([proposed, downgradeUpdates]).toEqual([[], []]);
   });
 });
 
 describe("the store's version", () => {
   test("is the cluster's again four seconds after it was not, on every member", async () => {
-    const { machine, leadership, clock } = monitorWith([answer("3.6.1"), answer("3.6.1")]);
+    const { machine, leadership, clock } = monitorWith([peerVersion("3.6.1"), peerVersion("3.6.1")]);
     leadership.update(2n, false, 0);
     machine.membership.setClusterVersion("3.6.0");
     clock.advance(3999);
@@ -129,7 +136,7 @@ describe("the store's version", () => {
   });
 
   test("follows the cluster to 3.5", async () => {
-    const { monitor, machine } = monitorWith([answer("3.5.9"), answer("3.5.9")]);
+    const { monitor, machine } = monitorWith([peerVersion("3.5.9"), peerVersion("3.5.9")]);
     machine.storageVersion.load("3.6.0");
     machine.membership.setClusterVersion("3.5.0");
     await monitor.updateStorage();
@@ -137,7 +144,7 @@ describe("the store's version", () => {
   });
 
   test("stays while the log holds what 3.5 does not know, until a snapshot leaves that behind", async () => {
-    const { monitor, machine, log } = monitorWith([answer("3.5.9"), answer("3.5.9")]);
+    const { monitor, machine, log } = monitorWith([peerVersion("3.5.9"), peerVersion("3.5.9")]);
     const request = create(InternalRaftRequestSchema, { downgradeVersionTest: { ver: "3.6.0" } });
     const data = toBinary(InternalRaftRequestSchema, request);
     log.append([
@@ -158,23 +165,23 @@ describe("the store's version", () => {
 
 describe("joint changes", () => {
   test.each([
-    ["are used if every member is Kvorum's", [answer("3.6.1", "0.1.0"), answer("3.6.1", "0.1.0")], true],
-    ["are not used beside an etcd", [answer("3.6.1", "0.1.0"), answer("3.6.1")], false],
-    ["are not used beside a member that was never heard", [answer("3.6.1", "0.1.0"), undefined], false],
-  ])("%s", async (_, answers, expected) => {
-    expect(await monitorWith(answers).monitor.allAreKvorum()).toBe(expected);
+    ["are used if every member is Kvorum's", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")], true],
+    ["are not used beside an etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
+    ["are not used beside a member that was never heard", [peerVersion("3.6.1", "0.1.0"), undefined], false],
+  ])("%s", async (_, versions, expected) => {
+    expect(await monitorWith(versions).monitor.allAreKvorum()).toBe(expected);
   });
 
   test("are used beside a Kvorum member that has died since it was heard", async () => {
-    const { monitor, said } = monitorWith([answer("3.6.1", "0.1.0"), answer("3.6.1", "0.1.0")]);
+    const { monitor, peerVersions } = monitorWith([peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")]);
     await monitor.allAreKvorum();
-    said[1] = undefined;
+    peerVersions[1] = undefined;
     expect(await monitor.allAreKvorum()).toBe(true);
     expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
   });
 
   test("are used beside a member that has not started", async () => {
-    const { monitor } = monitorWith([answer("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
+    const { monitor } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
     expect(await monitor.allAreKvorum()).toBe(true);
   });
 });

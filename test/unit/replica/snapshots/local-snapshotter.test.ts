@@ -22,7 +22,7 @@ describe("the local snapshotter", () => {
   let log: MemoryStorage;
   let applied: AppliedIndex;
   let journal: string[];
-  let shortener: LogCompactor;
+  let compactor: LogCompactor;
   let snapshotter: LocalSnapshotter;
 
   beforeEach(() => {
@@ -46,12 +46,12 @@ describe("the local snapshotter", () => {
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
     const retention = { needs: () => false, retainUpTo: () => Promise.resolve(true) };
-    shortener = new LogCompactor({ wal, log, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
+    compactor = new LogCompactor({ wal, log, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,
       onFailure,
       flush: () => flusher.flush(),
-      log: () => shortener,
+      log: () => compactor,
       snapshotIndex: 0,
       logBytes: Infinity,
       snapshotCount: 10,

@@ -22,17 +22,17 @@ const rethrow = (error: unknown): never => {
   throw error;
 };
 
-function full(operation: string, path: string): DiskError {
+function diskFullError(operation: string, path: string): DiskError {
   return new DiskError(operation, path, Object.assign(new Error("no space left"), { code: "ENOSPC" }));
 }
 
 /** Stores in memory, each beside a file in its folder, so that renames and removals take it along. */
-function storesOn(disk: SimulatedDisk): { open: (path: string) => Promise<Store>; closed: Store[] } {
+function createStores(disk: SimulatedDisk): { open: (path: string) => Promise<Store>; closed: Store[] } {
   const stores: Store[] = [];
   const closed: Store[] = [];
   const open = async (path: string): Promise<Store> => {
-    const known = (await disk.exists(path)) ? (await disk.list(path))[0] : undefined;
-    if (known !== undefined) return stores[Number(known)] ?? rethrow(new Error(`no store ${known}`));
+    const markerName = (await disk.exists(path)) ? (await disk.list(path))[0] : undefined;
+    if (markerName !== undefined) return stores[Number(markerName)] ?? rethrow(new Error(`no store ${markerName}`));
     const store = new MemoryStore();
     store.close = () => {
       closed.push(store);
@@ -52,7 +52,7 @@ describe("a received snapshot", () => {
   let pins: Pins;
   let installer: SnapshotInstaller;
   let closed: Store[];
-  let database: Uint8Array;
+  let snapshotBytes: Uint8Array;
   let index: number;
   let leader: TestMachine;
   let takeSnapshot: () => Promise<void>;
@@ -74,15 +74,15 @@ describe("a received snapshot", () => {
       logger,
     };
     takeSnapshot = async () => {
-      const taken = await new SnapshotSource(options).take();
-      index = taken.position.index;
-      const pieces: Uint8Array[] = [];
-      for await (const piece of taken.read()) pieces.push(piece.slice());
-      database = Buffer.concat(pieces);
+      const snapshot = await new SnapshotSource(options).take();
+      index = snapshot.position.index;
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of snapshot.read()) chunks.push(chunk.slice());
+      snapshotBytes = Buffer.concat(chunks);
     };
     await takeSnapshot();
 
-    const stores = storesOn(disk);
+    const stores = createStores(disk);
     closed = stores.closed;
     const { machine } = new TestMachine();
     const path = "/data/member/store-0";
@@ -93,7 +93,7 @@ describe("a received snapshot", () => {
       folder,
       logger,
       openStore: stores.open,
-      mark: { selfId: 1n, clusterId: 2n, logId: 3n },
+      logIdentity: { selfId: 1n, clusterId: 2n, logId: 3n },
       machine: MACHINE_OPTIONS,
       workQueue: options.workQueue,
       readers: [pins],
@@ -104,9 +104,9 @@ describe("a received snapshot", () => {
   const metadata = () => ({ index, term: 2, confState });
 
   async function* body(): AsyncGenerator<Uint8Array> {
-    for (let at = 0; at < database.length; at += 4096) {
+    for (let at = 0; at < snapshotBytes.length; at += 4096) {
       await new Promise(setImmediate);
-      yield database.subarray(at, at + 4096);
+      yield snapshotBytes.subarray(at, at + 4096);
     }
   }
 
@@ -147,9 +147,9 @@ describe("a received snapshot", () => {
   });
 
   test("that breaks off leaves nothing behind", async () => {
-    const [piece] = [database.subarray(0, 4096)];
+    const [chunk] = [snapshotBytes.subarray(0, 4096)];
     async function* broken(): AsyncGenerator<Uint8Array> {
-      if (piece) yield piece;
+      if (chunk) yield chunk;
       throw new Error("connection reset");
     }
     await expect(installer.receive(metadata(), broken())).rejects.toThrow("connection reset");
@@ -161,7 +161,7 @@ describe("a received snapshot", () => {
     async (part) => {
       disk.hook = (operation, path) => {
         const isWrite = operation === "write" || operation === "open";
-        if (isWrite && path.includes("/snap") && path.includes(part)) throw full(operation, path);
+        if (isWrite && path.includes("/snap") && path.includes(part)) throw diskFullError(operation, path);
       };
       const received = installer.receive(metadata(), body());
       await expect(received).rejects.toThrow("the disk is full: free up disk space");

@@ -1,32 +1,32 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SnapshotSlots } from "../../../../server/replica/snapshots/snapshot-slots.ts";
 
 /** Connections are named by their host and a number. Each asks so often; returns who was served, oldest slot given back first. */
-async function served(asks: Record<string, number>, givenBack: number): Promise<string> {
+async function grantOrder(requestCounts: Record<string, number>, releaseCount: number): Promise<string> {
   const slots = new SnapshotSlots();
-  const turns: { name: string; giveBack: () => void }[] = [];
-  for (const [name, count] of Object.entries(asks)) {
+  const grants: { name: string; release: () => void }[] = [];
+  for (const [name, count] of Object.entries(requestCounts)) {
     const reader = { host: name.charAt(0), connection: {}, onFinished: () => {} };
-    for (let i = 0; i < count; i++) void slots.acquire(reader).then((giveBack) => turns.push({ name, giveBack }));
+    for (let i = 0; i < count; i++) void slots.acquire(reader).then((release) => grants.push({ name, release }));
   }
-  await nextTurn();
-  for (let i = 0; i < givenBack; i++) {
-    turns[i]?.giveBack();
-    await nextTurn();
+  await nextIteration();
+  for (let i = 0; i < releaseCount; i++) {
+    grants[i]?.release();
+    await nextIteration();
   }
-  return turns.map(({ name }) => name).join(" ");
+  return grants.map(({ name }) => name).join(" ");
 }
 
 test("a connection leaves a slot for its host, and a host one for other hosts", async () => {
-  expect(await served({ a1: 400, a2: 400, a3: 400, b1: 1 }, 0)).toBe("a1 a1 a2 b1");
+  expect(await grantOrder({ a1: 400, a2: 400, a3: 400, b1: 1 }, 0)).toBe("a1 a1 a2 b1");
 });
 
 test("hosts take turns, and so do the connections of each", async () => {
-  expect(await served({ a1: 400, a2: 400, a3: 1, b1: 400, c1: 1 }, 6)).toBe("a1 a1 a2 b1 a1 b1 c1 a2 b1 a3");
+  expect(await grantOrder({ a1: 400, a2: 400, a3: 1, b1: 400, c1: 1 }, 6)).toBe("a1 a1 a2 b1 a1 b1 c1 a2 b1 a3");
 });
 
 test("a reader that has left takes no slot", async () => {
-  const taking = new SnapshotSlots().acquire({ host: "a", connection: {}, onFinished: (run) => run() });
-  await expect(taking).rejects.toMatchObject({ fault: "canceled" });
+  const acquisition = new SnapshotSlots().acquire({ host: "a", connection: {}, onFinished: (run) => run() });
+  await expect(acquisition).rejects.toMatchObject({ fault: "canceled" });
 });

@@ -19,17 +19,17 @@ import { TestMachine } from "../../../support/test-machine.ts";
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 let hosts = 0;
 const newReader = () => ({ host: String(hosts++), connection: {}, onFinished: () => {} });
-const wanted = (): boolean => true;
+const alwaysWanted = (): boolean => true;
 
-async function bytesOf(taken: TakenSnapshot): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of taken.read()) pieces.push(piece.slice());
-  return Buffer.concat(pieces);
+async function readAll(snapshot: TakenSnapshot): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of snapshot.read()) chunks.push(chunk.slice());
+  return Buffer.concat(chunks);
 }
 
-async function keysIn(database: Uint8Array): Promise<number> {
+async function countKeys(snapshotBytes: Uint8Array): Promise<number> {
   const file = await new SimulatedDisk().open("/db", "create");
-  await file.write([database], 0);
+  await file.write([snapshotBytes], 0);
   return (await gather(readDatabase(file))).filter(({ bucket }) => bucket === "key").length;
 }
 
@@ -62,66 +62,66 @@ describe("a database on its way", () => {
   });
 
   async function sendTo(isWanted: () => boolean): Promise<void> {
-    const taken = await source.takeForClient(newReader(), isWanted);
+    const snapshot = await source.takeForClient(newReader(), isWanted);
     try {
-      await bytesOf(taken);
+      await readAll(snapshot);
     } finally {
-      await taken.release();
+      await snapshot.release();
     }
   }
 
   test("shows one moment, however much is written meanwhile, and the same at every attempt", async () => {
-    const taken = await source.take();
+    const snapshot = await source.take();
     member.put("later", "value");
     await flusher.flush();
-    const database = await bytesOf(taken);
-    expect([database.length, await keysIn(database)]).toEqual([taken.sizeBytes, 100]);
-    expect((await bytesOf(taken)).equals(database)).toBe(true);
-    await taken.release();
+    const snapshotBytes = await readAll(snapshot);
+    expect([snapshotBytes.length, await countKeys(snapshotBytes)]).toEqual([snapshot.sizeBytes, 100]);
+    expect((await readAll(snapshot)).equals(snapshotBytes)).toBe(true);
+    await snapshot.release();
     expect(views.count).toBe(0);
   });
 
   test("costs nothing more once its client has hung up: before, while it is laid out, and while it is sent", async () => {
-    let all = 0;
-    await sendTo(() => ++all > 0);
-    expect(all).toBeGreaterThan(6);
-    for (let looks = 0; looks < all; looks++) {
-      let left = looks;
-      const failure = await sendTo(() => left-- > 0).then(
+    let totalChecks = 0;
+    await sendTo(() => ++totalChecks > 0);
+    expect(totalChecks).toBeGreaterThan(6);
+    for (let checks = 0; checks < totalChecks; checks++) {
+      let remaining = checks;
+      const failure = await sendTo(() => remaining-- > 0).then(
         () => "sent",
         (error: unknown) => error,
       );
-      expect([looks, failure]).toEqual([looks, new DomainError("canceled")]);
+      expect([checks, failure]).toEqual([checks, new DomainError("canceled")]);
       expect(views.count).toBe(0);
     }
   });
 
   test("waits while as many as may are read by clients, and a follower's does not", async () => {
     const running = await Promise.all(
-      Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), wanted)),
+      Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), alwaysWanted)),
     );
     let isTaken = false;
-    const next = source.takeForClient(newReader(), wanted).then((taken) => {
+    const next = source.takeForClient(newReader(), alwaysWanted).then((snapshot) => {
       isTaken = true;
-      return taken;
+      return snapshot;
     });
     await (await source.take()).release();
     expect([isTaken, views.count]).toEqual([false, MAX_CLIENT_SNAPSHOTS]);
     await running[0]?.release();
     await (await next).release();
-    for (const taken of running.slice(1)) await taken.release();
-    await (await source.takeForClient(newReader(), wanted)).release();
+    for (const snapshot of running.slice(1)) await snapshot.release();
+    await (await source.takeForClient(newReader(), alwaysWanted)).release();
     expect(views.count).toBe(0);
   });
 
   test("has no deadline while it is being read", async () => {
-    const taken = await source.take();
+    const snapshot = await source.take();
     let bytes = 0;
-    for await (const piece of taken.read()) {
-      bytes += piece.length;
+    for await (const chunk of snapshot.read()) {
+      bytes += chunk.length;
       clock.advance(60 * 60 * 1000);
     }
-    expect(bytes).toBe(taken.sizeBytes);
+    expect(bytes).toBe(snapshot.sizeBytes);
   });
 
   test("reads the records once, apart from the first two slices", async () => {
@@ -137,14 +137,14 @@ describe("a database on its way", () => {
       };
       return { ...scan, next };
     });
-    expect(await keysIn(await bytesOf(await source.take()))).toBe(1000);
+    expect(await countKeys(await readAll(await source.take()))).toBe(1000);
     expect(rows).toBeLessThan(1100);
   });
 
   test("fails once if the store has records that the index does not know, and then includes them", async () => {
     const key = rowKey({ main: 1, sub: 0, isTombstone: false });
     await store.write([{ key, value: new Uint8Array(500_000) }], { sync: true });
-    await expect(sendTo(wanted)).rejects.toThrow("canceled");
-    expect(await keysIn(await bytesOf(await source.take()))).toBe(101);
+    await expect(sendTo(alwaysWanted)).rejects.toThrow("canceled");
+    expect(await countKeys(await readAll(await source.take()))).toBe(101);
   });
 });

@@ -6,7 +6,7 @@ import {
   type SnapshotTransferOptions,
 } from "../../../../server/replica/snapshots/snapshot-transfer.ts";
 
-function transferThat(take: () => Promise<never>): SnapshotTransfer {
+function createTransfer(take: () => Promise<never>): SnapshotTransfer {
   return new SnapshotTransfer({ state: { snapshots: { take } } } as unknown as SnapshotTransferOptions);
 }
 
@@ -14,11 +14,11 @@ test.each([
   ["was cut while it was read", new ScanAbortedError()],
   ["is not wanted any more", new DomainError("canceled")],
 ])("a database that %s is not offered, and the member goes on", async (_, error) => {
-  const transfer = transferThat(() => Promise.reject(error));
+  const transfer = createTransfer(() => Promise.reject(error));
   expect(await transfer.offerSnapshot(() => true)).toBeUndefined();
 });
 
 test("a store that cannot be read ends the member", async () => {
-  const transfer = transferThat(() => Promise.reject(new Error("I/O error")));
+  const transfer = createTransfer(() => Promise.reject(new Error("I/O error")));
   await expect(transfer.offerSnapshot(() => true)).rejects.toThrow("I/O error");
 });

@@ -7,10 +7,10 @@ import type { Logger } from "../../../../server/ports/logger.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const MINUTE_MS = 60_000;
-const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** A member whose revision the test sets; remembers to which revisions it was compacted. */
-function member(policy: AutoCompaction, isLeader = true) {
+function setUp(policy: AutoCompaction, isLeader = true) {
   const clock = new ManualClock();
   const leadership = new Leadership();
   leadership.update(1n, isLeader, 0);
@@ -21,12 +21,12 @@ function member(policy: AutoCompaction, isLeader = true) {
     return Promise.resolve();
   };
   const replica = { machine: { mvcc } } as unknown as Replica;
-  const compactor = new AutoCompactor({ policy, replica, leadership, clock, logger: silent, propose });
+  const compactor = new AutoCompactor({ policy, replica, leadership, clock, logger: silentLogger, propose });
   return { clock, mvcc, compacted, compactor, leadership };
 }
 
 test("in mode revision the leader keeps so many revisions, looking every five minutes", async () => {
-  const { clock, mvcc, compacted } = member({ mode: "revision", retention: 1000 });
+  const { clock, mvcc, compacted } = setUp({ mode: "revision", retention: 1000 });
   mvcc.currentRevision = 900;
   clock.advance(5 * MINUTE_MS);
   expect(compacted).toEqual([]);
@@ -40,7 +40,7 @@ test("in mode revision the leader keeps so many revisions, looking every five mi
 });
 
 test("in mode periodic history of the period stays, and compaction comes once a period", () => {
-  const { clock, mvcc, compacted } = member({ mode: "periodic", retentionMs: 10 * MINUTE_MS });
+  const { clock, mvcc, compacted } = setUp({ mode: "periodic", retentionMs: 10 * MINUTE_MS });
   for (let minute = 1; minute <= 40; minute++) {
     mvcc.currentRevision = 100 * minute;
     clock.advance(MINUTE_MS);
@@ -50,7 +50,7 @@ test("in mode periodic history of the period stays, and compaction comes once a 
 });
 
 test("a long period is compacted every hour, to what was current a period ago", () => {
-  const { clock, mvcc, compacted } = member({ mode: "periodic", retentionMs: 180 * MINUTE_MS });
+  const { clock, mvcc, compacted } = setUp({ mode: "periodic", retentionMs: 180 * MINUTE_MS });
   for (let minute = 1; minute <= 310; minute++) {
     mvcc.currentRevision = minute + 1;
     clock.advance(MINUTE_MS);
@@ -60,7 +60,7 @@ test("a long period is compacted every hour, to what was current a period ago", 
 });
 
 test("a follower compacts nothing, and knows what was when it leads", () => {
-  const { clock, mvcc, compacted, leadership } = member({ mode: "periodic", retentionMs: 10 * MINUTE_MS }, false);
+  const { clock, mvcc, compacted, leadership } = setUp({ mode: "periodic", retentionMs: 10 * MINUTE_MS }, false);
   for (let minute = 1; minute <= 25; minute++) {
     mvcc.currentRevision = 100 * minute;
     clock.advance(MINUTE_MS);

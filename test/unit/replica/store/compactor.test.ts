@@ -12,9 +12,9 @@ import { TestMachine } from "../../../support/test-machine.ts";
 const CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
 function machineAt(revision: number): TestMachine {
-  const made = new TestMachine();
-  for (let at = 2; at <= revision; at++) made.put("a", String(at));
-  return made;
+  const testMachine = new TestMachine();
+  for (let at = 2; at <= revision; at++) testMachine.put("a", String(at));
+  return testMachine;
 }
 
 function setUp() {
@@ -39,89 +39,89 @@ function setUp() {
     ...limits,
     onFailure,
   });
-  const runOn = async (): Promise<void> => {
-    for (let turn = 0; turn < 50; turn++) {
+  const runIterations = async (): Promise<void> => {
+    for (let iteration = 0; iteration < 50; iteration++) {
       clock.advance(1);
       await new Promise(setImmediate);
     }
   };
-  return { replica, pins, views, hashing, compactor, failures, runOn };
+  return { replica, pins, views, hashing, compactor, failures, runIterations };
 }
 
 test("a compaction waits for the answer to the entry just before it, which takes its pin a moment later", async () => {
-  const { replica, pins, compactor, runOn } = setUp();
+  const { replica, pins, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   mvcc.scheduleCompaction(50);
   compactor.start();
   await Promise.resolve();
   const unpin = pins.pin();
-  await runOn();
+  await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(1);
   unpin();
-  await runOn();
+  await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(0);
 });
 
 test("a compaction that waits for a read is forgotten when a snapshot brings another state, compacted further", async () => {
-  const { replica, pins, compactor, failures, runOn } = setUp();
+  const { replica, pins, compactor, failures, runIterations } = setUp();
   const unpin = pins.pin();
   replica.machine.mvcc.scheduleCompaction(50);
   compactor.start();
   await new Promise(setImmediate);
-  const further = machineAt(200);
-  further.compact(80);
-  replica.machine = further.machine;
+  const newerMachine = machineAt(200);
+  newerMachine.compact(80);
+  replica.machine = newerMachine.machine;
   unpin();
-  await runOn();
+  await runIterations();
   expect(failures).toEqual([]);
 });
 
 test("whoever waits for a compaction does not wait for later ones", async () => {
-  const { replica, pins, compactor, runOn } = setUp();
+  const { replica, pins, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
   compactor.start();
-  const left = compactor.finished(30).then(() => {
+  const remainingJobs = compactor.finished(30).then(() => {
     pins.pin();
     return mvcc.compactionJobs.map(({ revision }) => revision);
   });
-  await runOn();
-  expect(await left).toEqual([60]);
+  await runIterations();
+  expect(await remainingJobs).toEqual([60]);
 });
 
 test("HashKV that waits for a queued compaction goes on when a snapshot overtakes the one before", async () => {
-  const { replica, hashing, compactor, runOn } = setUp();
+  const { replica, hashing, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
-  const further = machineAt(200);
-  further.compact(80);
+  const newerMachine = machineAt(200);
+  newerMachine.compact(80);
   const deleteRows = mvcc.deleteRows.bind(mvcc);
   mvcc.deleteRows = (rows) => {
     deleteRows(rows);
-    queueMicrotask(() => queueMicrotask(() => (replica.machine = further.machine)));
+    queueMicrotask(() => queueMicrotask(() => (replica.machine = newerMachine.machine)));
   };
   compactor.start();
-  let answer: unknown;
-  hashing.hashKv(60).catch((error: unknown) => (answer = error));
-  await runOn();
-  expect(answer).toMatchObject({ fault: "compacted" });
+  let hashError: unknown;
+  hashing.hashKv(60).catch((error: unknown) => (hashError = error));
+  await runIterations();
+  expect(hashError).toMatchObject({ fault: "compacted" });
 });
 
 test.each([
   ["a few rows, it does not wait", 10, 0],
   ["more than 16 MiB, it waits", 1_000_000, 1],
 ])("when a compaction deletes %s for a snapshot that is being read", async (_, valueBytes, waitingJobs) => {
-  const { replica, views, compactor, runOn } = setUp();
-  const made = new TestMachine();
-  for (let at = 0; at < 20; at++) made.put("a", "v".repeat(valueBytes));
-  replica.machine = made.machine;
-  const { mvcc } = made.machine;
+  const { replica, views, compactor, runIterations } = setUp();
+  const testMachine = new TestMachine();
+  for (let at = 0; at < 20; at++) testMachine.put("a", "v".repeat(valueBytes));
+  replica.machine = testMachine.machine;
+  const { mvcc } = testMachine.machine;
   const unpin = views.pin();
   mvcc.scheduleCompaction(mvcc.currentRevision);
   compactor.start();
-  for (let round = 0; round < 5; round++) await runOn();
+  for (let round = 0; round < 5; round++) await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(waitingJobs);
   unpin();
-  await runOn();
+  await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(0);
 });

@@ -8,9 +8,11 @@ import { TestMachine } from "../../../support/test-machine.ts";
 const CLOSED = new DiskError("compact", "store", new Error("the store is closed"));
 
 /** A defragmentation whose store fails, after something else has happened. */
-function failing(meanwhile: (parts: { replica: { store: object }; flusher: { isStopped: boolean } }) => void) {
+function runFailingDefragmentation(
+  beforeFailure: (components: { replica: { store: object }; flusher: { isStopped: boolean } }) => void,
+) {
   const compact = async (): Promise<void> => {
-    meanwhile({ replica, flusher });
+    beforeFailure({ replica, flusher });
     throw CLOSED;
   };
   const replica = { machine: new TestMachine().machine, store: { compact } };
@@ -19,15 +21,17 @@ function failing(meanwhile: (parts: { replica: { store: object }; flusher: { isS
 }
 
 test("a snapshot that takes the store's place has done the work", async () => {
-  await expect(failing(({ replica }) => (replica.store = {}))).resolves.toBeUndefined();
+  await expect(runFailingDefragmentation(({ replica }) => (replica.store = {}))).resolves.toBeUndefined();
 });
 
 test("a member that stops says so", async () => {
-  await expect(failing(({ flusher }) => (flusher.isStopped = true))).rejects.toMatchObject({ fault: "stopped" });
+  await expect(runFailingDefragmentation(({ flusher }) => (flusher.isStopped = true))).rejects.toMatchObject({
+    fault: "stopped",
+  });
 });
 
 test("any other failure of the store is passed on", async () => {
-  await expect(failing(() => undefined)).rejects.toBe(CLOSED);
+  await expect(runFailingDefragmentation(() => undefined)).rejects.toBe(CLOSED);
 });
 
 test("a failure is reported for ten minutes, or until a defragmentation succeeds", async () => {

@@ -45,7 +45,7 @@ function contents({ mvcc, lessor, sizes }: StateMachine) {
 }
 
 /** What a start would find now. */
-async function loaded(store: MemoryStore): Promise<StateMachine> {
+async function loadFromStore(store: MemoryStore): Promise<StateMachine> {
   const rows = await store.scan({ from: new Uint8Array(), to: undefined }).next(Infinity);
   const copy = new MemoryStore();
   await copy.write(
@@ -57,7 +57,7 @@ async function loaded(store: MemoryStore): Promise<StateMachine> {
   return machine;
 }
 
-function change(member: TestMachine, random: Random): void {
+function applyRandomChange(member: TestMachine, random: Random): void {
   const key = `k${String(random.below(60))}`;
   const kind = random.below(20);
   if (kind < 13) member.put(key, "v".repeat(random.below(50)), [0n, ...LEASES][random.below(3)]);
@@ -82,118 +82,118 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
   async (seed) => {
     const random = seededRandom(seed);
     const { member, store, clock, flusher, saver, failures } = setUp(20);
-    let starts = 0;
+    let savedIndexStarts = 0;
     for (let step = 0; step < 400; step++) {
-      change(member, random);
+      applyRandomChange(member, random);
       saver.onApplied();
       if (random.below(5) === 0) await new Promise(setImmediate);
       if (random.below(10) === 0) clock.advance(20_000);
       if (random.below(40) > 0) continue;
       await flusher.flush();
-      expect(contents(await loaded(store)), `step ${String(step)}`).toEqual(contents(member.machine));
-      if (await usableSavedIndex(store)) starts++;
+      expect(contents(await loadFromStore(store)), `step ${String(step)}`).toEqual(contents(member.machine));
+      if (await usableSavedIndex(store)) savedIndexStarts++;
     }
     expect(failures).toEqual([]);
-    expect(starts).toBeGreaterThan(0);
+    expect(savedIndexStarts).toBeGreaterThan(0);
   },
 );
 
-type Setting = ReturnType<typeof setUp>;
+type Fixture = ReturnType<typeof setUp>;
 
 /** Lets the saver do what it wants to, and says what is saved then. */
-async function savedAfterRest({ store, clock, saver }: Setting): Promise<SavedIndexHead | undefined> {
+async function runSaver({ store, clock, saver }: Fixture): Promise<SavedIndexHead | undefined> {
   saver.onApplied();
-  for (let turn = 0; turn < 5; turn++) {
+  for (let iteration = 0; iteration < 5; iteration++) {
     clock.advance(3000);
     await new Promise(setImmediate);
   }
   return readSavedIndexHead(store);
 }
 
-function putKeys({ member }: Setting, count: number, lease = 0n): void {
+function putKeys({ member }: Fixture, count: number, lease = 0n): void {
   for (let i = 0; i < count; i++) member.put(`k${String(i)}`, "", lease);
 }
 
 test("new records are added to what is saved, a page for some of them", async () => {
-  const setting = setUp(100);
+  const fixture = setUp(100);
   const saved = new Map<number, string>();
   for (let i = 0; i < 200; i++) {
-    setting.member.put(`k${String(i)}`, "");
-    const head = await savedAfterRest(setting);
+    fixture.member.put(`k${String(i)}`, "");
+    const head = await runSaver(fixture);
     if (head) saved.set(head.revision, `${String(head.pages)} in place ${String(head.place)}`);
   }
   expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
 });
 
 test("a key that has left its lease on a later page is on none after a start", async () => {
-  const setting = setUp(100);
-  setting.member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
-  putKeys(setting, 100, 5n);
-  await savedAfterRest(setting);
-  putKeys(setting, 50);
-  expect(await savedAfterRest(setting)).toMatchObject({ pages: 2, place: 0 });
-  expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
+  const fixture = setUp(100);
+  fixture.member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
+  putKeys(fixture, 100, 5n);
+  await runSaver(fixture);
+  putKeys(fixture, 50);
+  expect(await runSaver(fixture)).toMatchObject({ pages: 2, place: 0 });
+  expect(contents(await loadFromStore(fixture.store))).toEqual(contents(fixture.member.machine));
 });
 
 test("a start in the middle of a large revocation finds all keys on their lease, and the index is saved after it", async () => {
-  const setting = setUp(100);
-  const { member, store, flusher } = setting;
+  const fixture = setUp(100);
+  const { member, store, flusher } = fixture;
   member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
-  putKeys(setting, 3000, 5n);
+  putKeys(fixture, 3000, 5n);
   await flusher.flush();
   const finish = member.applyHalf({ leaseRevoke: { ID: 5n } });
-  await savedAfterRest(setting);
-  expect((await loaded(store)).lessor.attachedKeys(5n)).toHaveLength(3000);
+  await runSaver(fixture);
+  expect((await loadFromStore(store)).lessor.attachedKeys(5n)).toHaveLength(3000);
   finish();
-  expect(await savedAfterRest(setting)).toBeDefined();
-  expect(contents(await loaded(store))).toEqual(contents(member.machine));
+  expect(await runSaver(fixture)).toBeDefined();
+  expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
 });
 
 test("compactions that stay behind the saved index do not let it grow without end", async () => {
-  const setting = setUp(100);
+  const fixture = setUp(100);
   let revision = 0;
   for (let round = 0; round < 20; round++) {
-    if (revision > 0) compact(setting.member, revision, true);
-    putKeys(setting, 100);
-    const head = must(await savedAfterRest(setting));
+    if (revision > 0) compact(fixture.member, revision, true);
+    putKeys(fixture, 100);
+    const head = must(await runSaver(fixture));
     expect(head.records).toBeLessThanOrEqual(300);
     expect(head.revision).toBeGreaterThan(revision);
     revision = head.revision;
   }
-  expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
+  expect(contents(await loadFromStore(fixture.store))).toEqual(contents(fixture.member.machine));
 });
 
 test("it rests before it saves all again after a compaction, but not before it adds", async () => {
-  const setting = setUp(100);
-  const savedAtOnce = async (): Promise<number | undefined> => {
-    setting.saver.onApplied();
-    for (let turn = 0; turn < 5; turn++) {
-      setting.clock.advance(100);
+  const fixture = setUp(100);
+  const savedRevisionWithoutDelay = async (): Promise<number | undefined> => {
+    fixture.saver.onApplied();
+    for (let iteration = 0; iteration < 5; iteration++) {
+      fixture.clock.advance(100);
       await new Promise(setImmediate);
     }
-    return (await readSavedIndexHead(setting.store))?.revision;
+    return (await readSavedIndexHead(fixture.store))?.revision;
   };
-  putKeys(setting, 100);
-  expect(await savedAtOnce()).toBe(101);
-  putKeys(setting, 50);
-  expect(await savedAtOnce()).toBe(151);
-  putKeys(setting, 50);
-  compact(setting.member, 201, true);
-  expect(await savedAtOnce()).toBe(151);
-  setting.clock.advance(10_000);
-  expect(await savedAtOnce()).toBe(201);
+  putKeys(fixture, 100);
+  expect(await savedRevisionWithoutDelay()).toBe(101);
+  putKeys(fixture, 50);
+  expect(await savedRevisionWithoutDelay()).toBe(151);
+  putKeys(fixture, 50);
+  compact(fixture.member, 201, true);
+  expect(await savedRevisionWithoutDelay()).toBe(151);
+  fixture.clock.advance(10_000);
+  expect(await savedRevisionWithoutDelay()).toBe(201);
 });
 
 test("versions on pages that were compacted since do not count against the quota after a start", async () => {
-  const setting = setUp(100);
-  const { member, store, flusher } = setting;
-  putKeys(setting, 1000);
+  const fixture = setUp(100);
+  const { member, store, flusher } = fixture;
+  putKeys(fixture, 1000);
   for (let round = 0; round < 5; round++) {
     for (let i = 0; i < 40; i++) member.put("hot", "v".repeat(10_000));
-    const head = must(await savedAfterRest(setting));
+    const head = must(await runSaver(fixture));
     compact(member, head.revision, true);
   }
   await flusher.flush();
   expect(await usableSavedIndex(store)).toMatchObject({ pages: 5 });
-  expect(contents(await loaded(store))).toEqual(contents(member.machine));
+  expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
 });

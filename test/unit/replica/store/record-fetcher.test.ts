@@ -15,7 +15,7 @@ test("the reads of one iteration share a lookup, and each gets its own records",
   const [fetcher, store] = [new RecordFetcher(new ManualClock()), echoStore()];
   const reads = [[revision(2)], [revision(9), revision(3)], [revision(2)]];
   const found = await Promise.all(reads.map((revisions) => fetcher.fetch(revisions, store)));
-  expect(found).toEqual(reads.map((revisions) => revisions.map((each) => rowKey(each))));
+  expect(found).toEqual(reads.map((revisions) => revisions.map((requested) => rowKey(requested))));
   await fetcher.fetch([revision(4)], store);
   expect(store.lookups).toEqual([4, 1]);
 });

@@ -11,7 +11,7 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-const turn = (): Promise<unknown> => new Promise(setImmediate);
+const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 
 describe("the store flusher", () => {
   let clock: ManualClock;
@@ -43,7 +43,7 @@ describe("the store flusher", () => {
     flusher.onApplied();
     expect(writes).toHaveLength(0);
     clock.advance(100);
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(1);
     expect(writes[0]?.sync).toBe(true);
     expect(flusher.flushedRevision).toBe(3);
@@ -53,36 +53,36 @@ describe("the store flusher", () => {
   test("does not wait once there is much to write", async () => {
     source.put("a", "x".repeat(600_000));
     flusher.onApplied();
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(1);
   });
 
-  function tuned(intervalMs, rows) {
+  function flusherWithLimits(intervalMs, rows) {
     const replica = { machine: source.machine, store, storeFolder: "", confState };
     return new StoreFlusher(replica, clock, () => undefined, undefined, flushLimits(intervalMs, rows));
   }
 
   test("flushes after the configured interval", async () => {
     source.put("a", "1");
-    tuned(2000, 0).onApplied();
+    flusherWithLimits(2000, 0).onApplied();
     clock.advance(1999);
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(0);
     clock.advance(1);
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(1);
   });
 
   test("flushes at the configured number of rows, also beyond the default size", async () => {
-    flusher = tuned(0, 10);
+    flusher = flusherWithLimits(0, 10);
     while (source.machine.buffer.activeRows < 10) {
       flusher.onApplied();
-      await turn();
+      await nextIteration();
       expect(writes).toHaveLength(0);
       source.put("a", "x".repeat(200_000));
     }
     flusher.onApplied();
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(1);
   });
 
@@ -128,7 +128,7 @@ describe("the store flusher", () => {
     const exchanged = flusher.whileStopped(() => exchange.promise);
     source.put("a", "1");
     const flushed = flusher.flush();
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(0);
     exchange.resolve(undefined);
     await exchanged;
@@ -137,13 +137,17 @@ describe("the store flusher", () => {
   });
 
   test("reports a store that is full, and counts nothing of the batch as written", async () => {
-    const full = new DiskError("write", "/data/member/store-0", Object.assign(new Error("full"), { code: "ENOSPC" }));
-    store.write = () => Promise.reject(full);
+    const diskFullError = new DiskError(
+      "write",
+      "/data/member/store-0",
+      Object.assign(new Error("full"), { code: "ENOSPC" }),
+    );
+    store.write = () => Promise.reject(diskFullError);
     source.put("a", "1");
     flusher.onApplied();
     clock.advance(100);
-    await turn();
-    expect(failures).toEqual([full]);
+    await nextIteration();
+    expect(failures).toEqual([diskFullError]);
     expect(flusher.flushedRevision).toBe(0);
   });
 
@@ -153,7 +157,7 @@ describe("the store flusher", () => {
     await flusher.stop();
     expect(writes).toHaveLength(1);
     clock.advance(1000);
-    await turn();
+    await nextIteration();
     expect(writes).toHaveLength(1);
   });
 });

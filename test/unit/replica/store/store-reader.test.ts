@@ -8,7 +8,7 @@ import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-const ROOM = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1000 }, new ManualClock());
+const BUDGET = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1000 }, new ManualClock());
 
 function setUp() {
   const unpin = vi.fn();
@@ -16,7 +16,7 @@ function setUp() {
     { machine: { mvcc: { compactRevision: 0 } } } as Replica,
     { pin: () => unpin } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
-    ROOM,
+    BUDGET,
     new RecordFetcher(new ManualClock()),
   );
   return { reader, unpin };
@@ -32,68 +32,68 @@ function* slices(count: number, onSlice: (at: number) => void): Fetching<string>
 
 test("a read is given up with whoever asked for it, and pins nothing any more", async () => {
   const { reader, unpin } = setUp();
-  const asker = { isCancelled: false };
-  const seen: number[] = [];
+  const context = { isCancelled: false };
+  const sliceNumbers: number[] = [];
   const read = reader.run(
     slices(100, (at) => {
-      seen.push(at);
-      asker.isCancelled = at === 3;
+      sliceNumbers.push(at);
+      context.isCancelled = at === 3;
     }),
-    asker,
+    context,
   );
   await expect(read).rejects.toMatchObject({ fault: "canceled" });
-  expect(seen).toEqual([1, 2, 3]);
+  expect(sliceNumbers).toEqual([1, 2, 3]);
   expect(unpin).toHaveBeenCalledOnce();
 });
 
 /** A client that has taken its answer once it is given up. */
-function consumerThat(isBehind: boolean) {
-  const over = Promise.withResolvers<void>();
-  const onFinished = (run: () => void): void => void over.promise.then(run);
-  return { host: "a", connection: {}, copies: 1, isBehind, onFinished, abort: over.resolve };
+function createConsumer(isBehind: boolean) {
+  const finished = Promise.withResolvers<void>();
+  const onFinished = (run: () => void): void => void finished.promise.then(run);
+  return { host: "a", connection: {}, copies: 1, isBehind, onFinished, abort: finished.resolve };
 }
 
 test("a read for a client that is behind begins when there is room, whatever was compacted meanwhile; one that is done does not wait", async () => {
   const replica = { machine: { mvcc: { compactRevision: 0 } } };
-  const room = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, new ManualClock());
+  const budget = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, new ManualClock());
   const reader = new StoreReader(
     replica as Replica,
     { pin: () => vi.fn() } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
-    room,
+    budget,
     new RecordFetcher(new ManualClock()),
   );
-  const holder = consumerThat(false);
-  void room.reserve(holder, 1e6);
-  const seen: number[] = [];
-  const read = (): Fetching<string> => slices(1, (at) => seen.push(at));
-  const waiting = reader.run(read(), { isCancelled: false, consumer: consumerThat(true) });
-  expect(await reader.run(read(), { isCancelled: false, consumer: consumerThat(true), isDone: true })).toBe("done");
-  expect(seen).toEqual([1]);
+  const holder = createConsumer(false);
+  void budget.reserve(holder, 1e6);
+  const sliceNumbers: number[] = [];
+  const read = (): Fetching<string> => slices(1, (at) => sliceNumbers.push(at));
+  const waiting = reader.run(read(), { isCancelled: false, consumer: createConsumer(true) });
+  expect(await reader.run(read(), { isCancelled: false, consumer: createConsumer(true), isDone: true })).toBe("done");
+  expect(sliceNumbers).toEqual([1]);
   replica.machine.mvcc.compactRevision = 7;
   holder.abort();
   expect(await waiting).toBe("done");
 });
 
-const storeOf = (name: string) => ({ getMany: () => Promise.resolve([Buffer.from(name)]) });
+const createStore = (name: string) => ({ getMany: () => Promise.resolve([Buffer.from(name)]) });
 
 test("a read goes on in the store that it began with, also if a snapshot replaces it", async () => {
-  const replica = { store: storeOf("old"), machine: { mvcc: { compactRevision: 0 } } };
+  const replica = { store: createStore("old"), machine: { mvcc: { compactRevision: 0 } } };
   const reader = new StoreReader(
     replica as never,
     { pin: () => () => undefined } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
-    ROOM,
+    BUDGET,
     new RecordFetcher(new ManualClock()),
   );
   const revision = { main: 2, sub: 0, isTombstone: false };
-  function* named(): Fetching<readonly string[]> {
+  function* readTwice(): Fetching<readonly string[]> {
     const found: string[] = [];
     for (let at = 0; at < 2; at++) found.push(...((yield [revision]) ?? []).map((row) => Buffer.from(row).toString()));
     return found;
   }
-  const read = reader.run(named());
-  replica.store = storeOf("new");
+  const read = reader.run(readTwice());
+  replica.store = createStore("new");
   expect(await read).toEqual(["old", "old"]);
 });
 

@@ -16,7 +16,7 @@ const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learner
 
 /** A sink that can be made to refuse. */
 class TestSink implements WatchSink {
-  readonly got: string[] = [];
+  readonly received: string[] = [];
   compactedAt: Revision | undefined;
   hasRoom = true;
   readonly isReady = (): boolean => this.hasRoom;
@@ -26,7 +26,9 @@ class TestSink implements WatchSink {
 
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean {
     this.headers.push(headerRevision);
-    this.got.push(`${String(revision)} ${events.map(({ kv }) => `${text(kv?.key)}=${text(kv?.value)}`).join(" ")}`);
+    this.received.push(
+      `${String(revision)} ${events.map(({ kv }) => `${text(kv?.key)}=${text(kv?.value)}`).join(" ")}`,
+    );
     if (--this.accepts > 0) return true;
     this.hasRoom = false;
     return false;
@@ -41,8 +43,8 @@ const rethrow = (error: unknown): never => {
   throw error;
 };
 
-const turns = async (): Promise<void> => {
-  for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+const runIterations = async (): Promise<void> => {
+  for (let iteration = 0; iteration < 20; iteration++) await new Promise(setImmediate);
 };
 
 describe("watchers", () => {
@@ -74,9 +76,9 @@ describe("watchers", () => {
     for (const value of ["1", "2", "3"]) source.put("a", value);
     const sink = new TestSink();
     watch(2, sink);
-    await turns();
+    await runIterations();
     source.put("a", "4");
-    expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3", "5 a=4"]);
+    expect(sink.received).toEqual(["2 a=1", "3 a=2", "4 a=3", "5 a=4"]);
     expect(sink.headers).toEqual([4, 4, 4, 5]);
   });
 
@@ -84,27 +86,27 @@ describe("watchers", () => {
     const [rows, value] = [3000, "v".repeat(1000)];
     for (let at = 0; at < rows; at++) source.put("a", value);
     await flusher.flush();
-    let read = 0;
+    let rowsRead = 0;
     const { store } = replica;
     const scan = store.scan.bind(store);
     store.scan = (range) => {
       const inner = scan(range);
-      const next = async (bytesMax: number) => {
-        const piece = await inner.next(bytesMax);
-        read += piece.length;
-        return piece;
+      const next = async (maxBytes: number) => {
+        const chunk = await inner.next(maxBytes);
+        rowsRead += chunk.length;
+        return chunk;
       };
       return { next, close: () => inner.close(), rewind: () => inner.rewind() };
     };
     const sink = new TestSink();
     watch(2, sink);
-    while (sink.got.length < rows) {
+    while (sink.received.length < rows) {
       sink.accepts = 200;
       sink.hasRoom = true;
       clock.advance(100);
-      await turns();
+      await runIterations();
     }
-    expect(read).toBeLessThan(5 * rows);
+    expect(rowsRead).toBeLessThan(5 * rows);
   });
 
   test("get history from the store, then what is buffered, then what is applied, each once and in order", async () => {
@@ -114,41 +116,43 @@ describe("watchers", () => {
     source.put("a", "3");
     const sink = new TestSink();
     const handle = watch(2, sink);
-    await turns();
+    await runIterations();
     expect(handle.isSynced).toBe(true);
     source.put("b", "4");
-    expect(sink.got).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
+    expect(sink.received).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
   });
 
   test("read history again if the store is opened again under them", async () => {
     for (const value of ["1", "2", "3"]) source.put("a", value);
     const scan = replica.store.scan.bind(replica.store);
-    let cuts = 0;
+    let scanCount = 0;
     replica.store.scan = (range) => {
-      const whole = scan(range);
-      return cuts++ === 0 ? { ...whole, next: () => Promise.reject(new ScanAbortedError()) } : whole;
+      const originalScan = scan(range);
+      return scanCount++ === 0 ? { ...originalScan, next: () => Promise.reject(new ScanAbortedError()) } : originalScan;
     };
     const sink = new TestSink();
     watch(2, sink);
-    await turns();
-    expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
-    expect(cuts).toBe(2);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
+    expect(scanCount).toBe(2);
   });
 
   test("go on in another pass if that has been in vain too often", async () => {
     source.put("a", "1");
     const scan = replica.store.scan.bind(replica.store);
-    let cuts = 0;
+    let scanCount = 0;
     replica.store.scan = (range) => {
-      const whole = scan(range);
-      return cuts++ < MAX_SCAN_ATTEMPTS ? { ...whole, next: () => Promise.reject(new ScanAbortedError()) } : whole;
+      const originalScan = scan(range);
+      return scanCount++ < MAX_SCAN_ATTEMPTS
+        ? { ...originalScan, next: () => Promise.reject(new ScanAbortedError()) }
+        : originalScan;
     };
     const sink = new TestSink();
     watch(2, sink);
-    for (let i = 0; i < 20; i++) await turns();
+    for (let i = 0; i < 20; i++) await runIterations();
     clock.advance(100);
-    await turns();
-    expect(sink.got).toEqual(["2 a=1"]);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=1"]);
   });
 
   test("miss nothing if it refuses and is ready again before the pass has ended", async () => {
@@ -163,8 +167,8 @@ describe("watchers", () => {
       return takesMore;
     };
     watch(2, sink);
-    await turns();
-    expect(sink.got).toEqual(["2 a=0", "3 a=1", "4 a=2", "5 a=3", "6 a=4", "7 a=5"]);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=0", "3 a=1", "4 a=2", "5 a=3", "6 a=4", "7 a=5"]);
   });
 
   test("that have little to read do not wait for those who read all of history", async () => {
@@ -172,20 +176,22 @@ describe("watchers", () => {
     await flusher.flush();
     const { store } = replica;
     const scan = store.scan.bind(store);
-    const isLet = Promise.withResolvers<void>();
+    const scanReleased = Promise.withResolvers<void>();
     let scans = 0;
     store.scan = (range) => {
-      const whole = scan(range);
-      return ++scans > 1 ? whole : { ...whole, next: (limit) => isLet.promise.then(() => whole.next(limit)) };
+      const originalScan = scan(range);
+      return ++scans > 1
+        ? originalScan
+        : { ...originalScan, next: (limit) => scanReleased.promise.then(() => originalScan.next(limit)) };
     };
     const [far, near] = [new TestSink(), new TestSink()];
     watch(2, far);
-    await turns();
+    await runIterations();
     watch(1500, near);
-    await turns();
-    expect([far.got.length, near.got]).toEqual([0, ["1500 a=1498", "1501 a=1499"]]);
-    isLet.resolve();
-    while (far.got.length < 1500) await turns();
+    await runIterations();
+    expect([far.received.length, near.received]).toEqual([0, ["1500 a=1498", "1501 a=1499"]]);
+    scanReleased.resolve();
+    while (far.received.length < 1500) await runIterations();
   });
 
   test("fall back to history when the sink is slow, and catch up when it is ready", async () => {
@@ -195,14 +201,14 @@ describe("watchers", () => {
     source.put("a", "1");
     source.put("a", "2");
     source.put("a", "3");
-    expect(sink.got).toEqual(["2 a=1"]);
+    expect(sink.received).toEqual(["2 a=1"]);
     expect(handle.isSynced).toBe(false);
     expect(watchers.behindCount).toBe(1);
-    await turns();
+    await runIterations();
     Object.assign(sink, { hasRoom: true, accepts: Infinity });
     clock.advance(100);
-    await turns();
-    expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
     expect(handle.isSynced).toBe(true);
   });
 
@@ -216,8 +222,8 @@ describe("watchers", () => {
     });
     const sink = new TestSink();
     watch(1, sink);
-    await turns();
-    expect(sink.got).toEqual(["2 a=1 b=1 c=1"]);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=1 b=1 c=1"]);
   });
 
   test("get a revision of thousands of events once, in its place, and share it", async () => {
@@ -225,7 +231,7 @@ describe("watchers", () => {
     const shared = new Set<readonly Event[]>();
     const handles = sinks.map((sink) => {
       sink.deliver = (events, revision) => {
-        sink.got.push(`${String(revision)} ${String(events.length)}`);
+        sink.received.push(`${String(revision)} ${String(events.length)}`);
         if (events.length > 1) shared.add(events);
         return true;
       };
@@ -236,9 +242,9 @@ describe("watchers", () => {
     source.apply({ txn: { success: puts.map((value) => ({ request: { case: "requestPut", value } })) } });
     source.put("a", "2");
     expect(handles.map(({ isSynced }) => isSynced)).toEqual([false, false]);
-    await turns();
+    await runIterations();
     source.put("a", "3");
-    for (const { got } of sinks) expect(got).toEqual(["2 1", "3 3000", "4 1", "5 1"]);
+    for (const { received } of sinks) expect(received).toEqual(["2 1", "3 3000", "4 1", "5 1"]);
     expect(shared.size).toBe(1);
     expect(handles.map(({ isSynced }) => isSynced)).toEqual([true, true]);
   });
@@ -248,18 +254,18 @@ describe("watchers", () => {
     const [quick, slow] = [new TestSink(), new TestSink()];
     watch(0, quick);
     watch(0, slow);
-    await turns();
+    await runIterations();
     slow.hasRoom = false;
     source.delete("k", "l");
     source.put("b", "1");
     source.apply({ compaction: { revision: BigInt(source.machine.mvcc.currentRevision), physical: false } });
-    await turns();
-    expect(quick.got.map((line) => line.split(" ").length - 1)).toEqual([1500, 1]);
+    await runIterations();
+    expect(quick.received.map((line) => line.split(" ").length - 1)).toEqual([1500, 1]);
     expect(quick.compactedAt).toBeUndefined();
     slow.hasRoom = true;
     clock.advance(100);
-    await turns();
-    expect([slow.got, slow.compactedAt]).toEqual([[], 1503]);
+    await runIterations();
+    expect([slow.received, slow.compactedAt]).toEqual([[], 1503]);
   });
 
   test("are told when their history is compacted, and are no more", async () => {
@@ -267,7 +273,7 @@ describe("watchers", () => {
     source.apply({ compaction: { revision: 4n } });
     const sink = new TestSink();
     watch(3, sink);
-    await turns();
+    await runIterations();
     expect(sink.compactedAt).toBe(4);
     expect(watchers.watcherCount).toBe(0);
   });
@@ -276,8 +282,8 @@ describe("watchers", () => {
     const sink = new TestSink();
     const handle = watch(4, sink);
     for (let i = 0; i < 4; i++) source.put("a", String(i));
-    await turns();
-    expect(sink.got).toEqual(["4 a=2", "5 a=3"]);
+    await runIterations();
+    expect(sink.received).toEqual(["4 a=2", "5 a=3"]);
     expect(handle.isSynced).toBe(true);
   });
 
@@ -288,13 +294,13 @@ describe("watchers", () => {
     const handle = watch(1, sink);
     sink.deliver = (events, revision) => {
       handle.remove();
-      sink.got.push(String(revision));
+      sink.received.push(String(revision));
       return events.length > 0;
     };
-    await turns();
+    await runIterations();
     source.put("a", "3");
     expect(watchers.watcherCount).toBe(0);
-    expect(sink.got).not.toContain("4");
+    expect(sink.received).not.toContain("4");
   });
 
   test("that have seen everything are not told of a compaction in a snapshot that replaces the state", async () => {
@@ -311,8 +317,8 @@ describe("watchers", () => {
     replica.machine = successor.machine;
     replica.store = new MemoryStore();
     watchers.onReplicaReplaced(previousRevision);
-    await turns();
+    await runIterations();
     expect(sink.compactedAt).toBeUndefined();
-    expect(sink.got).toEqual(["8 a=2"]);
+    expect(sink.received).toEqual(["8 a=2"]);
   });
 });

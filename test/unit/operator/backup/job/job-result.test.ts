@@ -11,22 +11,22 @@ import { DiskError } from "../../../../../server/ports/disk-error.ts";
 import { SnapshotError } from "../../../../../server/snapshot/snapshot-error.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
-const store = (fault: StoreFault): Error => new StoreError(fault, "a sentence");
-const disk = (code: string): Error => new DiskError("write", "/f", Object.assign(new Error("no"), { code }));
+const storeError = (fault: StoreFault): Error => new StoreError(fault, "a sentence");
+const diskError = (code: string): Error => new DiskError("write", "/f", Object.assign(new Error("no"), { code }));
 
 test.each([
-  [store("Unavailable"), "StoreUnreachable", 1],
-  [store("AccessDenied"), "StoreRefused", 2],
-  [store("Invalid"), "StoreInvalid", 2],
-  [store("NoSpace"), "StoreFull", 2],
-  [store("NotFound"), "BackupNotFound", 2],
-  [store("AlreadyExists"), "BackupExists", 2],
-  [store("Unexpected"), "StoreFailed", 1],
+  [storeError("Unavailable"), "StoreUnreachable", 1],
+  [storeError("AccessDenied"), "StoreRefused", 2],
+  [storeError("Invalid"), "StoreInvalid", 2],
+  [storeError("NoSpace"), "StoreFull", 2],
+  [storeError("NotFound"), "BackupNotFound", 2],
+  [storeError("AlreadyExists"), "BackupExists", 2],
+  [storeError("Unexpected"), "StoreFailed", 1],
   [new SnapshotSourceError("no healthy member"), "NoHealthyMember", 1],
   [new SnapshotError("it is cut short", "/f"), "Damaged", 2],
-  [disk("ENOSPC"), "NoSpace", 2],
-  [disk("EDQUOT"), "NoSpace", 2],
-  [disk("EIO"), "Unexpected", 1],
+  [diskError("ENOSPC"), "NoSpace", 2],
+  [diskError("EDQUOT"), "NoSpace", 2],
+  [diskError("EIO"), "Unexpected", 1],
   [new JobError("VolumeOccupied", "a sentence"), "VolumeOccupied", 2],
   [new TypeError("a bug"), "Unexpected", 1],
   ["no error at all", "Unexpected", 1],

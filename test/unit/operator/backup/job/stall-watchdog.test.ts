@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { StallWatchdog } from "../../../../../operator/backup/job/stall-watchdog.ts";
-import { testWorld } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/job-world.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { MemoryStore } from "../../../../support/memory-store.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
@@ -9,18 +9,18 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 test("a Job runs as long as it moves data, and stalls after 15 minutes without any", async () => {
   const clock = new ManualClock();
   const stalls: string[] = [];
-  const given = testWorld({ openMemberStore: () => Promise.resolve(new MemoryStore()) });
-  const { dependencies } = new StallWatchdog(given, clock, ({ code }) => void stalls.push(code));
+  const baseDependencies = testJobDependencies({ openMemberStore: () => Promise.resolve(new MemoryStore()) });
+  const { dependencies } = new StallWatchdog(baseDependencies, clock, ({ code }) => void stalls.push(code));
   const file = await dependencies.disk.open(join(tempFolder(), "snapshot.db"), "create");
   const store = await dependencies.openMemberStore("");
   const byte = Uint8Array.of(1);
-  for (const work of [
+  for (const operation of [
     () => file.write([byte], 0),
     () => file.read(0, 1),
     () => store.write([{ key: byte, value: byte }], { sync: false }),
     () => store.scan({ from: byte, to: undefined }).next(1),
   ]) {
-    await work();
+    await operation();
     clock.advance(15 * 60_000);
   }
   await file.close();

@@ -10,19 +10,19 @@ import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 import { uploadResult } from "../../../../support/upload-result.ts";
 
-const X = { namespace: "ns", cluster: "x" };
+const CLUSTER = { namespace: "ns", cluster: "x" };
 
 /** A store with a backup for each word: `uid/name@hour`, with `!` one whose manifest is missing, with `?` one that is none, with `*` one of a volume. */
-async function storeOf(words: string): Promise<VolumeStore> {
+async function createStore(backupSpecs: string): Promise<VolumeStore> {
   const root = tempFolder();
   const store = new VolumeStore(nodeDisk, root);
-  for (const word of words.split(" ").filter((each) => each !== "")) {
-    const [, clusterUid = "", backup = "", hour = "", mark] = /^(\w+)\/([\w-]+)@(\d+)(.?)$/.exec(word) ?? [];
-    const key = snapshotKey({ ...X, clusterUid, backup });
+  for (const backupSpec of backupSpecs.split(" ").filter((token) => token !== "")) {
+    const [, clusterUid = "", backup = "", hour = "", suffix] = /^(\w+)\/([\w-]+)@(\d+)(.?)$/.exec(backupSpec) ?? [];
+    const key = snapshotKey({ ...CLUSTER, clusterUid, backup });
     await store.put(key, bytesSource(new Uint8Array(8)));
     const completedAt = `2026-11-01T${hour}:00:00.000Z`;
     utimesSync(join(root, key), new Date(completedAt), new Date(completedAt));
-    const told = {
+    const identity = {
       key,
       clusterName: "x",
       clusterUID: clusterUid,
@@ -32,10 +32,10 @@ async function storeOf(words: string): Promise<VolumeStore> {
     };
     const times = { startedAt: completedAt, completedAt, verifiedAt: completedAt };
     const manifest = formatManifest(
-      uploadResult({ ...told, ...times, endpoint: mark === "*" ? "file:///data" : "e", hashKV: 1 }),
+      uploadResult({ ...identity, ...times, endpoint: suffix === "*" ? "file:///data" : "e", hashKV: 1 }),
     );
-    if (mark !== "!")
-      await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(mark === "?" ? "{}" : manifest)));
+    if (suffix !== "!")
+      await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(suffix === "?" ? "{}" : manifest)));
   }
   return store;
 }
@@ -49,8 +49,8 @@ test.each([
   ["the last backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
   ["the newest one beside an older one that cannot be read", "u/a@02 u/b@01?", undefined, "a", []],
   ["the newest one of a cluster beside another cluster's that cannot be read", "u/a@01 v/b@02?", "u", "a", []],
-])("finds %s", async (_, words, clusterUid, name, others) => {
-  const found = await findLatestBackup(await storeOf(words), { ...X, clusterUid }, () => {});
+])("finds %s", async (_, backupSpecs, clusterUid, name, others) => {
+  const found = await findLatestBackup(await createStore(backupSpecs), { ...CLUSTER, clusterUid }, () => {});
   expect({ name: found.manifest.backupName, others: found.others }).toEqual({ name, others });
 });
 
@@ -61,21 +61,21 @@ test.each([
     /no backup of EtcdCluster x in namespace ns was found in .*; check namespace, clusterName and the store/,
   ],
   ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
-])("says what to correct if there is none", async (words, clusterUid, sentence) => {
-  const store = await storeOf(words);
-  await expect(findLatestBackup(store, { ...X, clusterUid }, () => {})).rejects.toMatchObject({
+])("says what to correct if there is none", async (backupSpecs, clusterUid, messagePattern) => {
+  const store = await createStore(backupSpecs);
+  await expect(findLatestBackup(store, { ...CLUSTER, clusterUid }, () => {})).rejects.toMatchObject({
     code: "BackupNotFound",
-    message: expect.stringMatching(sentence) as string,
+    message: expect.stringMatching(messagePattern) as string,
   });
 });
 
 test("a newer backup that cannot be read is not passed over, and the refusal names the one before", async () => {
-  await expect(findLatestBackup(await storeOf("u/a@01 u/b@02?"), X, () => {})).rejects.toThrow(
+  await expect(findLatestBackup(await createStore("u/a@01 u/b@02?"), CLUSTER, () => {})).rejects.toThrow(
     /the latest backup cannot be read: ns\/x\/u\/b\/manifest.json .* set source.snapshot.key to ns\/x\/u\/a\/snapshot.db/,
   );
 });
 
 test("every skipped backup is reported", async () => {
-  const { skipped } = await findLatestBackup(await storeOf("u/a@02 u/b@01? u/c@03!"), X, () => {});
+  const { skipped } = await findLatestBackup(await createStore("u/a@02 u/b@01? u/c@03!"), CLUSTER, () => {});
   expect(skipped).toEqual([expect.stringContaining("u/b/manifest.json"), "ns/x/u/c/snapshot.db has no manifest"]);
 });

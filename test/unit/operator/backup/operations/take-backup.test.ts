@@ -11,7 +11,7 @@ import { verifyBackup } from "../../../../../operator/backup/operations/verify-b
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { goldenFile } from "../../../../support/golden.ts";
-import { testWorld } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/job-world.ts";
 import { snapshotMember as member } from "../../../../support/snapshot-member.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
@@ -21,10 +21,10 @@ const key = snapshotKey(location);
 
 function fixture() {
   const [root, workFolder] = [tempFolder(), tempFolder()];
-  return { root, workFolder, store: new VolumeStore(nodeDisk, root), world: testWorld() };
+  return { root, workFolder, store: new VolumeStore(nodeDisk, root), dependencies: testJobDependencies() };
 }
 
-function filesBelow(folder: string): string[] {
+function listFiles(folder: string): string[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(folder.length + 1))
@@ -32,7 +32,7 @@ function filesBelow(folder: string): string[] {
 }
 
 test("a backup is the snapshot as it was sent, and a manifest of what is in it", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const manifest = await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
   expect(manifest).toEqual({
@@ -64,11 +64,11 @@ test("a backup is the snapshot as it was sent, and a manifest of what is in it",
   });
   expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
   expect(parseManifest(readFileSync(join(root, manifestKey(key)), "utf8"))).toEqual({ kind: "Manifest", manifest });
-  expect(filesBelow(workFolder)).toEqual([]);
+  expect(listFiles(workFolder)).toEqual([]);
 });
 
 test("a Job that is run again after it was done asks nobody and changes nothing", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const fake = await member();
   const options = { location, endpoints: [fake.source], store, workFolder, dependencies };
   const first = await takeBackup(options);
@@ -80,7 +80,7 @@ test("a Job that is run again after it was done asks nobody and changes nothing"
 });
 
 test("what another EtcdBackup of that name has stored is neither taken for its own nor touched", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const options = { location, endpoints: [source], store, workFolder, dependencies };
   const first = await takeBackup({ ...options, backupUid: "first" });
@@ -94,7 +94,7 @@ test("what another EtcdBackup of that name has stored is neither taken for its o
 });
 
 test("a snapshot without a manifest, which a killed Job left, is no backup: it is taken again", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   mkdirSync(dirname(join(root, key)), { recursive: true });
   writeFileSync(join(root, key), "left by a killed Job");
   const { source } = await member();
@@ -103,7 +103,7 @@ test("a snapshot without a manifest, which a killed Job left, is no backup: it i
 });
 
 test("when the best member breaks off or sends damaged bytes, the next one is asked", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const flipped = Buffer.from(golden);
   flipped[20_000]! ^= 1;
   const members = [await member(golden, true, 4n), await member(flipped, false, 3n), await member(golden, false, 2n)];
@@ -115,24 +115,24 @@ test("when the best member breaks off or sends damaged bytes, the next one is as
 });
 
 test("when no member can send one, nothing gets to the store", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const members = [await member(golden, true), await member(golden.subarray(0, 30_000), false)];
-  const taken = takeBackup({
+  const backupPromise = takeBackup({
     location,
     endpoints: members.map(({ source }) => source),
     store,
     workFolder,
     dependencies,
   });
-  await expect(taken).rejects.toMatchObject({
+  await expect(backupPromise).rejects.toMatchObject({
     code: "NoHealthyMember",
     message: expect.stringMatching(/was interrupted after 53280 bytes.*; .*it is truncated at 30000 bytes/) as string,
   });
-  expect([filesBelow(root), filesBelow(workFolder)]).toEqual([[], []]);
+  expect([listFiles(root), listFiles(workFolder)]).toEqual([[], []]);
 });
 
 test("a snapshot whose hash is right and whose pages are not is never stored", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const { createHash } = await import("node:crypto");
   const database = Buffer.from(golden.subarray(0, -32));
   database.fill(0, 8192, 24_576);
@@ -141,11 +141,11 @@ test("a snapshot whose hash is right and whose pages are not is never stored", a
     code: "NoHealthyMember",
     message: expect.stringContaining("is corrupt: ") as string,
   });
-  expect(filesBelow(root)).toEqual([]);
+  expect(listFiles(root)).toEqual([]);
 });
 
 test("a store that gives back other bytes than it was given has no backup: no manifest is written", async () => {
-  const { root, workFolder, world: dependencies } = fixture();
+  const { root, workFolder, dependencies } = fixture();
   const inner = new VolumeStore(nodeDisk, root);
   const store: ObjectStore = {
     description: "a bad disk",
@@ -167,26 +167,26 @@ test("a store that gives back other bytes than it was given has no backup: no ma
       /^ns\/x\/uid\/nightly\/snapshot.db in a bad disk is corrupt: its SHA-256 is/,
     ) as string,
   });
-  expect(filesBelow(root)).toEqual([key]);
-  expect(filesBelow(workFolder)).toEqual([]);
+  expect(listFiles(root)).toEqual([key]);
+  expect(listFiles(workFolder)).toEqual([]);
 });
 
 test("members of another cluster than the one meant are not backed up", async () => {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const options = { location, endpoints: [source], store, workFolder, dependencies };
   await expect(takeBackup({ ...options, clusterId: "8" })).rejects.toMatchObject({
     code: "Foreign",
     message: expect.stringContaining("the members belong to cluster 9, expected 8") as string,
   });
-  expect(filesBelow(root)).toEqual([]);
+  expect(listFiles(root)).toEqual([]);
   await takeBackup({ ...options, clusterId: "9" });
 });
 
 test("a pod without room for the snapshot says so before it takes one", async () => {
   const { root, workFolder, store } = fixture();
   const fake = await member();
-  const dependencies = testWorld({ freeBytes: () => Promise.resolve(1000) });
+  const dependencies = testJobDependencies({ freeBytes: () => Promise.resolve(1000) });
   await expect(
     takeBackup({ location, endpoints: [fake.source], store, workFolder, dependencies }),
   ).rejects.toMatchObject({
@@ -194,32 +194,32 @@ test("a pod without room for the snapshot says so before it takes one", async ()
     message: expect.stringContaining("1000 bytes are free") as string,
   });
   expect(fake.calls).not.toContain("Snapshot");
-  expect(filesBelow(root)).toEqual([]);
+  expect(listFiles(root)).toEqual([]);
 });
 
 async function storedBackup() {
-  const { root, workFolder, store, world: dependencies } = fixture();
+  const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const manifest = await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
-  return { root, workFolder, store, world: dependencies, manifest };
+  return { root, workFolder, store, dependencies, manifest };
 }
 
 test("an intact backup is verified, also without its manifest", async () => {
-  const { root, workFolder, store, world: dependencies, manifest } = await storedBackup();
+  const { root, workFolder, store, dependencies, manifest } = await storedBackup();
   const { sha256, revision } = manifest;
   const options = { store, key, workFolder, dependencies };
   expect(await verifyBackup(options)).toMatchObject({ sha256, facts: { revision }, manifest });
   expect(await verifyBackup({ ...options, sha256 })).toMatchObject({ sha256, manifest });
   await nodeDisk.remove(join(root, manifestKey(key)));
   expect(await verifyBackup(options)).toMatchObject({ sha256, facts: { revision }, manifest: undefined });
-  expect(filesBelow(workFolder)).toEqual([]);
+  expect(listFiles(workFolder)).toEqual([]);
 });
 
 test.each([
   ["a flipped byte", (bytes: Buffer) => (bytes[9000]! ^= 1), "Damaged", "its SHA-256 is"],
   ["a missing end", undefined, "Damaged", "its SHA-256 is"],
-] as const)("a backup with %s is not verified", async (_what, damage, code, reason) => {
-  const { root, workFolder, store, world: dependencies } = await storedBackup();
+] as const)("a backup with %s is not verified", async (_label, damage, code, reason) => {
+  const { root, workFolder, store, dependencies } = await storedBackup();
   const bytes = Buffer.from(golden);
   damage?.(bytes);
   writeFileSync(join(root, key), damage ? bytes : bytes.subarray(0, 40_000));
@@ -227,11 +227,11 @@ test.each([
     code,
     message: expect.stringContaining(reason) as string,
   });
-  expect(filesBelow(workFolder)).toEqual([]);
+  expect(listFiles(workFolder)).toEqual([]);
 });
 
 test("a manifest that says other things than the snapshot is found out", async () => {
-  const { root, workFolder, store, world: dependencies, manifest } = await storedBackup();
+  const { root, workFolder, store, dependencies, manifest } = await storedBackup();
   for (const [name, value, fact] of [
     ["hashKV", 1, "hashKv"],
     ["revision", 15, "revision"],
@@ -261,10 +261,10 @@ test.each([
     "is not a backup manifest",
   ],
   ["is another one", async () => undefined, { sha256: "0".repeat(64) }, "Foreign", "is a different backup"],
-] as const)("a backup that %s is not verified", async (_what, change, wanted, code, reason) => {
-  const { root, workFolder, store, world: dependencies } = await storedBackup();
+] as const)("a backup that %s is not verified", async (_label, change, extraOptions, code, reason) => {
+  const { root, workFolder, store, dependencies } = await storedBackup();
   await change(root);
-  await expect(verifyBackup({ store, key, workFolder, dependencies, ...wanted })).rejects.toMatchObject({
+  await expect(verifyBackup({ store, key, workFolder, dependencies, ...extraOptions })).rejects.toMatchObject({
     code,
     message: expect.stringContaining(reason) as string,
   });
@@ -273,14 +273,14 @@ test.each([
 test("a backup is deleted with its manifest first, and again without harm", async () => {
   const { root, store } = await storedBackup();
   const deleted: string[] = [];
-  const recording = Object.assign(Object.create(store) as ObjectStore, {
+  const recordingStore = Object.assign(Object.create(store) as ObjectStore, {
     delete: (object: string) => {
       deleted.push(object);
       return store.delete(object);
     },
   });
-  await deleteBackup(recording, key);
-  await deleteBackup(recording, key);
+  await deleteBackup(recordingStore, key);
+  await deleteBackup(recordingStore, key);
   expect(deleted.slice(0, 2)).toEqual([manifestKey(key), key]);
-  expect(filesBelow(root)).toEqual([]);
+  expect(listFiles(root)).toEqual([]);
 });

@@ -15,11 +15,11 @@ import { replaceData } from "../../../../../server/data-dir/restore/replacement.
 import { readVolume, writeOwnerFile } from "../../../../../server/data-dir/permits/volume-files.ts";
 import { decideVolumeAction } from "../../../../../server/data-dir/permits/volume-verdict.ts";
 import { goldenFile } from "../../../../support/golden.ts";
-import { testWorld } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/job-world.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const KEY = "snapshot.db";
-const LIFE = "uid.restore";
+const INCARNATION = "uid.restore";
 const MEMBER = { name: "x-0", peerUrl: "http://x-0.x-peers.ns.svc:2380" };
 const NOW_MS = Date.UTC(2026, 0, 1);
 
@@ -38,10 +38,10 @@ const optionsFor = (data: string, clusterUid: string, dependencies: JobDependenc
   dependencies,
 });
 
-const prepare = (data: string, world = testWorld(), life = LIFE, key = KEY) =>
-  prepareReplacement(optionsFor(data, life, world, key));
+const prepare = (data: string, dependencies = testJobDependencies(), incarnation = INCARNATION, key = KEY) =>
+  prepareReplacement(optionsFor(data, incarnation, dependencies, key));
 
-const takerOf = (clusterUid: string) => ({ clusterUid, podName: "x-0", podUid: "p", peerUrl: MEMBER.peerUrl });
+const podIdentity = (clusterUid: string) => ({ clusterUid, podName: "x-0", podUid: "p", peerUrl: MEMBER.peerUrl });
 
 function permitFor(clusterUid: string, mode: "New" | "Restore" = "Restore"): Permit {
   return {
@@ -56,57 +56,61 @@ function permitFor(clusterUid: string, mode: "New" | "Restore" = "Restore"): Per
 }
 
 /** The member of such a cluster serves. */
-async function serve(data: string, clusterUid: string): Promise<void> {
+async function markStarted(data: string, clusterUid: string): Promise<void> {
   const permit = permitFor(clusterUid);
   const owner: OwnerFile = { state: "started", permit, member: permittedMember(permit) };
   await writeOwnerFile(nodeDisk, dataFolder(data, undefined), owner);
 }
 
 /** The volume of a member that has served, with the snapshot's own revision 14. */
-async function served(): Promise<string> {
+async function createUsedVolume(): Promise<string> {
   const data = tempFolder();
-  await restoreFetch(optionsFor(data, "uid", testWorld()));
-  await serve(data, "uid");
+  await restoreFetch(optionsFor(data, "uid", testJobDependencies()));
+  await markStarted(data, "uid");
   mkdirSync(join(data, "lost+found"));
   return data;
 }
 
 test("other data are made beside those of a member, which keeps its own until a permit says otherwise", async () => {
-  const data = await served();
-  const restored = { kind: "Restored", marker: { clusterUid: LIFE, revision: 1_000_000_014 } };
+  const data = await createUsedVolume();
+  const restored = { kind: "Restored", marker: { clusterUid: INCARNATION, revision: 1_000_000_014 } };
   expect(await prepare(data)).toMatchObject(restored);
   expect(await prepare(data)).toMatchObject(restored);
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
-  expect(decideVolumeAction(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
-  expect(decideVolumeAction(takerOf(LIFE), contents)).toMatchObject({ volume: "Empty" });
-  expect(decideVolumeAction(takerOf("uid.other"), contents)).toMatchObject({ volume: "Foreign" });
-  expect(validatePermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
-  const founds = validatePermit(permitFor(LIFE, "New"), takerOf(LIFE), contents, NOW_MS);
-  expect(founds).toContain("which a New permit would discard");
+  expect(decideVolumeAction(podIdentity("uid"), contents)).toMatchObject({ kind: "serve" });
+  expect(decideVolumeAction(podIdentity(INCARNATION), contents)).toMatchObject({ volume: "Empty" });
+  expect(decideVolumeAction(podIdentity("uid.other"), contents)).toMatchObject({ volume: "Foreign" });
+  expect(validatePermit(permitFor(INCARNATION), podIdentity(INCARNATION), contents, NOW_MS)).toBeUndefined();
+  const newPermitProblem = validatePermit(permitFor(INCARNATION, "New"), podIdentity(INCARNATION), contents, NOW_MS);
+  expect(newPermitProblem).toContain("which a New permit would discard");
 });
 
 test("with the permit they take their place, and nothing is made again", async () => {
-  const data = await served();
+  const data = await createUsedVolume();
   await prepare(data);
   await replaceData(nodeDisk, dataFolder(data, undefined), { keepsFormer: true });
   expect(readdirSync(data).toSorted()).toEqual(["former", "lost+found", "member", "restored.json"]);
-  expect(await prepare(data)).toMatchObject({ kind: "Restored", marker: { clusterUid: LIFE } });
-  await serve(data, LIFE);
+  expect(await prepare(data)).toMatchObject({ kind: "Restored", marker: { clusterUid: INCARNATION } });
+  await markStarted(data, INCARNATION);
   expect(await prepare(data)).toEqual({ kind: "Owned" });
 });
 
 test("revisions go on above those of the former data, however old the backup is", async () => {
-  const data = await served();
+  const data = await createUsedVolume();
   await prepare(data);
   await replaceData(nodeDisk, dataFolder(data, undefined), { keepsFormer: true });
-  await serve(data, LIFE);
-  expect(await prepare(data, testWorld(), "uid.second")).toMatchObject({ marker: { revision: 2_000_000_014 } });
+  await markStarted(data, INCARNATION);
+  expect(await prepare(data, testJobDependencies(), "uid.second")).toMatchObject({
+    marker: { revision: 2_000_000_014 },
+  });
 });
 
 test("what was made for another restore makes room", async () => {
-  const data = await served();
+  const data = await createUsedVolume();
   await prepare(data);
-  expect(await prepare(data, testWorld(), "uid.second")).toMatchObject({ marker: { clusterUid: "uid.second" } });
+  expect(await prepare(data, testJobDependencies(), "uid.second")).toMatchObject({
+    marker: { clusterUid: "uid.second" },
+  });
   const { prepared } = await readVolume(nodeDisk, dataFolder(data, undefined));
   expect(prepared).toMatchObject({ clusterUid: "uid.second" });
 });
@@ -115,18 +119,18 @@ test("an empty volume is filled, too: the member's disk may be what was lost", a
   const data = tempFolder();
   expect(await prepare(data)).toMatchObject({ marker: { revision: 1_000_000_014 } });
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
-  expect(validatePermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
+  expect(validatePermit(permitFor(INCARNATION), podIdentity(INCARNATION), contents, NOW_MS)).toBeUndefined();
 });
 
 describe("a failure leaves the volume to the member that has it", () => {
   test.each([
-    ["there is no such backup", "BackupNotFound", testWorld(), "other.db"],
-    ["there is no room", "NoSpace", { ...testWorld(), freeBytes: async () => 1000 }, KEY],
-  ])("%s", async (_, code, world, key) => {
-    const data = await served();
-    await expect(prepare(data, world, LIFE, key)).rejects.toMatchObject({ code });
+    ["there is no such backup", "BackupNotFound", testJobDependencies(), "other.db"],
+    ["there is no room", "NoSpace", { ...testJobDependencies(), freeBytes: async () => 1000 }, KEY],
+  ])("%s", async (_, code, dependencies, key) => {
+    const data = await createUsedVolume();
+    await expect(prepare(data, dependencies, INCARNATION, key)).rejects.toMatchObject({ code });
     const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
-    expect(decideVolumeAction(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
+    expect(decideVolumeAction(podIdentity("uid"), contents)).toMatchObject({ kind: "serve" });
     expect(contents.prepared).toBeUndefined();
   });
 });

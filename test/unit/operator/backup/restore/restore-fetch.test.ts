@@ -15,7 +15,7 @@ import { readVolume } from "../../../../../server/data-dir/permits/volume-files.
 import type { Disk, DiskFile } from "../../../../../server/ports/disk.ts";
 import { fileMethods } from "../../../../../server/ports/file-methods.ts";
 import { goldenFile } from "../../../../support/golden.ts";
-import { testWorld } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/job-world.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const golden = Buffer.from(goldenFile("snapshots/keys100.db"));
@@ -32,8 +32,8 @@ function fixture(content: Buffer | undefined = golden) {
   };
   if (content) put(key, content);
   const restore = (
-    dependencies: JobDependencies = testWorld(),
-    more: { sha256?: string; key?: string; clusterUid?: string } = {},
+    dependencies: JobDependencies = testJobDependencies(),
+    overrides: { sha256?: string; key?: string; clusterUid?: string } = {},
   ) =>
     restoreFetch({
       open: () => {
@@ -45,7 +45,7 @@ function fixture(content: Buffer | undefined = golden) {
       clusterUid: pod.clusterUid,
       member,
       dependencies,
-      ...more,
+      ...overrides,
     });
   return { root, data, put, restore, opened: () => opened };
 }
@@ -101,10 +101,10 @@ interface Refusal {
   readonly what: string;
   readonly content?: Buffer | undefined;
   readonly manifest?: string;
-  readonly more?: { readonly sha256?: string; readonly key?: string };
-  readonly world?: Partial<JobDependencies>;
+  readonly overrides?: { readonly sha256?: string; readonly key?: string };
+  readonly dependencies?: Partial<JobDependencies>;
   readonly code: JobErrorCode;
-  readonly sentence: RegExp;
+  readonly messagePattern: RegExp;
 }
 
 const flipped = Buffer.from(golden);
@@ -116,62 +116,69 @@ const refusals: readonly Refusal[] = [
     what: "with one byte flipped",
     content: flipped,
     code: "Damaged",
-    sentence: new RegExp(`^${name} is corrupt: its hash does not match its content; use another backup$`),
+    messagePattern: new RegExp(`^${name} is corrupt: its hash does not match its content; use another backup$`),
   },
   {
     what: "cut short",
     content: golden.subarray(0, 30_000),
     code: "Damaged",
-    sentence: /is corrupt: it has 30000 bytes and no trailing hash; either it is truncated .*; use another backup$/,
+    messagePattern:
+      /is corrupt: it has 30000 bytes and no trailing hash; either it is truncated .*; use another backup$/,
   },
   {
     what: "cut short by whole pages, with bytes that look like a hash",
     content: Buffer.concat([golden.subarray(0, 8192), golden.subarray(-32)]),
     code: "Damaged",
-    sentence: /is corrupt: its hash does not match its content/,
+    messagePattern: /is corrupt: its hash does not match its content/,
   },
   {
     what: "without its hash",
     content: golden.subarray(0, -32),
     code: "Damaged",
-    sentence: /no trailing hash/,
+    messagePattern: /no trailing hash/,
   },
   {
     what: "that is not there",
-    more: { key: "ns/x/uid/other/snapshot.db" },
+    overrides: { key: "ns/x/uid/other/snapshot.db" },
     code: "BackupNotFound",
-    sentence: /^ns\/x\/uid\/other\/snapshot.db does not exist in volume at .*; correct the key, or use another backup$/,
+    messagePattern:
+      /^ns\/x\/uid\/other\/snapshot.db does not exist in volume at .*; correct the key, or use another backup$/,
   },
   {
     what: "that is a text",
     content: Buffer.from("not a database at all\n".repeat(4000)),
     code: "Foreign",
-    sentence: new RegExp(`^${name} is not an etcd or Kvorum snapshot; correct the key$`),
+    messagePattern: new RegExp(`^${name} is not an etcd or Kvorum snapshot; correct the key$`),
   },
-  { what: "that is empty", content: Buffer.alloc(0), code: "Foreign", sentence: /is not an etcd or Kvorum snapshot/ },
+  {
+    what: "that is empty",
+    content: Buffer.alloc(0),
+    code: "Foreign",
+    messagePattern: /is not an etcd or Kvorum snapshot/,
+  },
   {
     what: "with another checksum than wanted",
-    more: { sha256: "0".repeat(64) },
+    overrides: { sha256: "0".repeat(64) },
     code: "Damaged",
-    sentence: /is corrupt: its SHA-256 is [0-9a-f]{64}, expected 0{64}; use another backup$/,
+    messagePattern: /is corrupt: its SHA-256 is [0-9a-f]{64}, expected 0{64}; use another backup$/,
   },
   {
     what: "beside something that is no manifest",
     manifest: "hello",
     code: "Foreign",
-    sentence: /manifest.json in volume at .* is not a backup manifest: it is not a JSON object$/,
+    messagePattern: /manifest.json in volume at .* is not a backup manifest: it is not a JSON object$/,
   },
   {
     what: "of a later release",
     manifest: '{"formatVersion":2}',
     code: "Foreign",
-    sentence: /it has formatVersion 2, written by a newer release; restore it with that release$/,
+    messagePattern: /it has formatVersion 2, written by a newer release; restore it with that release$/,
   },
   {
     what: "for which the volume is too small",
-    world: { freeBytes: () => Promise.resolve(1_000_000) },
+    dependencies: { freeBytes: () => Promise.resolve(1_000_000) },
     code: "NoSpace",
-    sentence:
+    messagePattern:
       /^not enough disk space to restore: 1000000 bytes are free in .*; increase spec.storage.size of the new cluster$/,
   },
 ];
@@ -180,29 +187,32 @@ test.each(refusals)("a snapshot $what is refused with a sentence, and the volume
   const { data, put, restore } = fixture(refusal.content);
   mkdirSync(join(data, "lost+found"));
   if (refusal.manifest !== undefined) put(manifestKey(key), refusal.manifest);
-  const error = await restore(testWorld(refusal.world), refusal.more).then(
+  const error = await restore(testJobDependencies(refusal.dependencies), refusal.overrides).then(
     () => undefined,
     (reason: unknown) => toJobError(reason),
   );
   expect(error?.code).toBe(refusal.code);
-  expect(error?.message).toMatch(refusal.sentence);
+  expect(error?.message).toMatch(refusal.messagePattern);
   expect(readdirSync(data)).toEqual(["lost+found"]);
 });
 
-function down(): Promise<never> {
+function rejectAsUnavailable(): Promise<never> {
   return Promise.reject(new StoreError("Unavailable", "bucket b: nobody listens"));
 }
 
 test("a store that is down leaves the volume as it was", async () => {
   const { data } = fixture();
-  const store = Object.assign(new VolumeStore(nodeDisk, data), { head: down, read: down });
+  const store = Object.assign(new VolumeStore(nodeDisk, data), {
+    head: rejectAsUnavailable,
+    read: rejectAsUnavailable,
+  });
   const restoring = restoreFetch({
     open: () => Promise.resolve(store),
     key,
     dataFolder: data,
     clusterUid: "new-uid",
     member,
-    dependencies: testWorld(),
+    dependencies: testJobDependencies(),
   });
   await expect(restoring).rejects.toThrow("nobody listens");
   expect(readdirSync(data)).toEqual([]);
@@ -211,12 +221,12 @@ test("a store that is down leaves the volume as it was", async () => {
 test.each([
   ["data that nobody knows", "member", /contains member, which was not created by a restore; nothing was changed/],
   ["something else", "photos", /contains photos, which was not created by a restore; nothing was changed/],
-])("a volume with %s is refused", async (_what, folder, sentence) => {
+])("a volume with %s is refused", async (_label, folder, messagePattern) => {
   const { data, restore } = fixture();
   mkdirSync(join(data, folder));
   await expect(restore()).rejects.toMatchObject({
     code: "VolumeOccupied",
-    message: expect.stringMatching(sentence) as string,
+    message: expect.stringMatching(messagePattern) as string,
   });
   expect(readdirSync(data)).toEqual([folder]);
 });
@@ -226,8 +236,8 @@ test("a volume that was restored for another cluster, or from another snapshot, 
   await restore();
   const before = readdirSync(data, { recursive: true });
   put("other.db", golden);
-  for (const more of [{ clusterUid: "third-uid" }, { key: "other.db" }]) {
-    await expect(restore(testWorld(), more)).rejects.toMatchObject({
+  for (const overrides of [{ clusterUid: "third-uid" }, { key: "other.db" }]) {
+    await expect(restore(testJobDependencies(), overrides)).rejects.toMatchObject({
       code: "VolumeOccupied",
       message: expect.stringContaining("was restored from ns/x/uid/nightly/snapshot.db in volume at") as string,
     });
@@ -246,54 +256,57 @@ test("restored data that are gone before a member took them over are made again"
 });
 
 /** The disk of a process that dies at its n-th change: that one and all later ones do not happen. */
-function mortalDisk(changesMax: number) {
+function crashingDisk(maxChanges: number) {
   let changes = 0;
-  const isDead = (): boolean => changes >= changesMax;
-  const alive = async <T>(change: () => Promise<T>): Promise<T> => {
-    if (isDead()) throw new Error("the process is dead");
+  const hasCrashed = (): boolean => changes >= maxChanges;
+  const unlessCrashed = async <T>(change: () => Promise<T>): Promise<T> => {
+    if (hasCrashed()) throw new Error("the process is dead");
     changes++;
     return change();
   };
   const disk: Disk = {
     ...nodeDisk,
     async open(path, mode) {
-      const file = mode === "read" ? await nodeDisk.open(path, mode) : await alive(() => nodeDisk.open(path, mode));
-      return mortalFile(file, alive);
+      const file =
+        mode === "read" ? await nodeDisk.open(path, mode) : await unlessCrashed(() => nodeDisk.open(path, mode));
+      return crashingFile(file, unlessCrashed);
     },
-    makeFolder: (path) => alive(() => nodeDisk.makeFolder(path)),
-    rename: (from, to) => alive(() => nodeDisk.rename(from, to)),
-    remove: (path) => alive(() => nodeDisk.remove(path)),
-    syncFolder: (path) => alive(() => nodeDisk.syncFolder(path)),
+    makeFolder: (path) => unlessCrashed(() => nodeDisk.makeFolder(path)),
+    rename: (from, to) => unlessCrashed(() => nodeDisk.rename(from, to)),
+    remove: (path) => unlessCrashed(() => nodeDisk.remove(path)),
+    syncFolder: (path) => unlessCrashed(() => nodeDisk.syncFolder(path)),
   };
   return { disk, changes: () => changes };
 }
 
-function mortalFile(file: DiskFile, alive: <T>(change: () => Promise<T>) => Promise<T>): DiskFile {
+function crashingFile(file: DiskFile, unlessCrashed: <T>(change: () => Promise<T>) => Promise<T>): DiskFile {
   return {
     ...fileMethods(file),
-    writeSynced: (...args) => alive(() => file.writeSynced(...args)),
-    write: (...args) => alive(() => file.write(...args)),
-    datasync: () => alive(() => file.datasync()),
-    allocate: (size) => alive(() => file.allocate(size)),
-    truncate: (size) => alive(() => file.truncate(size)),
+    writeSynced: (...args) => unlessCrashed(() => file.writeSynced(...args)),
+    write: (...args) => unlessCrashed(() => file.write(...args)),
+    datasync: () => unlessCrashed(() => file.datasync()),
+    allocate: (size) => unlessCrashed(() => file.allocate(size)),
+    truncate: (size) => unlessCrashed(() => file.truncate(size)),
   };
 }
 
 test("a restore that is killed at any change is done by the next run, and by no more than that", async () => {
-  const whole = mortalDisk(Infinity);
-  await fixture().restore(testWorld({ disk: whole.disk }));
-  expect(whole.changes()).toBeGreaterThan(20);
-  for (let changesMax = 0; changesMax < whole.changes(); changesMax++) {
+  const uninterrupted = crashingDisk(Infinity);
+  await fixture().restore(testJobDependencies({ disk: uninterrupted.disk }));
+  expect(uninterrupted.changes()).toBeGreaterThan(20);
+  for (let maxChanges = 0; maxChanges < uninterrupted.changes(); maxChanges++) {
     const { data, restore } = fixture();
-    const { disk } = mortalDisk(changesMax);
-    await restore(testWorld({ disk })).catch((error: unknown) => error);
-    expect(await restore(), `killed after ${String(changesMax)} changes`).toMatchObject({
+    const { disk } = crashingDisk(maxChanges);
+    await restore(testJobDependencies({ disk })).catch((error: unknown) => error);
+    expect(await restore(), `killed after ${String(maxChanges)} changes`).toMatchObject({
       kind: "Restored",
       marker: expectedMarker,
     });
     const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
     expect(contents).toMatchObject({ restored: { kind: "present" }, data: "whole" });
-    const strange = readdirSync(data).filter((left) => !["member", "restored.json", "restoring.json"].includes(left));
-    expect(strange).toEqual([]);
+    const unexpectedFiles = readdirSync(data).filter(
+      (entry) => !["member", "restored.json", "restoring.json"].includes(entry),
+    );
+    expect(unexpectedFiles).toEqual([]);
   }
 }, 120_000);

@@ -47,26 +47,26 @@ interface Row {
 }
 
 /** Per key its newest row up to a revision: etcd's keep, without the rows that are deletions. */
-function kept(rows: readonly Row[], revision: number): readonly Row[] {
+function liveRowsAt(rows: readonly Row[], revision: number): readonly Row[] {
   const newest = new Map<string, Row>();
   for (const row of rows) if (row.main <= revision) newest.set(row.key, row);
   return [...newest.values()].filter(({ isTombstone }) => !isTombstone);
 }
 
 /** What a compaction to `revision` leaves; it may have been interrupted after some of the rows. */
-function compacted(rows: readonly Row[], revision: number, rowsDone = Infinity): readonly Row[] {
-  const keep = new Set(kept(rows, revision));
-  let seen = 0;
+function compactRows(rows: readonly Row[], revision: number, rowsDone = Infinity): readonly Row[] {
+  const keep = new Set(liveRowsAt(rows, revision));
+  let visitedRows = 0;
   return rows.filter((row) => {
-    if (row.main > revision || seen++ >= rowsDone) return true;
+    if (row.main > revision || visitedRows++ >= rowsDone) return true;
     return keep.has(row) || (row.isTombstone && row.main === revision);
   });
 }
 
-function encoded({ main, sub, key, isTombstone }: Row): SnapshotRow {
+function encodeRow({ main, sub, key, isTombstone }: Row): SnapshotRow {
   const name = new TextEncoder().encode(key);
-  const about = { createRevision: main, modRevision: main, version: 1, lease: 0n };
-  const value = isTombstone ? encodeTombstone(name) : encodeRecord(name, new Uint8Array([main % 256]), about);
+  const metadata = { createRevision: main, modRevision: main, version: 1, lease: 0n };
+  const value = isTombstone ? encodeTombstone(name) : encodeRecord(name, new Uint8Array([main % 256]), metadata);
   return { bucket: "key", key: encodeRevision(main, sub, isTombstone), value };
 }
 
@@ -77,9 +77,9 @@ function metaRow(name: string, revision: number): SnapshotRow {
 /** HashKV by its definition, with every key in memory. */
 function naiveHash(rows: readonly Row[], revision: number, compactRevision: number): number {
   const keep = new KeepSet(compactRevision);
-  for (const { main, sub } of kept(rows, revision)) keep.add(main, sub);
+  for (const { main, sub } of liveRowsAt(rows, revision)) keep.add(main, sub);
   const hash = new HashKv({ revision, compactRevision, keep });
-  for (const row of rows.map(encoded)) hash.row(row.key, row.value);
+  for (const row of rows.map(encodeRow)) hash.row(row.key, row.value);
   return hash.result().hash;
 }
 
@@ -103,13 +103,13 @@ test("HashKV of a snapshot is that of the definition, with compactions done, und
   let unfinished = 0;
   await fc.assert(
     fc.asyncProperty(histories, async ({ changes, finishedAt, scheduledAt, rowsDone }) => {
-      const all = rowsOf(changes);
+      const all = buildRows(changes);
       const last = all.at(-1)?.main ?? 1;
       const finished = finishedAt > last ? -1 : finishedAt;
       const scheduled = scheduledAt > last || scheduledAt < finished ? finished : scheduledAt;
       if (scheduled > finished) unfinished++;
-      const left = compacted(
-        finished < 0 ? all : compacted(all, finished),
+      const remainingRows = compactRows(
+        finished < 0 ? all : compactRows(all, finished),
         scheduled,
         scheduled > finished ? rowsDone : 0,
       );
@@ -119,15 +119,15 @@ test("HashKV of a snapshot is that of the definition, with compactions done, und
         ...metaRows(),
       ].toSorted((a, b) => Buffer.compare(a.key, b.key));
       const path = join(folder, `${String(run++)}.db`);
-      await writeDatabase(nodeDisk, path, ETCD_BUCKETS, () => slicesOf([...left.map(encoded), ...meta]));
+      await writeDatabase(nodeDisk, path, ETCD_BUCKETS, () => slicesOf([...remainingRows.map(encodeRow), ...meta]));
       const file = await nodeDisk.open(path, "read");
       const facts = await readSnapshotFacts(file);
       await file.close();
-      const revision = Math.max(1, left.at(-1)?.main ?? 0, scheduled, finished);
+      const revision = Math.max(1, remainingRows.at(-1)?.main ?? 0, scheduled, finished);
       expect(facts).toMatchObject({
         revision,
         compactRevision: scheduled,
-        hashKv: naiveHash(left, revision, scheduled),
+        hashKv: naiveHash(remainingRows, revision, scheduled),
       });
     }),
     { numRuns: 300 },
@@ -136,7 +136,7 @@ test("HashKV of a snapshot is that of the definition, with compactions done, und
 });
 
 /** A deletion of a key that is not there changes nothing, as in etcd. */
-function rowsOf(changes: readonly (readonly { readonly key: string; readonly isPut: boolean }[])[]): readonly Row[] {
+function buildRows(changes: readonly (readonly { readonly key: string; readonly isPut: boolean }[])[]): readonly Row[] {
   const live = new Set<string>();
   const rows: Row[] = [];
   let main = 2;
@@ -173,12 +173,12 @@ test("the newest row of each of thirty thousand keys is known", () => {
   for (let n = 0; n < 30_000; n += 3) keys.set(keyName(n), { main: n + 200_000, sub: 0, isTombstone: false });
   expect(keys.countLive()).toBe(10_000);
   expect(keys.size).toBe(30_000);
-  const wrong = Array.from({ length: 30_000 }, (_, n) => n).filter((n) => {
+  const mismatches = Array.from({ length: 30_000 }, (_, n) => n).filter((n) => {
     const { main, sub, isTombstone } = keys.get(keyName(n)) ?? {};
     return n % 3 === 0
       ? main !== n + 200_000 || sub !== 0 || isTombstone !== false
       : main !== n + 1 || sub !== n % 7 || isTombstone !== true;
   });
-  expect(wrong).toEqual([]);
+  expect(mismatches).toEqual([]);
   expect(keys.get(keyName(30_000))).toBeUndefined();
 });

@@ -16,17 +16,17 @@ const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "u", backup
 
 let cluster: Cluster;
 /** What the member itself said last. */
-let whole: { readonly revision: number; readonly hashKV: number; readonly memberID: string };
+let finalState: { readonly revision: number; readonly hashKV: number; readonly memberID: string };
 
 /** A member is killed whose store has revision 2, and whose log has three more. */
 beforeAll(async () => {
   cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 1 });
   const member = cluster.member(0);
-  const [store, early] = [join(member.dataDir, STORE), join(cluster.folder, "early")];
+  const [store, earlyStoreCopy] = [join(member.dataDir, STORE), join(cluster.folder, "early")];
   await cluster.start();
   await member.client.put("a", "1");
   await member.stop();
-  cpSync(store, early, { recursive: true });
+  cpSync(store, earlyStoreCopy, { recursive: true });
   await cluster.start();
   await member.client.put("b", "2");
   await member.client.call(KV.method.txn, {
@@ -37,14 +37,14 @@ beforeAll(async () => {
   });
   await member.client.call(KV.method.deleteRange, { key: bytes("a") });
   const { hash, header } = await member.client.hashKv(0n);
-  whole = { revision: 5, hashKV: hash, memberID: header?.memberId.toString(16) ?? "" };
+  finalState = { revision: 5, hashKV: hash, memberID: header?.memberId.toString(16) ?? "" };
   await member.kill();
   rmSync(store, { recursive: true });
-  cpSync(early, store, { recursive: true });
+  cpSync(earlyStoreCopy, store, { recursive: true });
 }, 120_000);
 afterAll(() => cluster.destroy());
 
-function volume(): string {
+function copyVolume(): string {
   const folder = tempFolder();
   cpSync(cluster.member(0).dataDir, folder, { recursive: true });
   return folder;
@@ -57,37 +57,37 @@ async function backUp(folder: string): Promise<JobResult | undefined> {
   const [, ...args] = backupCommand({ purpose: "upload", ...task }, access).map((arg) =>
     arg.replace(DATA_FOLDER, folder),
   );
-  const [work, lines] = [tempFolder(), [] as string[]];
+  const [workFolder, lines] = [tempFolder(), [] as string[]];
   const write = (text: string): void => void lines.push(text);
-  const more = [`--work-folder=${work}`, `--result-file=${join(tempFolder(), "result")}`];
-  await operatorMain([...args, ...more], { out: write, err: write });
-  expect(readdirSync(work)).toEqual([]);
+  const extraArgs = [`--work-folder=${workFolder}`, `--result-file=${join(tempFolder(), "result")}`];
+  await operatorMain([...args, ...extraArgs], { out: write, err: write });
+  expect(readdirSync(workFolder)).toEqual([]);
   return parseJobResult(lines.join(""));
 }
 
-function lastChanges(folder: string): readonly string[] {
+function modificationTimes(folder: string): readonly string[] {
   const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
   return names.map((name) => `${name} ${String(statSync(join(folder, name)).mtimeMs)}`);
 }
 
 test("a volume's backup has the writes that were in its log alone, and the volume is not touched", async () => {
-  const folder = volume();
-  const before = lastChanges(folder);
+  const folder = copyVolume();
+  const before = modificationTimes(folder);
   const result = await backUp(folder);
-  expect(result).toMatchObject({ ok: true, ...whole });
+  expect(result).toMatchObject({ ok: true, ...finalState });
   expect(result).not.toHaveProperty("logTrouble");
-  expect(lastChanges(folder)).toEqual(before);
+  expect(modificationTimes(folder)).toEqual(before);
 });
 
 test("without its log the store is backed up, and the manifest says what may be missing", async () => {
-  const folder = volume();
+  const folder = copyVolume();
   rmSync(join(folder, "member/wal"), { recursive: true });
   const logTrouble = expect.stringContaining("has lost its WAL") as string;
   expect(await backUp(folder)).toMatchObject({ ok: true, revision: 2, logTrouble });
 });
 
 test("a damaged store and an empty volume fail with reasons that a recovery goes on with", async () => {
-  const folder = volume();
+  const folder = copyVolume();
   const manifest = join(folder, STORE, readFileSync(join(folder, STORE, "CURRENT"), "utf8").trim());
   writeFileSync(manifest, "not what was written");
   expect(await backUp(folder)).toMatchObject({ error: { code: "VolumeUnreadable", retryable: false } });
@@ -95,7 +95,7 @@ test("a damaged store and an empty volume fail with reasons that a recovery goes
 });
 
 test("data of a newer release are not taken for damaged", async () => {
-  const folder = volume();
+  const folder = copyVolume();
   writeFileSync(join(folder, "member/format"), "2\n");
   expect(await backUp(folder)).toMatchObject({ error: { code: "Foreign" } });
 });

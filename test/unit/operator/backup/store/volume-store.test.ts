@@ -15,7 +15,7 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-async function listed(store: VolumeStore, prefix: string): Promise<StoredObject[]> {
+async function listObjects(store: VolumeStore, prefix: string): Promise<StoredObject[]> {
   const objects: StoredObject[] = [];
   for await (const { key, size } of store.list(prefix)) objects.push({ key, size });
   return objects;
@@ -35,13 +35,15 @@ test("what was put is read in ranges, found, listed and deleted", async () => {
   expect(await store.read("ns/x/uid/nightly/snapshot.db", 3, 4)).toEqual(bytes("3456"));
   expect(await store.head("ns/x/uid/nightly/snapshot.db")).toEqual({ key: "ns/x/uid/nightly/snapshot.db", size: 10 });
   expect(await store.head("ns/x/uid/nightly/other")).toBeUndefined();
-  expect((await listed(store, "ns/x/")).map(({ key }) => key)).toEqual([
+  expect((await listObjects(store, "ns/x/")).map(({ key }) => key)).toEqual([
     "ns/x/uid/nightly/manifest.json",
     "ns/x/uid/nightly/snapshot.db",
   ]);
-  expect(await listed(store, "ns/x/uid/nightly/snap")).toEqual([{ key: "ns/x/uid/nightly/snapshot.db", size: 10 }]);
-  expect(await listed(store, "nowhere/at/all")).toEqual([]);
-  expect(await listed(store, "")).toHaveLength(3);
+  expect(await listObjects(store, "ns/x/uid/nightly/snap")).toEqual([
+    { key: "ns/x/uid/nightly/snapshot.db", size: 10 },
+  ]);
+  expect(await listObjects(store, "nowhere/at/all")).toEqual([]);
+  expect(await listObjects(store, "")).toHaveLength(3);
   await store.delete("ns/x/uid/nightly/snapshot.db");
   await store.delete("ns/x/uid/nightly/snapshot.db");
   expect(await store.head("ns/x/uid/nightly/snapshot.db")).toBeUndefined();
@@ -49,7 +51,7 @@ test("what was put is read in ranges, found, listed and deleted", async () => {
 
 test("an object larger than the buffer is copied whole", async () => {
   const { store } = fixture();
-  const content = new Uint8Array(9 * 1024 * 1024 + 17).map((_, at) => at % 253);
+  const content = new Uint8Array(9 * 1024 * 1024 + 17).map((_, index) => index % 253);
   await store.put("big", bytesSource(content));
   expect(Buffer.from(await store.read("big", 0, content.length)).equals(content)).toBe(true);
 });
@@ -77,9 +79,9 @@ test("what a killed pod left half written is neither listed nor in the way", asy
   mkdirSync(join(root, "a"));
   mkdirSync(join(root, "lost+found"), { mode: 0 });
   writeFileSync(join(root, "a/b.part"), "half");
-  expect(await listed(store, "")).toEqual([]);
+  expect(await listObjects(store, "")).toEqual([]);
   await store.put("a/b", bytesSource(bytes("whole")));
-  expect(await listed(store, "")).toEqual([{ key: "a/b", size: 5 }]);
+  expect(await listObjects(store, "")).toEqual([{ key: "a/b", size: 5 }]);
   expect(readdirSync(join(root, "a"))).toEqual(["b"]);
   chmodSync(join(root, "lost+found"), 0o700);
 });
@@ -130,7 +132,7 @@ test("a volume that is not mounted is said to be so, and nothing is written wher
   const refusal = { fault: "Invalid", message: expect.stringContaining("mount the store's PVC") as string };
   await expect(store.put("a", bytesSource(bytes("x")))).rejects.toMatchObject(refusal);
   await expect(store.head("a")).rejects.toMatchObject(refusal);
-  await expect(listed(store, "")).rejects.toMatchObject(refusal);
+  await expect(listObjects(store, "")).rejects.toMatchObject(refusal);
   expect(await nodeDisk.exists(root)).toBe(false);
 });
 

@@ -8,14 +8,18 @@ import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 const NOW = Date.parse("2026-11-01T12:00:00Z");
 const ago = (seconds: number): string => new Date(NOW - seconds * 1000).toISOString();
 
-function job(conditions: readonly JsonObject[] = [], change: JsonObject = {}, status: JsonObject = {}): StoredJob {
+function job(
+  conditions: readonly JsonObject[] = [],
+  metadataOverrides: JsonObject = {},
+  status: JsonObject = {},
+): StoredJob {
   return {
     apiVersion: "batch/v1",
     kind: "Job",
-    metadata: { name: "b-upload", uid: "job", resourceVersion: "1", creationTimestamp: ago(60), ...change },
+    metadata: { name: "b-upload", uid: "job", resourceVersion: "1", creationTimestamp: ago(60), ...metadataOverrides },
     spec: { activeDeadlineSeconds: 21_600 },
     status: {
-      conditions: conditions.map((each) => ({ status: "True", lastTransitionTime: ago(1), ...each })),
+      conditions: conditions.map((condition) => ({ status: "True", lastTransitionTime: ago(1), ...condition })),
       ...status,
     },
   } as unknown as StoredJob;
@@ -30,48 +34,53 @@ function pod(name: string, status: JsonObject, seconds = 60, owner = "job"): Sto
   } as unknown as StoredPod;
 }
 
-const state = (container: JsonObject, more: JsonObject = {}): JsonObject => ({
-  ...more,
+const state = (container: JsonObject, extraStatus: JsonObject = {}): JsonObject => ({
+  ...extraStatus,
   containerStatuses: [{ name: "upload", state: container }],
 });
-const words = (code: "StoreUnreachable" | "StoreRefused", text: string): JsonObject =>
+const failedWith = (code: "StoreUnreachable" | "StoreRefused", text: string): JsonObject =>
   state({
     terminated: { exitCode: 1, message: `a line of a log\n${JSON.stringify(failedResult(new JobError(code, text)))}` },
   });
 /** The same of the container that fetches for a restore. */
-const fetching = ({ containerStatuses }: JsonObject): JsonObject => ({
-  initContainerStatuses: (containerStatuses as readonly JsonObject[]).map((each) => ({ ...each, name: "fetch" })),
+const asFetchContainer = ({ containerStatuses }: JsonObject): JsonObject => ({
+  initContainerStatuses: (containerStatuses as readonly JsonObject[]).map((containerStatus) => ({
+    ...containerStatus,
+    name: "fetch",
+  })),
 });
-const deleted = state({ terminated: { exitCode: 0, message: '{"ok":true,"command":"backup-delete","key":"k"}' } });
+const deleteSucceeded = state({
+  terminated: { exitCode: 0, message: '{"ok":true,"command":"backup-delete","key":"k"}' },
+});
 const failed = { type: "Failed", reason: "BackoffLimitExceeded", message: "too often" };
 
 /** The same pod with an injected container, which kubelet lists first. */
-const meshed = (status: JsonObject, proxy: JsonObject = { running: {} }): JsonObject => ({
+const withSidecar = (status: JsonObject, proxy: JsonObject = { running: {} }): JsonObject => ({
   ...status,
   containerStatuses: [{ name: "istio-proxy", state: proxy }, ...(status["containerStatuses"] as readonly JsonObject[])],
 });
 
 describe("a Job whose pods have an injected sidecar", () => {
   const result = { ok: true, command: "backup-delete", key: "k" };
-  const unreachable = words("StoreUnreachable", "no answer");
+  const unreachable = failedWith("StoreUnreachable", "no answer");
 
   test("succeeds when its own container does, while the sidecar still runs", () => {
-    const outcome = jobOutcome(job(), [pod("p", meshed(deleted))], NOW);
+    const outcome = jobOutcome(job(), [pod("p", withSidecar(deleteSucceeded))], NOW);
     expect(outcome).toEqual({ kind: "Succeeded", result, isHeldBySidecar: true });
   });
 
   test("succeeds although the sidecar fails the Job", () => {
-    const crashed = pod("p", meshed(deleted, { terminated: { exitCode: 1 } }));
+    const crashed = pod("p", withSidecar(deleteSucceeded, { terminated: { exitCode: 1 } }));
     expect(jobOutcome(job([failed]), [crashed], NOW)).toEqual({ kind: "Succeeded", result });
   });
 
   test("runs while its own container does, whatever the sidecar reports", () => {
-    const working = pod("p", meshed(state({ running: {} }), { terminated: { exitCode: 2 } }));
+    const working = pod("p", withSidecar(state({ running: {} }), { terminated: { exitCode: 2 } }));
     expect(jobOutcome(job(), [working], NOW)).toEqual({ kind: "Running" });
   });
 
   test("fails when its own container does, because Kubernetes would never retry it", () => {
-    expect(jobOutcome(job(), [pod("p", meshed(unreachable))], NOW)).toMatchObject({
+    expect(jobOutcome(job(), [pod("p", withSidecar(unreachable))], NOW)).toMatchObject({
       kind: "Failed",
       isOver: true,
       reason: "StoreUnreachable",
@@ -80,7 +89,7 @@ describe("a Job whose pods have an injected sidecar", () => {
   });
 
   test("does not fail when its pod is evicted and the sidecar stops last", () => {
-    const evicted = { ...meshed(unreachable), conditions: [{ type: "DisruptionTarget", status: "True" }] };
+    const evicted = { ...withSidecar(unreachable), conditions: [{ type: "DisruptionTarget", status: "True" }] };
     expect(jobOutcome(job(), [pod("p", evicted)], NOW).kind).toBe("Running");
   });
 });
@@ -153,13 +162,13 @@ describe("how a Job stands", () => {
     [
       "a try failed and may pass, and the next one runs",
       job(),
-      [pod("q", state({ running: {} }), 10), pod("p", words("StoreUnreachable", "no answer"))],
+      [pod("q", state({ running: {} }), 10), pod("p", failedWith("StoreUnreachable", "no answer"))],
       { kind: "Running", isRetrying: true, problem: { reason: "StoreUnreachable", message: "no answer" } },
     ],
     [
       "a try failed in vain",
       job(),
-      [pod("p", words("StoreRefused", "wrong key"))],
+      [pod("p", failedWith("StoreRefused", "wrong key"))],
       { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
@@ -190,7 +199,7 @@ describe("how a Job stands", () => {
       job(),
       [
         pod("p", {
-          ...fetching(words("StoreRefused", "wrong key")),
+          ...asFetchContainer(failedWith("StoreRefused", "wrong key")),
           ...state({ waiting: { reason: "PodInitializing" } }),
         }),
       ],
@@ -199,19 +208,19 @@ describe("how a Job stands", () => {
     [
       "the first of two containers has worked for long",
       job([], { creationTimestamp: ago(7200) }),
-      [pod("p", { ...fetching(state({ running: {} })), ...state({ waiting: { reason: "PodInitializing" } }) })],
+      [pod("p", { ...asFetchContainer(state({ running: {} })), ...state({ waiting: { reason: "PodInitializing" } }) })],
       { kind: "Running" },
     ],
     [
       "the first of two containers has done its work, and the second one fails",
       job(),
-      [pod("p", { ...fetching(deleted), ...words("StoreRefused", "no room") })],
+      [pod("p", { ...asFetchContainer(deleteSucceeded), ...failedWith("StoreRefused", "no room") })],
       { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "no room" },
     ],
     [
       "the last of its tries counts",
       job([failed], {}, { failed: 2 }),
-      [pod("q", words("StoreUnreachable", "second"), 10), pod("p", words("StoreUnreachable", "first"))],
+      [pod("q", failedWith("StoreUnreachable", "second"), 10), pod("p", failedWith("StoreUnreachable", "first"))],
       {
         kind: "Failed",
         endedMs: NOW - 1000,
@@ -248,7 +257,7 @@ describe("how a Job stands", () => {
     [
       "it took too long",
       job([{ type: "Failed", reason: "DeadlineExceeded" }]),
-      [pod("p", words("StoreUnreachable", "no answer"))],
+      [pod("p", failedWith("StoreUnreachable", "no answer"))],
       {
         kind: "Failed",
         endedMs: NOW - 1000,
@@ -260,7 +269,7 @@ describe("how a Job stands", () => {
     [
       "it succeeded",
       job([{ type: "Complete" }]),
-      [pod("q", deleted, 10), pod("p", words("StoreUnreachable", "first"))],
+      [pod("q", deleteSucceeded, 10), pod("p", failedWith("StoreUnreachable", "first"))],
       { kind: "Succeeded", result: { ok: true, command: "backup-delete", key: "k" } },
     ],
     [
@@ -278,20 +287,20 @@ describe("how a Job stands", () => {
     [
       "a pod of an earlier Job of that name says nothing about it",
       job(),
-      [pod("p", words("StoreRefused", "wrong key"), 600, "earlier")],
+      [pod("p", failedWith("StoreRefused", "wrong key"), 600, "earlier")],
       { kind: "Running" },
     ],
-  ])("%s", (_what, given, pods, expected) => {
-    expect(jobOutcome(given, pods, NOW)).toEqual(expected);
+  ])("%s", (_label, storedJob, pods, expected) => {
+    expect(jobOutcome(storedJob, pods, NOW)).toEqual(expected);
   });
 });
 
 describe("a Job that is hours old", () => {
   const old = job([], { creationTimestamp: ago(36_000) });
-  const first = pod("first", words("StoreUnreachable", "no answer"), 36_000);
+  const first = pod("first", failedWith("StoreUnreachable", "no answer"), 36_000);
 
   test("continues when its download has just finished and its next container starts", () => {
-    const fetched = fetching(state({ terminated: { exitCode: 0, finishedAt: ago(2) } }));
+    const fetched = asFetchContainer(state({ terminated: { exitCode: 0, finishedAt: ago(2) } }));
     const between = pod("p", state({ waiting: { reason: "PodInitializing" } }, fetched), 36_000);
     expect(jobOutcome(old, [between], NOW)).toEqual({ kind: "Running" });
   });

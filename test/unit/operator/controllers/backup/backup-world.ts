@@ -42,16 +42,16 @@ interface Reconciler {
 }
 
 /** How a round ended that was driven to its rest. */
-export interface Rest {
+export interface DriveResult {
   readonly result: WorkResult | undefined;
   readonly conflicts: number;
 }
 
 /** A fake API server with an operator's caches in front of it, and hands that play users, Jobs and kubelet. */
-export class BackupWorld {
+export class ControllerFixture {
   readonly harness: KubeHarness;
-  world!: ControllerDependencies;
-  readonly #worlds: ControllerDependencies[] = [];
+  dependencies!: ControllerDependencies;
+  readonly #operators: ControllerDependencies[] = [];
   /** How often an object changed that is no event. */
   #changes = 0;
 
@@ -63,24 +63,24 @@ export class BackupWorld {
   }
 
   /** The fake API server stamps objects with the time of the process: it stands, too. */
-  static async start(): Promise<BackupWorld> {
+  static async start(): Promise<ControllerFixture> {
     vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
     const harness = await KubeHarness.start();
     harness.clock.nowMs = START_MS;
-    const made = new BackupWorld(harness);
-    await made.restart();
-    return made;
+    const fixture = new ControllerFixture(harness);
+    await fixture.restart();
+    return fixture;
   }
 
   /** Another operator process: nothing but what is stored survives. */
   async restart(): Promise<void> {
-    for (const { informers } of this.#worlds.splice(0)) informers.stop();
+    for (const { informers } of this.#operators.splice(0)) informers.stop();
     armFailpoints(undefined);
-    this.world = await this.another();
+    this.dependencies = await this.startOperator();
   }
 
   /** A further operator process beside those that there are. */
-  async another(): Promise<ControllerDependencies> {
+  async startOperator(): Promise<ControllerDependencies> {
     const { clock } = this.harness;
     const client = this.harness.client();
     const informers = new Informers({
@@ -94,7 +94,7 @@ export class BackupWorld {
     const events = new EventRecorder({ client, clock, instance: "test", onDropped: () => {} });
     informers.start();
     await informers.synced();
-    const world = {
+    const dependencies = {
       client,
       informers,
       applier: new Applier(client),
@@ -105,13 +105,13 @@ export class BackupWorld {
       isLeader: () => true,
       clusterMetrics: new ClusterMetrics(new Registry()),
     } as unknown as ControllerDependencies;
-    this.#worlds.push(world);
-    return world;
+    this.#operators.push(dependencies);
+    return dependencies;
   }
 
   async stop(): Promise<void> {
     armFailpoints(undefined);
-    for (const { informers } of this.#worlds) informers.stop();
+    for (const { informers } of this.#operators) informers.stop();
     await this.harness.stop();
     vi.useRealTimers();
     requireChartRole(this.harness.kube.calls.map(permissionFor));
@@ -125,28 +125,28 @@ export class BackupWorld {
   async put(kind: Kind, object: { readonly metadata: { readonly name: string } }): Promise<StoredObject> {
     const body = structuredClone(object) as unknown as JsonObject;
     const { name } = object.metadata;
-    const at = target(KINDS[kind], "ns", name);
-    this.harness.kube.store.create(at, body, { manager: "somebody", isStatus: false });
+    const objectTarget = target(KINDS[kind], "ns", name);
+    this.harness.kube.store.create(objectTarget, body, { manager: "somebody", isStatus: false });
     if (body["status"] !== undefined) this.setStatus(kind, name, body["status"] as JsonObject);
-    await this.caughtUp();
+    await this.waitForCaches();
     return this.get(kind, name);
   }
 
   /** Somebody changes an object. */
   async patch(kind: Kind, name: string, patch: JsonObject): Promise<void> {
-    const at = target(KINDS[kind], "ns", name);
-    this.harness.kube.store.mergePatch(at, patch, { manager: "somebody", isStatus: false });
-    await this.caughtUp();
+    const objectTarget = target(KINDS[kind], "ns", name);
+    this.harness.kube.store.mergePatch(objectTarget, patch, { manager: "somebody", isStatus: false });
+    await this.waitForCaches();
   }
 
   setStatus(kind: Kind, name: string, status: JsonObject): void {
-    const at = target(KINDS[kind], "ns", name);
-    this.harness.kube.store.mergePatch(at, { status }, { manager: "somebody", isStatus: true });
+    const objectTarget = target(KINDS[kind], "ns", name);
+    this.harness.kube.store.mergePatch(objectTarget, { status }, { manager: "somebody", isStatus: true });
   }
 
   async delete(kind: Kind, name: string): Promise<void> {
     this.harness.kube.store.delete(target(KINDS[kind], "ns", name), {});
-    await this.caughtUp();
+    await this.waitForCaches();
   }
 
   get(kind: Kind, name: string): StoredObject {
@@ -176,7 +176,7 @@ export class BackupWorld {
 
   /** The events so far, as `reason: note`, except those that only report changed conditions. */
   async events(): Promise<readonly string[]> {
-    await this.world.events.flush();
+    await this.dependencies.events.flush();
     const events = this.harness.kube.store.list({ resource: EVENTS, namespace: "ns" });
     return events
       .filter((event) => event["action"] !== "SetCondition")
@@ -193,67 +193,73 @@ export class BackupWorld {
   }
 
   /** Reconciles until a round changes nothing any more, as the queue would; conflicts are tried again. */
-  async drive(controller: Reconciler, key: string): Promise<Rest> {
+  async drive(controller: Reconciler, key: string): Promise<DriveResult> {
     let conflicts = 0;
     for (let round = 0; round < 60; round++) {
       const before = this.#changes;
       try {
         const result = await controller.reconcile(key);
-        await this.caughtUp();
+        await this.waitForCaches();
         // Nothing may be under way when a test moves the clock: it would seem to take hours.
-        await this.world.events.flush();
+        await this.dependencies.events.flush();
         if (this.#changes === before) return { result, conflicts };
       } catch (error) {
         if (!isFault(error, "Conflict")) throw error;
         conflicts++;
-        await this.caughtUp();
+        await this.waitForCaches();
       }
     }
     throw new Error("it never comes to rest");
   }
 
   /** Drives until the process would be dead at that point, and then as a new process to the end. */
-  async crashAt(point: FailpointName, make: (world: ControllerDependencies) => Reconciler, key: string): Promise<Rest> {
+  async crashAt(
+    point: FailpointName,
+    createController: (dependencies: ControllerDependencies) => Reconciler,
+    key: string,
+  ): Promise<DriveResult> {
     armFailpoints(`${point}:error`);
-    let died = "";
+    let crashMessage = "";
     try {
-      await this.drive(make(this.world), key);
+      await this.drive(createController(this.dependencies), key);
     } catch (error) {
-      died = String(error);
+      crashMessage = String(error);
     }
-    if (!died.includes(point)) throw new Error(`it never came to ${point}: ${died}`);
+    if (!crashMessage.includes(point)) throw new Error(`it never came to ${point}: ${crashMessage}`);
     await this.restart();
-    return this.drive(make(this.world), key);
+    return this.drive(createController(this.dependencies), key);
   }
 
   /** Every first try of a write of that kind fails with a conflict. */
   conflictOnce(): void {
-    const seen = new Set<string>();
+    const attemptedWrites = new Set<string>();
     this.harness.kube.fail(({ verb, resource, name, subresource }) => {
       if (verb !== "patch" && verb !== "update" && verb !== "delete") return undefined;
       if (resource === EVENTS) return undefined;
-      const place = `${verb} ${resource} ${name ?? ""} ${subresource ?? ""} ${String(this.harness.kube.store.version)}`;
-      if (seen.has(place)) return undefined;
-      seen.add(place);
+      const writeKey = `${verb} ${resource} ${name ?? ""} ${subresource ?? ""} ${String(this.harness.kube.store.version)}`;
+      if (attemptedWrites.has(writeKey)) return undefined;
+      attemptedWrites.add(writeKey);
       return { kind: "status", code: 409, reason: "Conflict" };
     });
   }
 
   /** Waits until the caches show what is stored. */
-  async caughtUp(): Promise<void> {
+  async waitForCaches(): Promise<void> {
     await this.harness.until("the caches", () =>
       (Object.keys(KINDS) as Kind[]).every((kind) => {
-        const isOurs = (object: StoredObject): boolean =>
+        const isWatched = (object: StoredObject): boolean =>
           KINDS[kind].startsWith("kvorum.io/") || object.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER;
-        const stored = this.harness.kube.store.list({ resource: KINDS[kind], namespace: undefined }).filter(isOurs);
-        const cached = new Set(this.world.informers[kind].list().map(({ metadata }) => metadata.resourceVersion));
+        const stored = this.harness.kube.store.list({ resource: KINDS[kind], namespace: undefined }).filter(isWatched);
+        const cached = new Set(
+          this.dependencies.informers[kind].list().map(({ metadata }) => metadata.resourceVersion),
+        );
         return cached.size === stored.length && stored.every(({ metadata }) => cached.has(metadata.resourceVersion));
       }),
     );
   }
 
   /** A pod of a Job, as the Job controller and kubelet show it. */
-  async jobPod(job: string, container: JsonObject, extra: JsonObject = {}): Promise<string> {
+  async addJobPod(job: string, container: JsonObject, extra: JsonObject = {}): Promise<string> {
     const { metadata } = this.get("jobs", job);
     const name = `${job}-${String(this.names("pods").length).padStart(5, "z")}`;
     const owner = { apiVersion: "batch/v1", kind: "Job", name: job, uid: metadata.uid, controller: true };
@@ -267,11 +273,11 @@ export class BackupWorld {
   }
 
   /** A pod of a Job ends with those last words. */
-  jobPodEnds(job: string, result: JobResult | string, exitCode = 1): Promise<string> {
+  addFinishedJobPod(job: string, result: JobResult | string, exitCode = 1): Promise<string> {
     const message = typeof result === "string" ? result : `${JSON.stringify(result)}\n`;
     const code = typeof result === "string" ? exitCode : result.ok ? 0 : 1;
     const phase = code === 0 ? "Succeeded" : "Failed";
-    return this.jobPod(
+    return this.addJobPod(
       job,
       { terminated: { exitCode: code, reason: code === 0 ? "Completed" : "Error", message } },
       { phase },
@@ -279,21 +285,21 @@ export class BackupWorld {
   }
 
   /** The Job controller says that a Job has ended. */
-  async jobEnds(job: string, type: "Complete" | "Failed", reason = type as string, failed = 0): Promise<void> {
+  async finishJob(job: string, type: "Complete" | "Failed", reason = type as string, failed = 0): Promise<void> {
     const lastTransitionTime = new Date(this.nowMs).toISOString();
     this.setStatus("jobs", job, {
       failed,
       conditions: [{ type, status: "True", reason, message: "as the test wants it", lastTransitionTime }],
     });
-    await this.caughtUp();
+    await this.waitForCaches();
   }
 }
 
 /** What an upload says that went well. */
-export function uploaded(
+export function successfulUpload(
   backup: string,
   clusterUid: string,
-  change: { readonly completedAt?: string } = {},
+  overrides: { readonly completedAt?: string } = {},
 ): JobResult {
   return uploadResult({
     key: `ns/x/${clusterUid}/${backup}/snapshot.db`,
@@ -307,7 +313,7 @@ export function uploaded(
     startedAt: "2026-11-01T10:00:00.123Z",
     completedAt: "2026-11-01T10:00:05.456Z",
     verifiedAt: "2026-11-01T10:00:07.789Z",
-    ...change,
+    ...overrides,
   });
 }
 
@@ -320,7 +326,7 @@ export function healthyStatus(): JsonObject {
     readyReplicas: 3,
     voters: 3,
     members: [member("x-0", "Follower", 990), member("x-1", "Leader", 992), member("x-2", "Follower", 991)],
-    conditions: [holds("Available"), holds("QuorumHealthy")],
+    conditions: [trueCondition("Available"), trueCondition("QuorumHealthy")],
   };
 }
 
@@ -328,6 +334,6 @@ function member(name: string, role: string, raftIndex: number): JsonObject {
   return { name, role, phase: "Running", healthy: true, raftIndex };
 }
 
-function holds(type: string): JsonObject {
+function trueCondition(type: string): JsonObject {
   return { type, status: "True", reason: type, message: type, lastTransitionTime: "2026-11-01T09:00:00Z" };
 }

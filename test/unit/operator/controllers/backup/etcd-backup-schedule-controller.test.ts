@@ -12,43 +12,43 @@ import {
   etcdCluster,
   etcdRestore,
 } from "../../../../support/operator-objects.ts";
-import { BackupWorld, healthyStatus } from "./backup-world.ts";
+import { ControllerFixture, healthyStatus } from "./backup-world.ts";
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 
-let it: BackupWorld;
+let fixture: ControllerFixture;
 beforeEach(async () => {
-  it = await BackupWorld.start();
-  await it.put("stores", etcdBackupStore(BUCKET));
-  await it.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
+  fixture = await ControllerFixture.start();
+  await fixture.put("stores", etcdBackupStore(BUCKET));
+  await fixture.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
 });
-afterEach(() => it.stop());
+afterEach(() => fixture.stop());
 
-const make = (world: ControllerDependencies) => new EtcdBackupScheduleController(world);
-const drive = () => it.drive(make(it.world), "ns/h");
-const status = () => it.status("schedules", "h");
-const ready = () => it.condition("schedules", "h", "Ready");
-const made = () => it.names("backups");
+const createController = (dependencies: ControllerDependencies) => new EtcdBackupScheduleController(dependencies);
+const drive = () => fixture.drive(createController(fixture.dependencies), "ns/h");
+const status = () => fixture.status("schedules", "h");
+const readyCondition = () => fixture.condition("schedules", "h", "Ready");
+const backupNames = () => fixture.names("backups");
 
 /** Moves the clock to the first, second … full hour from now on, and a few minutes on. */
-function toHour(hours: number, minutes = 0): void {
-  const { clock } = it.harness;
-  clock.advance(Math.floor(it.nowMs / HOUR) * HOUR + hours * HOUR + minutes * MINUTE - it.nowMs);
+function advanceToHour(hours: number, minutes = 0): void {
+  const { clock } = fixture.harness;
+  clock.advance(Math.floor(fixture.nowMs / HOUR) * HOUR + hours * HOUR + minutes * MINUTE - fixture.nowMs);
 }
 
 /** The name of the backup for a time. */
-function nameAt(ms: number): string {
+function backupNameAt(ms: number): string {
   return `h-${new Date(ms).toISOString().replaceAll(/\D/g, "").slice(0, 14)}`;
 }
 
-async function schedule(spec: Partial<EtcdBackupScheduleSpecInput> = {}): Promise<void> {
-  await it.put("schedules", etcdBackupSchedule(spec));
+async function createSchedule(spec: Partial<EtcdBackupScheduleSpecInput> = {}): Promise<void> {
+  await fixture.put("schedules", etcdBackupSchedule(spec));
 }
 
-async function ends(name: string, phase: "Verified" | "Failed"): Promise<void> {
-  const now = timestamp(it.nowMs);
-  it.setStatus("backups", name, {
+async function finishBackup(name: string, phase: "Verified" | "Failed"): Promise<void> {
+  const now = timestamp(fixture.nowMs);
+  fixture.setStatus("backups", name, {
     phase,
     clusterUID: "u",
     revision: 1,
@@ -63,13 +63,17 @@ async function ends(name: string, phase: "Verified" | "Failed"): Promise<void> {
       },
     ],
   });
-  await it.caughtUp();
+  await fixture.waitForCaches();
 }
 
 /** A backup of the schedule that ended so long ago. */
-async function old(name: string, hoursAgo: number, phase: "Verified" | "Failed" = "Verified"): Promise<void> {
-  const time = timestamp(it.nowMs - hoursAgo * HOUR);
-  await it.put("backups", {
+async function createOldBackup(
+  name: string,
+  hoursAgo: number,
+  phase: "Verified" | "Failed" = "Verified",
+): Promise<void> {
+  const time = timestamp(fixture.nowMs - hoursAgo * HOUR);
+  await fixture.put("backups", {
     ...etcdBackup({}, name),
     metadata: { ...etcdBackup({}, name).metadata, labels: { "kvorum.io/schedule": "h" } },
     status: {
@@ -82,19 +86,19 @@ async function old(name: string, hoursAgo: number, phase: "Verified" | "Failed" 
 
 describe("a schedule", () => {
   test("begins a backup at each of its times and says when the next one is", async () => {
-    await schedule();
+    await createSchedule();
     const { result } = await drive();
-    expect(made()).toEqual([]);
-    const first = Math.ceil(it.nowMs / HOUR) * HOUR;
+    expect(backupNames()).toEqual([]);
+    const first = Math.ceil(fixture.nowMs / HOUR) * HOUR;
     expect(status()).toMatchObject({ nextScheduleTime: timestamp(first), skippedRuns: 0, active: [] });
-    expect(ready()).toBe("True Scheduled");
-    expect(it.nowMs + (result?.requeueAfterMs ?? 0)).toBeGreaterThanOrEqual(first);
+    expect(readyCondition()).toBe("True Scheduled");
+    expect(fixture.nowMs + (result?.requeueAfterMs ?? 0)).toBeGreaterThanOrEqual(first);
 
-    it.harness.clock.advance(result?.requeueAfterMs ?? 0);
+    fixture.harness.clock.advance(result?.requeueAfterMs ?? 0);
     await drive();
-    const name = nameAt(first);
-    expect(made()).toEqual([name]);
-    expect(it.get("backups", name)).toMatchObject({
+    const name = backupNameAt(first);
+    expect(backupNames()).toEqual([name]);
+    expect(fixture.get("backups", name)).toMatchObject({
       metadata: {
         labels: { "kvorum.io/schedule": "h", "kvorum.io/cluster": "x" },
         annotations: { "kvorum.io/scheduled-for": timestamp(first) },
@@ -107,129 +111,129 @@ describe("a schedule", () => {
       active: [{ name }],
     });
 
-    await ends(name, "Verified");
+    await finishBackup(name, "Verified");
     await drive();
-    expect(status()).toMatchObject({ lastSuccessfulTime: timestamp(it.nowMs), active: [] });
-    toHour(1);
+    expect(status()).toMatchObject({ lastSuccessfulTime: timestamp(fixture.nowMs), active: [] });
+    advanceToHour(1);
     await drive();
-    expect(made()).toEqual([name, nameAt(first + HOUR)]);
+    expect(backupNames()).toEqual([name, backupNameAt(first + HOUR)]);
   });
 
   test("costs no write while nothing is due", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    const before = it.writes;
-    it.harness.clock.advance(1000);
+    const before = fixture.writes;
+    fixture.harness.clock.advance(1000);
     await drive();
-    expect(it.writes).toBe(before);
+    expect(fixture.writes).toBe(before);
   });
 
   test("lists its backups and their store's restores once, even in a reconcile that starts a backup", async () => {
-    for (const hours of [1, 2, 3]) await old(`b${String(hours)}`, hours);
-    await schedule({ immediate: true, retention: { keepLast: 5 } });
-    const backups = vi.spyOn(it.world.informers.backups, "byIndex");
-    const restores = vi.spyOn(it.world.informers.restores, "byIndex");
-    await make(it.world).reconcile("ns/h");
+    for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
+    await createSchedule({ immediate: true, retention: { keepLast: 5 } });
+    const backups = vi.spyOn(fixture.dependencies.informers.backups, "byIndex");
+    const restores = vi.spyOn(fixture.dependencies.informers.restores, "byIndex");
+    await createController(fixture.dependencies).reconcile("ns/h");
     expect(backups.mock.calls.filter(([index]) => index === BY_SCHEDULE)).toHaveLength(1);
     expect(restores.mock.calls.filter(([index]) => index === BY_STORE)).toHaveLength(1);
     expect(status()["active"]).toHaveLength(1);
   });
 
   test("begins none while one runs: it counts the ones that it skips and says so", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    toHour(1);
+    advanceToHour(1);
     await drive();
-    const [first = ""] = made();
-    toHour(1, 5);
+    const [first = ""] = backupNames();
+    advanceToHour(1, 5);
     await drive();
-    toHour(1, 5);
+    advanceToHour(1, 5);
     await drive();
-    expect(made()).toEqual([first]);
+    expect(backupNames()).toEqual([first]);
     expect(status()).toMatchObject({ skippedRuns: 2, active: [{ name: first }] });
-    const skipped = (await it.events()).filter((event) => event.startsWith("BackupSkipped"));
+    const skipped = (await fixture.events()).filter((event) => event.startsWith("BackupSkipped"));
     expect(skipped).toHaveLength(2);
     expect(skipped[0]).toContain(`${first} is still running, and concurrencyPolicy is Forbid`);
-    await ends(first, "Verified");
+    await finishBackup(first, "Verified");
     await drive();
-    expect(made()).toEqual([first]);
-    toHour(1);
+    expect(backupNames()).toEqual([first]);
+    advanceToHour(1);
     await drive();
-    expect(made()).toHaveLength(2);
+    expect(backupNames()).toHaveLength(2);
     expect(status()).toMatchObject({ skippedRuns: 2 });
   });
 
   test("begins the newest of several that were missed, unless it is too late", async () => {
-    await schedule({ startingDeadlineSeconds: 600 });
+    await createSchedule({ startingDeadlineSeconds: 600 });
     await drive();
-    toHour(3, 9);
+    advanceToHour(3, 9);
     await drive();
-    expect(made()).toEqual([nameAt(it.nowMs - 9 * MINUTE)]);
+    expect(backupNames()).toEqual([backupNameAt(fixture.nowMs - 9 * MINUTE)]);
     expect(status()["skippedRuns"]).toBe(2);
-    await ends(made()[0] ?? "", "Verified");
-    toHour(1, 11);
+    await finishBackup(backupNames()[0] ?? "", "Verified");
+    advanceToHour(1, 11);
     await drive();
-    expect(made()).toHaveLength(1);
+    expect(backupNames()).toHaveLength(1);
     expect(status()["skippedRuns"]).toBe(3);
-    expect((await it.events()).at(-1)).toContain("startingDeadlineSeconds allows 600 seconds");
+    expect((await fixture.events()).at(-1)).toContain("startingDeadlineSeconds allows 600 seconds");
   });
 
   test("begins one at once if it is to, and no second one", async () => {
-    await schedule({ immediate: true });
+    await createSchedule({ immediate: true });
     await drive();
-    const created = Date.parse(String(it.get("schedules", "h").metadata["creationTimestamp"]));
-    expect(made()).toEqual([nameAt(created)]);
-    await ends(made()[0] ?? "", "Verified");
-    await it.delete("backups", made()[0] ?? "");
+    const created = Date.parse(String(fixture.get("schedules", "h").metadata["creationTimestamp"]));
+    expect(backupNames()).toEqual([backupNameAt(created)]);
+    await finishBackup(backupNames()[0] ?? "", "Verified");
+    await fixture.delete("backups", backupNames()[0] ?? "");
     await drive();
-    expect(made()).toEqual([]);
+    expect(backupNames()).toEqual([]);
   });
 
   test("begins its first one at once even before there is a cluster, if it is to", async () => {
-    await it.delete("clusters", "x");
-    await schedule({ immediate: true });
+    await fixture.delete("clusters", "x");
+    await createSchedule({ immediate: true });
     await drive();
-    expect(made()).toHaveLength(1);
-    expect(ready()).toBe("False ClusterNotFound");
+    expect(backupNames()).toHaveLength(1);
+    expect(readyCondition()).toBe("False ClusterNotFound");
   });
 
   test("begins none for a cluster that is not there", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    await it.delete("clusters", "x");
-    toHour(1);
+    await fixture.delete("clusters", "x");
+    advanceToHour(1);
     await drive();
-    expect(made()).toEqual([]);
-    expect(ready()).toBe("False ClusterNotFound");
+    expect(backupNames()).toEqual([]);
+    expect(readyCondition()).toBe("False ClusterNotFound");
     expect(status()["skippedRuns"]).toBe(1);
-    await it.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
+    await fixture.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
     await drive();
-    expect(ready()).toBe("True Scheduled");
+    expect(readyCondition()).toBe("True Scheduled");
   });
 
   test("rests while it is suspended, and what came meanwhile neither runs nor counts", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    await it.patch("schedules", "h", { spec: { suspend: true } });
+    await fixture.patch("schedules", "h", { spec: { suspend: true } });
     await drive();
-    expect(ready()).toBe("False Suspended");
+    expect(readyCondition()).toBe("False Suspended");
     expect(status()["nextScheduleTime"]).toBeUndefined();
-    toHour(5);
+    advanceToHour(5);
     await drive();
-    await it.patch("schedules", "h", { spec: { suspend: false } });
+    await fixture.patch("schedules", "h", { spec: { suspend: false } });
     await drive();
-    expect(made()).toEqual([]);
-    expect(status()).toMatchObject({ skippedRuns: 0, nextScheduleTime: timestamp(it.nowMs + HOUR) });
+    expect(backupNames()).toEqual([]);
+    expect(status()).toMatchObject({ skippedRuns: 0, nextScheduleTime: timestamp(fixture.nowMs + HOUR) });
   });
 
   test("follows a change of its times", async () => {
-    await schedule({ schedule: "0 0 1 1 *" });
+    await createSchedule({ schedule: "0 0 1 1 *" });
     await drive();
-    await it.patch("schedules", "h", { spec: { schedule: "30 * * * *" } });
+    await fixture.patch("schedules", "h", { spec: { schedule: "30 * * * *" } });
     await drive();
-    toHour(1, 31);
+    advanceToHour(1, 31);
     await drive();
-    expect(made()).toEqual([nameAt(it.nowMs - MINUTE)]);
+    expect(backupNames()).toEqual([backupNameAt(fixture.nowMs - MINUTE)]);
     expect(status()["skippedRuns"]).toBeLessThanOrEqual(1);
   });
 
@@ -238,52 +242,52 @@ describe("a schedule", () => {
     ["0 0 31 2 *", "UTC", "never matches"],
     ["0 * * * *", "Mars/Base", "unknown time zone"],
   ])("that no clock can keep (%s in %s) says so and is no failure of the operator", async (text, timeZone, problem) => {
-    await schedule({ schedule: text, timeZone });
+    await createSchedule({ schedule: text, timeZone });
     await drive();
-    expect(ready()).toBe("False InvalidSchedule");
+    expect(readyCondition()).toBe("False InvalidSchedule");
     expect(JSON.stringify(status())).toContain(problem);
-    await it.patch("schedules", "h", { spec: { schedule: "0 * * * *", timeZone: "UTC" } });
+    await fixture.patch("schedules", "h", { spec: { schedule: "0 * * * *", timeZone: "UTC" } });
     await drive();
-    expect(ready()).toBe("True Scheduled");
+    expect(readyCondition()).toBe("True Scheduled");
   });
 
   test("is not ready after a backup that failed, until one succeeds", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    toHour(1);
+    advanceToHour(1);
     await drive();
-    await ends(made()[0] ?? "", "Failed");
+    await finishBackup(backupNames()[0] ?? "", "Failed");
     await drive();
-    expect(ready()).toBe("False LastBackupFailed");
-    toHour(1);
+    expect(readyCondition()).toBe("False LastBackupFailed");
+    advanceToHour(1);
     await drive();
-    await ends(made()[1] ?? "", "Verified");
+    await finishBackup(backupNames()[1] ?? "", "Verified");
     await drive();
-    expect(ready()).toBe("True Scheduled");
+    expect(readyCondition()).toBe("True Scheduled");
   });
 });
 
 describe("the retention of a schedule", () => {
   test("deletes what is beyond it, and nothing of another schedule, cluster or person", async () => {
-    for (const hours of [1, 2, 3, 4]) await old(`b${String(hours)}`, hours);
-    await it.put("backups", etcdBackup({}, "by-hand"));
-    await old("other", 900);
-    await it.patch("backups", "other", { metadata: { labels: { "kvorum.io/schedule": "other" } } });
-    await old("elsewhere", 900);
-    await it.patch("backups", "elsewhere", { spec: { clusterRef: { name: "y" } } });
-    await schedule({ retention: { keepLast: 2 } });
+    for (const hours of [1, 2, 3, 4]) await createOldBackup(`b${String(hours)}`, hours);
+    await fixture.put("backups", etcdBackup({}, "by-hand"));
+    await createOldBackup("other", 900);
+    await fixture.patch("backups", "other", { metadata: { labels: { "kvorum.io/schedule": "other" } } });
+    await createOldBackup("elsewhere", 900);
+    await fixture.patch("backups", "elsewhere", { spec: { clusterRef: { name: "y" } } });
+    await createSchedule({ retention: { keepLast: 2 } });
     await drive();
-    expect(made()).toEqual(["b1", "b2", "by-hand", "elsewhere", "other"]);
-    expect((await it.events()).filter((event) => event.startsWith("BackupDeleted"))).toHaveLength(2);
+    expect(backupNames()).toEqual(["b1", "b2", "by-hand", "elsewhere", "other"]);
+    expect((await fixture.events()).filter((event) => event.startsWith("BackupDeleted"))).toHaveLength(2);
   });
 
   test("keeps the backups of a cluster that was deleted and made again, empty, under its name", async () => {
-    for (const hours of [30, 40]) await old(`before-${String(hours)}`, hours);
-    for (const name of ["before-30", "before-40"]) it.setStatus("backups", name, { clusterUID: "former" });
-    for (const hours of [1, 2, 3]) await old(`b${String(hours)}`, hours);
-    await schedule({ retention: { keepLast: 2 } });
+    for (const hours of [30, 40]) await createOldBackup(`before-${String(hours)}`, hours);
+    for (const name of ["before-30", "before-40"]) fixture.setStatus("backups", name, { clusterUID: "former" });
+    for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
+    await createSchedule({ retention: { keepLast: 2 } });
     await drive();
-    expect(made()).toEqual(["b1", "b2", "before-30", "before-40"]);
+    expect(backupNames()).toEqual(["b1", "b2", "before-30", "before-40"]);
     expect(status()["retained"]).toEqual([
       { name: "before-30", reason: "EarlierData" },
       { name: "before-40", reason: "EarlierData" },
@@ -291,64 +295,64 @@ describe("the retention of a schedule", () => {
   });
 
   test("keeps the newest verified one for ever, and one that is being restored until that is over", async () => {
-    for (const hours of [30, 40, 50]) await old(`b${String(hours)}`, hours);
-    await old("f20", 20, "Failed");
-    await it.put("restores", {
+    for (const hours of [30, 40, 50]) await createOldBackup(`b${String(hours)}`, hours);
+    await createOldBackup("f20", 20, "Failed");
+    await fixture.put("restores", {
       ...etcdRestore({ source: { backupRef: { name: "b50" } } }),
       status: { phase: "Fetching" },
     } as never);
-    await schedule({ retention: { maxAge: "10h" } });
+    await createSchedule({ retention: { maxAge: "10h" } });
     await drive();
-    expect(made()).toEqual(["b30", "b50"]);
+    expect(backupNames()).toEqual(["b30", "b50"]);
     expect(status()["retained"]).toEqual([
       { name: "b30", reason: "LastVerified" },
       { name: "b50", reason: "Restoring" },
     ]);
-    it.setStatus("restores", "r", { phase: "Completed" });
-    await it.caughtUp();
+    fixture.setStatus("restores", "r", { phase: "Completed" });
+    await fixture.waitForCaches();
     await drive();
-    expect(made()).toEqual(["b30"]);
+    expect(backupNames()).toEqual(["b30"]);
   });
 
   test("spares a backup whose restore begins during the reconcile", async () => {
-    for (const hours of [1, 2]) await old(`b${String(hours)}`, hours);
-    await schedule({ retention: { keepLast: 1 } });
-    const reconciling = make(it.world).reconcile("ns/h");
-    it.world.informers.restores.remember(etcdRestore({ source: { backupRef: { name: "b2" } } }));
+    for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
+    await createSchedule({ retention: { keepLast: 1 } });
+    const reconciling = createController(fixture.dependencies).reconcile("ns/h");
+    fixture.dependencies.informers.restores.remember(etcdRestore({ source: { backupRef: { name: "b2" } } }));
     await reconciling;
-    expect(made()).toEqual(["b1", "b2"]);
+    expect(backupNames()).toEqual(["b1", "b2"]);
   });
 
   test("spares a backup whose snapshot a restore reads by its key, until the restore ends", async () => {
-    for (const hours of [1, 2, 3]) await old(`b${String(hours)}`, hours);
-    for (const name of made()) it.setStatus("backups", name, { key: `${name}/snapshot.db` });
+    for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
+    for (const name of backupNames()) fixture.setStatus("backups", name, { key: `${name}/snapshot.db` });
     const snapshot = { storeRef: { name: "s" }, key: "b3/snapshot.db" };
-    await it.put("restores", {
+    await fixture.put("restores", {
       ...etcdRestore({ source: { snapshot } }),
       status: { phase: "Fetching", snapshot },
     } as never);
-    await schedule({ retention: { keepLast: 1 } });
+    await createSchedule({ retention: { keepLast: 1 } });
     await drive();
-    expect(made()).toEqual(["b1", "b3"]);
-    it.setStatus("restores", "r", { phase: "Failed" });
-    await it.caughtUp();
+    expect(backupNames()).toEqual(["b1", "b3"]);
+    fixture.setStatus("restores", "r", { phase: "Failed" });
+    await fixture.waitForCaches();
     await drive();
-    expect(made()).toEqual(["b1"]);
+    expect(backupNames()).toEqual(["b1"]);
   });
 
   test("does not count what is going already", async () => {
-    for (const hours of [1, 2, 3]) await old(`b${String(hours)}`, hours);
-    await it.patch("backups", "b1", { metadata: { finalizers: ["kvorum.io/backup"] } });
-    await it.delete("backups", "b1");
-    await schedule({ retention: { keepLast: 1 } });
+    for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
+    await fixture.patch("backups", "b1", { metadata: { finalizers: ["kvorum.io/backup"] } });
+    await fixture.delete("backups", "b1");
+    await createSchedule({ retention: { keepLast: 1 } });
     await drive();
-    expect(made()).toEqual(["b1", "b2"]);
+    expect(backupNames()).toEqual(["b1", "b2"]);
     expect(status()["retained"]).toEqual([{ name: "b1", reason: "Deleting" }]);
   });
 
   test("is looked at again when the next one grows too old", async () => {
-    for (const hours of [1, 2]) await old(`b${String(hours)}`, hours);
-    await schedule({ schedule: "0 0 1 1 *", retention: { maxAge: "150m" } });
+    for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
+    await createSchedule({ schedule: "0 0 1 1 *", retention: { maxAge: "150m" } });
     const { result } = await drive();
     expect(result?.requeueAfterMs).toBeGreaterThan(29 * MINUTE);
     expect(result?.requeueAfterMs).toBeLessThan(31 * MINUTE);
@@ -357,54 +361,54 @@ describe("the retention of a schedule", () => {
 
 describe("whatever happens on the way", () => {
   test("a process that ends after it made the backup makes no second one, and counts none as skipped", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    toHour(1);
-    await it.crashAt("after-create-backup", make, "ns/h");
-    expect(made()).toEqual([nameAt(it.nowMs)]);
-    expect(status()).toMatchObject({ lastScheduleTime: timestamp(it.nowMs), skippedRuns: 0 });
+    advanceToHour(1);
+    await fixture.crashAt("after-create-backup", createController, "ns/h");
+    expect(backupNames()).toEqual([backupNameAt(fixture.nowMs)]);
+    expect(status()).toMatchObject({ lastScheduleTime: timestamp(fixture.nowMs), skippedRuns: 0 });
   });
 
   test("a process that ends before it deletes a backup deletes it the next time", async () => {
-    await schedule({ retention: { keepLast: 1 } });
+    await createSchedule({ retention: { keepLast: 1 } });
     await drive();
     for (let hour = 0; hour < 2; hour++) {
-      toHour(1);
+      advanceToHour(1);
       await drive();
-      if (hour === 0) await ends(made()[0] ?? "", "Verified");
+      if (hour === 0) await finishBackup(backupNames()[0] ?? "", "Verified");
     }
-    await ends(made()[1] ?? "", "Verified");
-    const [, newest] = made();
-    await it.crashAt("before-delete-backup", make, "ns/h");
-    expect(made()).toEqual([newest]);
+    await finishBackup(backupNames()[1] ?? "", "Verified");
+    const [, newest] = backupNames();
+    await fixture.crashAt("before-delete-backup", createController, "ns/h");
+    expect(backupNames()).toEqual([newest]);
   });
 
   test("two operators at once make one backup", async () => {
-    await schedule();
+    await createSchedule();
     await drive();
-    toHour(1);
-    const first = it.world;
-    const second = await it.another();
-    await Promise.allSettled([make(first).reconcile("ns/h"), make(second).reconcile("ns/h")]);
+    advanceToHour(1);
+    const first = fixture.dependencies;
+    const second = await fixture.startOperator();
+    await Promise.allSettled([createController(first).reconcile("ns/h"), createController(second).reconcile("ns/h")]);
     await drive();
-    expect(made()).toEqual([nameAt(it.nowMs)]);
-    expect(status()).toMatchObject({ lastScheduleTime: timestamp(it.nowMs), skippedRuns: 0 });
+    expect(backupNames()).toEqual([backupNameAt(fixture.nowMs)]);
+    expect(status()).toMatchObject({ lastScheduleTime: timestamp(fixture.nowMs), skippedRuns: 0 });
   });
 
   test("a conflict at every write comes to the same end", async () => {
-    it.conflictOnce();
-    await schedule({ retention: { keepLast: 1 } });
+    fixture.conflictOnce();
+    await createSchedule({ retention: { keepLast: 1 } });
     await drive();
-    toHour(1);
+    advanceToHour(1);
     await drive();
-    await ends(made()[0] ?? "", "Verified");
-    toHour(1);
+    await finishBackup(backupNames()[0] ?? "", "Verified");
+    advanceToHour(1);
     await drive();
-    const [, newest = ""] = made();
-    await ends(newest, "Verified");
+    const [, newest = ""] = backupNames();
+    await finishBackup(newest, "Verified");
     const { conflicts } = await drive();
     expect(conflicts).toBeGreaterThan(0);
-    expect(made()).toEqual([newest]);
-    expect(status()).toMatchObject({ skippedRuns: 0, lastScheduleTime: timestamp(it.nowMs) });
+    expect(backupNames()).toEqual([newest]);
+    expect(status()).toMatchObject({ skippedRuns: 0, lastScheduleTime: timestamp(fixture.nowMs) });
   });
 });

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { scheduleTimes } from "../../../../../operator/controllers/backup/schedule-times.ts";
 
-const text = (ms: number): string => new Date(ms).toISOString().replace(":00.000Z", "");
+const formatTime = (ms: number): string => new Date(ms).toISOString().replace(":00.000Z", "");
 
 /** Due times and the next one, as text. */
-function times(schedule: string, timeZone: string, from: string, now: string): string {
-  const found = scheduleTimes({ schedule, timeZone }, Date.parse(from), Date.parse(now));
-  if (found.kind === "Invalid") return found.problem;
-  return `${found.dueMs.map(text).join(" ")} then ${text(found.nextMs)}`;
+function formatScheduleTimes(schedule: string, timeZone: string, from: string, now: string): string {
+  const result = scheduleTimes({ schedule, timeZone }, Date.parse(from), Date.parse(now));
+  if (result.kind === "Invalid") return result.problem;
+  return `${result.dueMs.map(formatTime).join(" ")} then ${formatTime(result.nextMs)}`;
 }
 
 describe("the times of a schedule", () => {
@@ -68,20 +68,20 @@ describe("the times of a schedule", () => {
       "2026-11-03T00:00:00Z",
       "2026-11-01T00:00 2026-11-02T00:00 then 2026-11-09T00:00",
     ],
-  ])("%s", (_what, schedule, zone, from, now, expected) => {
-    expect(times(schedule, zone, from, now)).toBe(expected);
+  ])("%s", (_label, schedule, zone, from, now, expected) => {
+    expect(formatScheduleTimes(schedule, zone, from, now)).toBe(expected);
   });
 
   test("only the newest hundred after a long time", () => {
-    const found = scheduleTimes(
+    const result = scheduleTimes(
       { schedule: "* * * * *", timeZone: "UTC" },
       Date.parse("2026-01-01T00:00:00Z"),
       Date.parse("2026-11-01T12:00:30Z"),
     );
-    if (found.kind === "Invalid") throw new Error(found.problem);
-    expect(found.dueMs).toHaveLength(100);
-    expect(new Date(found.dueMs.at(-1) ?? 0).toISOString()).toBe("2026-11-01T12:00:00.000Z");
-    expect(found.dueMs.toSorted((a, b) => a - b)).toEqual(found.dueMs);
+    if (result.kind === "Invalid") throw new Error(result.problem);
+    expect(result.dueMs).toHaveLength(100);
+    expect(new Date(result.dueMs.at(-1) ?? 0).toISOString()).toBe("2026-11-01T12:00:00.000Z");
+    expect(result.dueMs.toSorted((a, b) => a - b)).toEqual(result.dueMs);
   });
 
   test.each([
@@ -94,6 +94,6 @@ describe("the times of a schedule", () => {
       'unknown time zone "Mars/Base": set spec.timeZone to an IANA name such as Europe/Berlin',
     ],
   ])("what the API server lets pass and no clock can keep is said to be so: %s in %s", (schedule, zone, problem) => {
-    expect(times(schedule, zone, "2026-11-01T10:00:00Z", "2026-11-01T12:00:00Z")).toBe(problem);
+    expect(formatScheduleTimes(schedule, zone, "2026-11-01T10:00:00Z", "2026-11-01T12:00:00Z")).toBe(problem);
   });
 });

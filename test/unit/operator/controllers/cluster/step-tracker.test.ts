@@ -14,24 +14,24 @@ const remove: Decision = {
 };
 
 test("a step is news once, however often it is asked for", () => {
-  const memory = new StepTracker();
-  expect(memory.recordStart("u", promote.step)).toBe(true);
-  expect(memory.recordStart("u", promote.step)).toBe(false);
-  expect(memory.recordStart("other", promote.step)).toBe(true);
-  expect(memory.recordStart("u", remove.step)).toBe(true);
-  expect(memory.recordStart("u", promote.step)).toBe(true);
+  const tracker = new StepTracker();
+  expect(tracker.recordStart("u", promote.step)).toBe(true);
+  expect(tracker.recordStart("u", promote.step)).toBe(false);
+  expect(tracker.recordStart("other", promote.step)).toBe(true);
+  expect(tracker.recordStart("u", remove.step)).toBe(true);
+  expect(tracker.recordStart("u", promote.step)).toBe(true);
 });
 
 test("why a step is not possible yet is told with that step, until another one comes", () => {
-  const memory = new StepTracker();
-  memory.recordStart("u", promote.step);
-  expect(memory.withWaitReason("u", promote)).toBe(promote);
-  expect(memory.recordWait("u", promote.step, "unhealthy cluster")).toBe(true);
-  expect(memory.recordWait("u", promote.step, "unhealthy cluster")).toBe(false);
-  expect(memory.withWaitReason("u", promote).message).toBe("x-3 catches up: unhealthy cluster");
-  expect(memory.withWaitReason("u", remove)).toBe(remove);
-  expect(memory.recordWait("u", promote.step, "it has not caught up yet")).toBe(true);
-  expect(memory.recordStart("u", promote.step)).toBe(false);
-  memory.forget("u");
-  expect(memory.withWaitReason("u", promote)).toBe(promote);
+  const tracker = new StepTracker();
+  tracker.recordStart("u", promote.step);
+  expect(tracker.withWaitReason("u", promote)).toBe(promote);
+  expect(tracker.recordWait("u", promote.step, "unhealthy cluster")).toBe(true);
+  expect(tracker.recordWait("u", promote.step, "unhealthy cluster")).toBe(false);
+  expect(tracker.withWaitReason("u", promote).message).toBe("x-3 catches up: unhealthy cluster");
+  expect(tracker.withWaitReason("u", remove)).toBe(remove);
+  expect(tracker.recordWait("u", promote.step, "it has not caught up yet")).toBe(true);
+  expect(tracker.recordStart("u", promote.step)).toBe(false);
+  tracker.forget("u");
+  expect(tracker.withWaitReason("u", promote)).toBe(promote);
 });

@@ -15,19 +15,22 @@ function pod(uid: string, state: object): StoredPod {
 const running = pod("a", { running: {} });
 
 test("silence begins when this operator first finds it, ends with an answer, and is not that of a container to come", () => {
-  const memory = new UnresponsiveTracker();
+  const tracker = new UnresponsiveTracker();
   const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
-  expect([...memory.update("c", [running, pulling], 1000)]).toEqual([["a", 1000]]);
-  expect([...memory.update("c", [running], 5000)]).toEqual([["a", 1000]]);
-  expect([...memory.update("c", [], 6000)]).toEqual([]);
-  expect([...memory.update("c", [running], 7000)]).toEqual([["a", 7000]]);
-  memory.forget("c");
-  expect([...memory.update("c", [running], 8000)]).toEqual([["a", 8000]]);
+  expect([...tracker.update("c", [running, pulling], 1000)]).toEqual([["a", 1000]]);
+  expect([...tracker.update("c", [running], 5000)]).toEqual([["a", 1000]]);
+  expect([...tracker.update("c", [], 6000)]).toEqual([]);
+  expect([...tracker.update("c", [running], 7000)]).toEqual([["a", 7000]]);
+  tracker.forget("c");
+  expect([...tracker.update("c", [running], 8000)]).toEqual([["a", 8000]]);
 });
 
 test("a running sidecar does not make a member silent whose own container has not started", () => {
   const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
-  const sidecars = (running.status?.containerStatuses ?? []).map((each) => ({ ...each, name: "linkerd-proxy" }));
+  const sidecars = (running.status?.containerStatuses ?? []).map((containerStatus) => ({
+    ...containerStatus,
+    name: "linkerd-proxy",
+  }));
   const status = { containerStatuses: [...sidecars, ...(pulling.status?.containerStatuses ?? [])] };
   expect(new UnresponsiveTracker().update("c", [{ ...pulling, status }], 1000).size).toBe(0);
 });

@@ -7,41 +7,42 @@ import { EtcdRestoreController } from "../../../../../operator/controllers/resto
 import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
-import { BackupWorld } from "../backup/backup-world.ts";
+import { ControllerFixture } from "../backup/backup-world.ts";
 
 const KEY = "ns/x/u/b/snapshot.db";
 const SHA256 = "ab".repeat(32);
 
-let it: BackupWorld;
+let fixture: ControllerFixture;
 beforeEach(async () => {
-  it = await BackupWorld.start();
+  fixture = await ControllerFixture.start();
 });
-afterEach(() => it.stop());
+afterEach(() => fixture.stop());
 
-const make = (world: ControllerDependencies) => new EtcdRestoreController(world);
-const drive = () => it.drive(make(it.world), "ns/r");
-const status = () => it.status("restores", "r");
-const otherWrites = () => it.harness.kube.writes.filter(({ resource }) => !/etcdrestores|events/.test(resource));
+const createController = (dependencies: ControllerDependencies) => new EtcdRestoreController(dependencies);
+const drive = () => fixture.drive(createController(fixture.dependencies), "ns/r");
+const status = () => fixture.status("restores", "r");
+const otherWrites = () => fixture.harness.kube.writes.filter(({ resource }) => !/etcdrestores|events/.test(resource));
 const message = () => String(status()["message"]);
-const condition = (type: string) => it.condition("restores", "r", type);
+const condition = (type: string) => fixture.condition("restores", "r", type);
 
-async function storedBackup(change: JsonObject = {}): Promise<void> {
-  await it.put("stores", etcdBackupStore(BUCKET));
-  const done = { phase: "Verified", key: KEY, sha256: SHA256, revision: 900, clusterID: "cdf8", ...change };
-  await it.put("backups", { ...etcdBackup(), status: done } as never);
+async function createStoredBackup(overrides: JsonObject = {}): Promise<void> {
+  await fixture.put("stores", etcdBackupStore(BUCKET));
+  const done = { phase: "Verified", key: KEY, sha256: SHA256, revision: 900, clusterID: "cdf8", ...overrides };
+  await fixture.put("backups", { ...etcdBackup(), status: done } as never);
 }
 
-async function restore(spec: Partial<EtcdRestoreSpecInput> = {}): Promise<void> {
-  await it.put("restores", etcdRestore(spec));
+async function createRestore(spec: Partial<EtcdRestoreSpecInput> = {}): Promise<void> {
+  await fixture.put("restores", etcdRestore(spec));
 }
 
 /** The Job that fills the first volume has another pod, with that state. */
-async function fetches(container: JsonObject): Promise<void> {
-  if (!it.find("jobs", "y-restore")) await it.put("jobs", restoreJobOf(it.get("clusters", "y").metadata.uid) as never);
-  await it.jobPod("y-restore", container);
+async function addRestorePod(container: JsonObject): Promise<void> {
+  if (!fixture.find("jobs", "y-restore"))
+    await fixture.put("jobs", restoreJob(fixture.get("clusters", "y").metadata.uid) as never);
+  await fixture.addJobPod("y-restore", container);
 }
 
-function restoreJobOf(clusterUid: string): JsonObject {
+function restoreJob(clusterUid: string): JsonObject {
   const labels = { "app.kubernetes.io/managed-by": "kvorum-operator", "kvorum.io/cluster": "y" };
   const owner = { apiVersion: "kvorum.io/v1alpha1", kind: "EtcdCluster", name: "y", uid: clusterUid };
   const metadata = { name: "y-restore", labels, ownerReferences: [owner] };
@@ -49,8 +50,8 @@ function restoreJobOf(clusterUid: string): JsonObject {
 }
 
 /** The first member's claim says that its volume is filled. */
-async function filled(revision: number): Promise<void> {
-  await it.put("claims", {
+async function createRestoredClaim(revision: number): Promise<void> {
+  await fixture.put("claims", {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
     metadata: {
@@ -58,41 +59,50 @@ async function filled(revision: number): Promise<void> {
       labels: {
         "app.kubernetes.io/managed-by": "kvorum-operator",
         "kvorum.io/cluster": "y",
-        "kvorum.io/cluster-uid": it.get("clusters", "y").metadata.uid,
+        "kvorum.io/cluster-uid": fixture.get("clusters", "y").metadata.uid,
       },
       annotations: {
-        "kvorum.io/restored-for": it.get("clusters", "y").metadata.uid,
+        "kvorum.io/restored-for": fixture.get("clusters", "y").metadata.uid,
         "kvorum.io/restored-revision": String(revision),
       },
     },
   } as never);
 }
 
-const failed = (code: JobErrorCode, text: string): JsonObject => ({
+const failedContainer = (code: JobErrorCode, text: string): JsonObject => ({
   terminated: { exitCode: 2, message: `${JSON.stringify(failedResult(new JobError(code, text)))}\n` },
 });
 
-async function clusterIs(change: JsonObject, conditions: Readonly<Record<string, string>> = {}): Promise<void> {
-  it.setStatus("clusters", "y", {
-    observedGeneration: it.get("clusters", "y").metadata.generation,
-    ...change,
+async function setClusterStatus(
+  overrides: JsonObject,
+  conditions: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  fixture.setStatus("clusters", "y", {
+    observedGeneration: fixture.get("clusters", "y").metadata.generation,
+    ...overrides,
     conditions: Object.entries(conditions).map(([type, text]) => {
-      const [value, reason, ...words] = text.split(" ");
-      return { type, status: value, reason, message: words.join(" "), lastTransitionTime: "2026-11-01T10:00:00Z" };
+      const [value, reason, ...messageWords] = text.split(" ");
+      return {
+        type,
+        status: value,
+        reason,
+        message: messageWords.join(" "),
+        lastTransitionTime: "2026-11-01T10:00:00Z",
+      };
     }),
   });
-  await it.caughtUp();
+  await fixture.waitForCaches();
 }
 
 describe("a restore", () => {
   test("makes the cluster from the backup and follows it until it is whole", async () => {
-    await storedBackup();
-    await restore({ template: { replicas: 3, storage: { size: "2Gi" } } });
+    await createStoredBackup();
+    await createRestore({ template: { replicas: 3, storage: { size: "2Gi" } } });
     await drive();
-    expect(it.get("clusters", "y")).toMatchObject({
+    expect(fixture.get("clusters", "y")).toMatchObject({
       metadata: {
         labels: { "kvorum.io/restore": "r" },
-        annotations: { "kvorum.io/restore-uid": it.get("restores", "r").metadata.uid },
+        annotations: { "kvorum.io/restore-uid": fixture.get("restores", "r").metadata.uid },
       },
       spec: {
         replicas: 3,
@@ -102,16 +112,16 @@ describe("a restore", () => {
     });
     expect(status()).toMatchObject({
       phase: "Fetching",
-      clusterUID: it.get("clusters", "y").metadata.uid,
+      clusterUID: fixture.get("clusters", "y").metadata.uid,
       snapshot: { storeRef: { name: "s" }, key: KEY, sha256: SHA256, revision: 900, clusterID: "cdf8" },
     });
-    await fetches({ running: {} });
+    await addRestorePod({ running: {} });
     await drive();
     expect(status()["phase"]).toBe("Fetching");
-    await filled(900);
+    await createRestoredClaim(900);
     await drive();
     expect(status()).toMatchObject({ phase: "Seeding", restoredRevision: 900 });
-    await clusterIs(
+    await setClusterStatus(
       { clusterID: "aa", readyReplicas: 1, voters: 1 },
       { Available: "True ClusterAvailable", Progressing: "True ScalingUp y-1 joins" },
     );
@@ -121,7 +131,7 @@ describe("a restore", () => {
       message: expect.stringContaining("y: 1 of 3 members are ready (y-1 joins) (since "),
     });
     expect(condition("Complete")).toBe("False Joining");
-    await clusterIs({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
+    await setClusterStatus({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
     await drive();
     expect(status()).toMatchObject({
       phase: "Completed",
@@ -129,38 +139,38 @@ describe("a restore", () => {
       message: "EtcdCluster y is available with revision 900",
     });
     expect(condition("Complete")).toBe("True RestoreCompleted");
-    expect(await it.reasons()).toEqual(["RestoreStarted", "RestoreCompleted"]);
-    const before = it.writes;
+    expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreCompleted"]);
+    const before = fixture.writes;
     await drive();
-    expect(it.writes).toBe(before);
+    expect(fixture.writes).toBe(before);
   });
 
   test("takes any snapshot of a store, and learns its revision from the claim that was filled with it", async () => {
-    await it.put("stores", etcdBackupStore(BUCKET));
-    await restore({ source: { snapshot: { storeRef: { name: "s" }, key: "from-etcd.db" } } });
+    await fixture.put("stores", etcdBackupStore(BUCKET));
+    await createRestore({ source: { snapshot: { storeRef: { name: "s" }, key: "from-etcd.db" } } });
     await drive();
-    expect(it.get("clusters", "y")["spec"]).toMatchObject({
+    expect(fixture.get("clusters", "y")["spec"]).toMatchObject({
       bootstrap: { restore: { storeRef: { name: "s" }, key: "from-etcd.db" } },
     });
-    await filled(4711);
+    await createRestoredClaim(4711);
     await drive();
     expect(status()["restoredRevision"]).toBe(4711);
-    await it.delete("claims", "data-y-0");
-    await clusterIs({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
+    await fixture.delete("claims", "data-y-0");
+    await setClusterStatus({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
     await drive();
     expect(status()).toMatchObject({ phase: "Completed", restoredRevision: 4711 });
   });
 
   test("finds the newest backup of a cluster that another Kubernetes had, and tells which one it is", async () => {
-    await it.put("stores", etcdBackupStore(BUCKET));
+    await fixture.put("stores", etcdBackupStore(BUCKET));
     const latest = { storeRef: { name: "s" }, clusterName: "old", namespace: "prod" };
-    await restore({ source: { latest } });
+    await createRestore({ source: { latest } });
     await drive();
-    const [job = ""] = it.names("jobs");
+    const [job = ""] = fixture.names("jobs");
     expect(job).toMatch(/^r-find-/);
-    expect(JSON.stringify(it.get("jobs", job)["spec"])).toContain('"--namespace=prod","--cluster=old"');
+    expect(JSON.stringify(fixture.get("jobs", job)["spec"])).toContain('"--namespace=prod","--cluster=old"');
     expect(condition("Complete")).toBe("False SearchingBackup");
-    expect(it.names("clusters")).toEqual([]);
+    expect(fixture.names("clusters")).toEqual([]);
     const found = {
       key: KEY,
       sha256: SHA256,
@@ -170,94 +180,99 @@ describe("a restore", () => {
       completedAt: "T",
       others: ["v"],
     };
-    await it.jobPodEnds(job, { ok: true, command: "backup-find", ...found });
-    await it.jobEnds(job, "Complete");
+    await fixture.addFinishedJobPod(job, { ok: true, command: "backup-find", ...found });
+    await fixture.finishJob(job, "Complete");
     await drive();
-    expect(it.get("clusters", "y")["spec"]).toMatchObject({ bootstrap: { restore: { key: KEY, sha256: SHA256 } } });
+    expect(fixture.get("clusters", "y")["spec"]).toMatchObject({
+      bootstrap: { restore: { key: KEY, sha256: SHA256 } },
+    });
     expect(status()["snapshot"]).toMatchObject({ key: KEY, revision: 900 });
-    const told = (await it.events()).find((event) => event.startsWith("BackupFound"));
-    expect(told).toContain(
+    const foundEvent = (await fixture.events()).find((event) => event.startsWith("BackupFound"));
+    expect(foundEvent).toContain(
       `the latest backup is ${KEY} with revision 900, completed at T; other clusters with the same name`,
     );
-    expect(told).toContain("set source.latest.clusterUID to v");
+    expect(foundEvent).toContain("set source.latest.clusterUID to v");
   });
 
   test("looks again if nobody knows what a Job has found, and fails with its sentence if there is nothing", async () => {
-    await it.put("stores", etcdBackupStore(BUCKET));
-    await restore({ source: { latest: { storeRef: { name: "s" } } } });
+    await fixture.put("stores", etcdBackupStore(BUCKET));
+    await createRestore({ source: { latest: { storeRef: { name: "s" } } } });
     await drive();
-    const [job = ""] = it.names("jobs");
-    const { uid } = it.get("jobs", job).metadata;
-    await it.jobEnds(job, "Complete");
-    it.harness.clock.advance(11_000);
+    const [job = ""] = fixture.names("jobs");
+    const { uid } = fixture.get("jobs", job).metadata;
+    await fixture.finishJob(job, "Complete");
+    fixture.harness.clock.advance(11_000);
     await drive();
-    expect(it.get("jobs", job).metadata.uid).not.toBe(uid);
-    await it.jobPodEnds(job, failedResult(new JobError("BackupNotFound", "there is no backup of EtcdCluster y")));
+    expect(fixture.get("jobs", job).metadata.uid).not.toBe(uid);
+    await fixture.addFinishedJobPod(
+      job,
+      failedResult(new JobError("BackupNotFound", "there is no backup of EtcdCluster y")),
+    );
     await drive();
     expect(condition("Failed")).toBe("True BackupNotFound");
     expect(message()).toContain("there is no backup of EtcdCluster y");
   });
 
   test("waits for a backup that is still being taken, and says so", async () => {
-    await storedBackup({ phase: "Running", message: "the Job runs" });
-    await restore();
+    await createStoredBackup({ phase: "Running", message: "the Job runs" });
+    await createRestore();
     await drive();
     expect(condition("Complete")).toBe("False BackupNotComplete");
     expect(message()).toContain("EtcdBackup b is not complete yet: the Job runs (since ");
-    it.setStatus("backups", "b", { phase: "Verified", key: KEY });
-    await it.caughtUp();
+    fixture.setStatus("backups", "b", { phase: "Verified", key: KEY });
+    await fixture.waitForCaches();
     await drive();
-    expect(it.names("clusters")).toEqual(["y"]);
+    expect(fixture.names("clusters")).toEqual(["y"]);
   });
 
   test("waits a while for what is applied together with it", async () => {
-    await restore();
+    await createRestore();
     await drive();
     expect(condition("Complete")).toBe("False BackupNotFound");
-    it.harness.clock.advance(20_000);
-    await storedBackup();
+    fixture.harness.clock.advance(20_000);
+    await createStoredBackup();
     await drive();
     expect(status()["phase"]).toBe("Fetching");
   });
 
   test("goes on when the backup goes after its snapshot was resolved", async () => {
-    await storedBackup();
-    await restore();
-    const controller = make(it.world);
+    await createStoredBackup();
+    await createRestore();
+    const controller = createController(fixture.dependencies);
     for (let step = 0; step < 2; step++) await controller.reconcile("ns/r");
-    await it.delete("backups", "b");
+    await fixture.delete("backups", "b");
     await drive();
-    expect(it.get("clusters", "y")["spec"]).toMatchObject({ bootstrap: { restore: { key: KEY } } });
+    expect(fixture.get("clusters", "y")["spec"]).toMatchObject({ bootstrap: { restore: { key: KEY } } });
   });
 });
 
 describe("a restore fails and touches nothing", () => {
-  test.each<readonly [what: string, reason: string, words: string, arrange: () => Promise<unknown>]>([
+  test.each<readonly [what: string, reason: string, expectedMessage: string, arrange: () => Promise<unknown>]>([
     [
       "without a backup of that name",
       "BackupNotFound",
       "EtcdBackup b does not exist in namespace ns: create it, then create another EtcdRestore",
-      () => it.put("stores", etcdBackupStore(BUCKET)),
+      () => fixture.put("stores", etcdBackupStore(BUCKET)),
     ],
     [
       "without a store of that name",
       "StoreNotFound",
       "EtcdBackupStore s does not exist in namespace ns",
-      () => it.put("backups", { ...etcdBackup(), status: { phase: "Verified", key: KEY } } as never),
+      () => fixture.put("backups", { ...etcdBackup(), status: { phase: "Verified", key: KEY } } as never),
     ],
     [
       "from a backup that failed",
       "BackupFailed",
       "EtcdBackup b failed, so there is nothing to restore: no store",
-      () => storedBackup({ phase: "Failed", message: "no store" }),
+      () => createStoredBackup({ phase: "Failed", message: "no store" }),
     ],
     [
       "where a cluster of that name exists",
       "ClusterExists",
       "EtcdCluster y already exists and was not created by this restore",
       async () => {
-        await storedBackup();
-        await it.put("clusters", etcdCluster({}, "y"));
+        await createStoredBackup();
+        await fixture.put("clusters", etcdCluster({}, "y"));
       },
     ],
     [
@@ -265,14 +280,14 @@ describe("a restore fails and touches nothing", () => {
       "ClaimsExist",
       "data-y-0, data-y-1: retained from an earlier EtcdCluster y, and left unchanged",
       async () => {
-        await storedBackup();
+        await createStoredBackup();
         for (const name of ["data-y-1", "data-y-0"]) {
           const labels = {
             "app.kubernetes.io/managed-by": "kvorum-operator",
             "kvorum.io/cluster": "y",
             "kvorum.io/cluster-uid": "earlier",
           };
-          await it.put("claims", {
+          await fixture.put("claims", {
             apiVersion: "v1",
             kind: "PersistentVolumeClaim",
             metadata: { name, labels },
@@ -280,34 +295,34 @@ describe("a restore fails and touches nothing", () => {
         }
       },
     ],
-  ])("%s", async (_what, reason, words, arrange) => {
+  ])("%s", async (_label, reason, expectedMessage, arrange) => {
     await arrange();
-    await restore();
+    await createRestore();
     const before = otherWrites().length;
     await drive();
-    it.harness.clock.advance(31_000);
+    fixture.harness.clock.advance(31_000);
     await drive();
     expect(status()["phase"]).toBe("Failed");
     expect(condition("Failed")).toBe(`True ${reason}`);
     expect(condition("Complete")).toBe("False RestoreFailed");
-    expect(message()).toContain(words);
+    expect(message()).toContain(expectedMessage);
     expect(otherWrites()).toHaveLength(before);
-    expect(await it.reasons()).toEqual(["RestoreStarted", "RestoreFailed"]);
+    expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreFailed"]);
   });
 
   test("into a cluster without members", async () => {
-    await storedBackup();
-    await restore({ template: { replicas: 0 } });
+    await createStoredBackup();
+    await createRestore({ template: { replicas: 0 } });
     await drive();
     expect(condition("Failed")).toBe("True NoMembers");
     expect(otherWrites()).toEqual([]);
   });
 
   test("with a template that the API server refuses, in its words", async () => {
-    await storedBackup();
-    await restore();
+    await createStoredBackup();
+    await createRestore();
     const body = JSON.stringify({ kind: "Status", reason: "Invalid", message: "spec.storage.size: no" });
-    it.harness.kube.fail(({ verb, resource }) =>
+    fixture.harness.kube.fail(({ verb, resource }) =>
       verb === "create" && resource.endsWith("etcdclusters") ? { kind: "status", code: 422, body } : undefined,
     );
     await drive();
@@ -316,16 +331,16 @@ describe("a restore fails and touches nothing", () => {
   });
 
   test("not for a quota, which may change", async () => {
-    await storedBackup();
-    await restore();
-    it.harness.kube.fail(({ verb, resource }) =>
+    await createStoredBackup();
+    await createRestore();
+    fixture.harness.kube.fail(({ verb, resource }) =>
       verb === "create" && resource.endsWith("etcdclusters")
         ? { kind: "status", code: 403, reason: "Forbidden" }
         : undefined,
     );
     await drive();
     expect(condition("Complete")).toBe("False ClusterRefused");
-    it.harness.kube.heal();
+    fixture.harness.kube.heal();
     await drive();
     expect(status()["phase"]).toBe("Fetching");
   });
@@ -333,39 +348,39 @@ describe("a restore fails and touches nothing", () => {
 
 describe("a restore whose cluster is made", () => {
   beforeEach(async () => {
-    await storedBackup();
-    await restore();
+    await createStoredBackup();
+    await createRestore();
     await drive();
   });
 
-  test.each<readonly [code: JobErrorCode, sentence: string]>([
+  test.each<readonly [code: JobErrorCode, jobMessage: string]>([
     ["Damaged", "snapshot.db in s3://backups is corrupt: page 7; use another backup"],
     ["BackupNotFound", "snapshot.db does not exist in s3://backups; correct the key, or use another backup"],
     ["Foreign", "snapshot.db in s3://backups is another backup"],
     ["StoreRefused", "s3://backups refuses the access key"],
-  ])("fails with the sentence of the Job that fetches: %s", async (code, sentence) => {
-    await fetches(failed(code, sentence));
+  ])("fails with the sentence of the Job that fetches: %s", async (code, jobMessage) => {
+    await addRestorePod(failedContainer(code, jobMessage));
     await drive();
     expect(condition("Failed")).toBe(`True ${code}`);
     expect(message()).toBe(
-      `${sentence}. EtcdCluster y was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`,
+      `${jobMessage}. EtcdCluster y was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`,
     );
-    expect(it.names("clusters")).toEqual(["y"]);
-    expect((await it.events()).at(-1)).toContain(sentence);
+    expect(fixture.names("clusters")).toEqual(["y"]);
+    expect((await fixture.events()).at(-1)).toContain(jobMessage);
   });
 
   test("goes on trying while the store does not answer, for an hour", async () => {
-    await fetches(failed("StoreUnreachable", "s3://backups does not respond"));
+    await addRestorePod(failedContainer("StoreUnreachable", "s3://backups does not respond"));
     await drive();
     expect(status()).toMatchObject({ phase: "Fetching" });
     expect(condition("Complete")).toBe("False StoreUnreachable");
     expect(message()).toContain("the Job y-restore is retrying the snapshot download: s3://backups does not respond");
-    it.harness.clock.advance(3_600_000);
+    fixture.harness.clock.advance(3_600_000);
     await drive();
     expect(condition("Failed")).toBe("True StoreUnreachable");
   });
 
-  test.each<readonly [what: string, container: JsonObject, words: string]>([
+  test.each<readonly [what: string, container: JsonObject, expectedMessage: string]>([
     ["the image", { waiting: { reason: "ImagePullBackOff", message: "no such image" } }, "cannot start: no such image"],
     [
       "a Secret",
@@ -373,47 +388,47 @@ describe("a restore whose cluster is made", () => {
       'cannot start: secret "keys" not found',
     ],
     ["memory", { terminated: { exitCode: 137, reason: "OOMKilled" } }, "terminated with OOMKilled (exit code 137)"],
-  ])("says what the Job lacks: %s", async (_what, container, words) => {
-    await fetches(container);
+  ])("says what the Job lacks: %s", async (_label, container, expectedMessage) => {
+    await addRestorePod(container);
     await drive();
-    expect(message()).toContain(words);
+    expect(message()).toContain(expectedMessage);
     expect(status()["phase"]).toBe("Fetching");
   });
 
   test("says what can be said of a very long sentence, once", async () => {
-    await fetches(failed("StoreUnreachable", "x".repeat(4000)));
+    await addRestorePod(failedContainer("StoreUnreachable", "x".repeat(4000)));
     await drive();
-    const before = it.writes;
-    it.harness.clock.advance(60_000);
+    const before = fixture.writes;
+    fixture.harness.clock.advance(60_000);
     await drive();
-    expect(it.writes).toBe(before);
+    expect(fixture.writes).toBe(before);
     expect(message().length).toBeLessThan(2100);
   });
 
   test("fails if the seed got a volume of somebody else", async () => {
-    await clusterIs({}, { Degraded: "True ForeignVolume y-0 has a volume of cluster u" });
+    await setClusterStatus({}, { Degraded: "True ForeignVolume y-0 has a volume of cluster u" });
     await drive();
     expect(condition("Failed")).toBe("True VolumeOccupied");
     expect(message()).toContain("y-0 has a volume of cluster u");
   });
 
   test("fails if its cluster is deleted, and does not touch one that comes after it", async () => {
-    await it.delete("clusters", "y");
-    await it.put("clusters", etcdCluster({}, "y"));
+    await fixture.delete("clusters", "y");
+    await fixture.put("clusters", etcdCluster({}, "y"));
     await drive();
     expect(condition("Failed")).toBe("True ClusterDeleted");
-    expect(it.get("clusters", "y").metadata.generation).toBe(1);
+    expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
 
   test("is not complete before the status is about the cluster as it is", async () => {
-    const whole = { clusterID: "aa", readyReplicas: 3, voters: 3 };
-    await clusterIs({ ...whole, observedGeneration: 0 }, { Available: "True ClusterAvailable" });
+    const allReady = { clusterID: "aa", readyReplicas: 3, voters: 3 };
+    await setClusterStatus({ ...allReady, observedGeneration: 0 }, { Available: "True ClusterAvailable" });
     await drive();
     expect(status()["phase"]).toBe("Joining");
-    await clusterIs(whole, { Available: "False QuorumLost" });
+    await setClusterStatus(allReady, { Available: "False QuorumLost" });
     await drive();
     expect(status()["phase"]).toBe("Joining");
-    await clusterIs({ ...whole, voters: 2 }, { Available: "True ClusterAvailable" });
+    await setClusterStatus({ ...allReady, voters: 2 }, { Available: "True ClusterAvailable" });
     await drive();
     expect(status()["phase"]).toBe("Joining");
   });
@@ -421,55 +436,58 @@ describe("a restore whose cluster is made", () => {
 
 describe("whatever happens on the way", () => {
   test("a process that ends after it made the cluster takes it for its own", async () => {
-    await storedBackup();
-    await restore();
-    await it.crashAt("after-create-restored-cluster", make, "ns/r");
-    expect(status()).toMatchObject({ phase: "Fetching", clusterUID: it.get("clusters", "y").metadata.uid });
-    const creates = it.harness.kube.callsOf("create").filter(({ resource }) => resource.endsWith("etcdclusters"));
+    await createStoredBackup();
+    await createRestore();
+    await fixture.crashAt("after-create-restored-cluster", createController, "ns/r");
+    expect(status()).toMatchObject({ phase: "Fetching", clusterUID: fixture.get("clusters", "y").metadata.uid });
+    const creates = fixture.harness.kube.callsOf("create").filter(({ resource }) => resource.endsWith("etcdclusters"));
     expect(creates).toHaveLength(1);
   });
 
   test("what the Job of an earlier cluster of that name says does not count", async () => {
-    await it.put("jobs", restoreJobOf("earlier") as never);
-    await it.jobPod("y-restore", failed("Damaged", "of long ago"));
-    await storedBackup();
-    await restore();
+    await fixture.put("jobs", restoreJob("earlier") as never);
+    await fixture.addJobPod("y-restore", failedContainer("Damaged", "of long ago"));
+    await createStoredBackup();
+    await createRestore();
     await drive();
     expect(status()["phase"]).toBe("Fetching");
     expect(message()).not.toContain("of long ago");
   });
 
   test("somebody else's cluster that came first is left alone", async () => {
-    await storedBackup();
-    await restore();
-    const controller = make(it.world);
+    await createStoredBackup();
+    await createRestore();
+    const controller = createController(fixture.dependencies);
     for (let step = 0; step < 2; step++) await controller.reconcile("ns/r");
-    await it.caughtUp();
+    await fixture.waitForCaches();
     // Not in the cache yet when the restore makes its own.
-    const at = {
+    const clusterTarget = {
       resource: "kvorum.io/v1alpha1/etcdclusters",
       apiVersion: "",
       namespace: "ns",
       name: "y",
       subresource: undefined,
     };
-    it.harness.kube.store.create(at, etcdCluster({}, "y") as never, { manager: "somebody", isStatus: false });
+    fixture.harness.kube.store.create(clusterTarget, etcdCluster({}, "y") as never, {
+      manager: "somebody",
+      isStatus: false,
+    });
     await controller.reconcile("ns/r");
     await drive();
     expect(condition("Failed")).toBe("True ClusterExists");
-    expect(it.get("clusters", "y").metadata.generation).toBe(1);
+    expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
 
   test("a conflict at every write comes to the same end", async () => {
-    it.conflictOnce();
-    await storedBackup();
-    await restore();
+    fixture.conflictOnce();
+    await createStoredBackup();
+    await createRestore();
     const { conflicts } = await drive();
     expect(conflicts).toBeGreaterThan(1);
-    await filled(900);
-    await clusterIs({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
+    await createRestoredClaim(900);
+    await setClusterStatus({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
     await drive();
     expect(status()).toMatchObject({ phase: "Completed", restoredRevision: 900 });
-    expect(await it.reasons()).toEqual(["RestoreStarted", "RestoreCompleted"]);
+    expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreCompleted"]);
   });
 });

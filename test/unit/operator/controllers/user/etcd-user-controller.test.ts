@@ -12,63 +12,64 @@ import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { atEnd } from "../../../../support/lifetime.ts";
 import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
 import { clientWith, clusterSecrets, securedMember, type SecuredMember } from "../../../../support/secured-member.ts";
-import { BackupWorld } from "../backup/backup-world.ts";
+import { ControllerFixture } from "../backup/backup-world.ts";
 
 const ROLE = userRole("shop");
 /** Who uses the Secret x-connection has this name. */
 const USER = "client of x";
 
-let it: BackupWorld;
+let fixture: ControllerFixture;
 beforeEach(async () => {
-  it = await BackupWorld.start();
+  fixture = await ControllerFixture.start();
 });
-afterEach(() => it.stop());
+afterEach(() => fixture.stop());
 
 let controller: EtcdUserController;
 /** A round that changes only etcd is followed by another one soon. */
 async function drive(name = "shop"): Promise<void> {
-  const lookMs = async () => (await it.drive(controller, `ns/${name}`)).result?.requeueAfterMs ?? Infinity;
-  while ((await lookMs()) < 1000);
+  const reconcileAndGetDelayMs = async () =>
+    (await fixture.drive(controller, `ns/${name}`)).result?.requeueAfterMs ?? Infinity;
+  while ((await reconcileAndGetDelayMs()) < 1000);
 }
-const ready = (name = "shop") => it.condition("users", name, "Ready");
+const readyCondition = (name = "shop") => fixture.condition("users", name, "Ready");
 
 /** EtcdCluster x, whose only member is a process of ours; every address leads to it. */
-async function clusterOf({ endpoint, secrets }: SecuredMember): Promise<void> {
+async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void> {
   const spec = { replicas: 1, tls: { mode: "Required" }, auth: { enabled: true } } as const;
   const status = { clusterID: "c1", tls: { mode: "Required" } };
-  const { metadata } = await it.put("clusters", { ...etcdCluster(spec), status } as never);
+  const { metadata } = await fixture.put("clusters", { ...etcdCluster(spec), status } as never);
   const ownerReferences = [{ apiVersion: "v1", kind: "EtcdCluster", name: "x", uid: metadata.uid }];
   for (const [purpose, data] of Object.entries(secrets)) {
     const name = certificateSecretName("x", purpose as CertificatePurpose);
     const meta = { name, labels: clusterLabels("x"), ownerReferences };
-    await it.put("secrets", { apiVersion: "v1", kind: "Secret", metadata: meta, data } as never);
+    await fixture.put("secrets", { apiVersion: "v1", kind: "Secret", metadata: meta, data } as never);
   }
   const pod = { metadata: { name: "x-0", labels: clusterLabels("x") }, status: { podIP: "10.0.0.1" } };
-  await it.put("pods", { apiVersion: "v1", kind: "Pod", ...pod } as never);
+  await fixture.put("pods", { apiVersion: "v1", kind: "Pod", ...pod } as never);
   const withTls = (tls: MemberTls) => {
     const client = new Client({ endpoints: [endpoint], tls: { ca: tls.ca, cert: tls.cert, key: tls.key } as never });
     atEnd(() => client.close());
     return { of: () => client };
   };
-  Object.assign(it.world, { members: { withTls } as unknown as EndpointClients });
-  controller = new EtcdUserController(it.world);
+  Object.assign(fixture.dependencies, { members: { withTls } as unknown as EndpointClients });
+  controller = new EtcdUserController(fixture.dependencies);
 }
 
 test("a user may do what its EtcdUser says with the certificate from its Secret, on a real member, until it is deleted", async () => {
   // The member judges certificates by the machine's clock.
-  it.harness.clock.nowMs = vi.getRealSystemTime();
-  vi.setSystemTime(it.nowMs);
+  fixture.harness.clock.nowMs = vi.getRealSystemTime();
+  vi.setSystemTime(fixture.nowMs);
   const member = await securedMember();
   const root = clientWith(member.endpoint, member.secrets.Operator);
   await enableAuth(root);
-  await clusterOf(member);
-  await it.put("users", etcdUser({ name: USER, permissions: [{ access: "ReadWrite", prefix: "/shop/" }] }));
+  await createCluster(member);
+  await fixture.put("users", etcdUser({ name: USER, permissions: [{ access: "ReadWrite", prefix: "/shop/" }] }));
   await drive();
-  expect(ready()).toBe("True UserReady");
-  expect(it.status("users", "shop")).toMatchObject({ user: USER, observedGeneration: 1 });
-  expect(await it.reasons()).toEqual(["UserReady"]);
+  expect(readyCondition()).toBe("True UserReady");
+  expect(fixture.status("users", "shop")).toMatchObject({ user: USER, observedGeneration: 1 });
+  expect(await fixture.reasons()).toEqual(["UserReady"]);
 
-  const data = it.get("secrets", "shop")["data"] as Record<string, string>;
+  const data = fixture.get("secrets", "shop")["data"] as Record<string, string>;
   expect(Buffer.from(data["endpoints"] ?? "", "base64").toString()).toBe("https://x-client.ns.svc:2379");
   const shop = clientWith(member.endpoint, data);
   const put = (key: string, client = shop): Promise<string> =>
@@ -83,43 +84,43 @@ test("a user may do what its EtcdUser says with the certificate from its Secret,
   await root.auth.roleGrantPermission({ name: ROLE, perm: { permType: 2, key: bytes("/other") } });
   await drive();
   expect(await put("/other")).toBe("done");
-  it.harness.clock.advance(300_000);
+  fixture.harness.clock.advance(300_000);
   await drive();
   expect(await put("/other")).toBe("etcdserver: permission denied");
-  expect(await it.reasons()).toEqual(["UserReady", "UserRepaired"]);
+  expect(await fixture.reasons()).toEqual(["UserReady", "UserRepaired"]);
 
   // Somebody else's user is not touched, and neither is one that another EtcdUser has.
   await root.auth.userAdd({ name: "alice", password: "secret" });
-  await it.put("users", etcdUser({}, "alice"));
-  await it.put("users", etcdUser({ name: USER }, "other"));
+  await fixture.put("users", etcdUser({}, "alice"));
+  await fixture.put("users", etcdUser({ name: USER }, "other"));
   await drive("alice");
   await drive("other");
-  expect([ready("alice"), ready("other")]).toEqual(["False UserExists", "False NameTaken"]);
+  expect([readyCondition("alice"), readyCondition("other")]).toEqual(["False UserExists", "False NameTaken"]);
   for (const name of ["alice", "other"]) {
-    await it.delete("users", name);
+    await fixture.delete("users", name);
     await drive(name);
   }
   expect((await root.auth.userList({})).users).toEqual(["alice", USER, "root"]);
 
-  await it.delete("users", "shop");
+  await fixture.delete("users", "shop");
   await drive();
-  expect(it.find("users", "shop")).toBeUndefined();
+  expect(fixture.find("users", "shop")).toBeUndefined();
   expect((await root.auth.userList({})).users).toEqual(["alice", "root"]);
   expect((await root.auth.roleList({})).roles).toEqual([]);
   expect(await put("/shop/a")).not.toBe("done");
 });
 
 test("a user with a password logs in at the JSON gateway, and gets another one when its Secret is deleted", async () => {
-  it.harness.clock.nowMs = vi.getRealSystemTime();
-  vi.setSystemTime(it.nowMs);
+  fixture.harness.clock.nowMs = vi.getRealSystemTime();
+  vi.setSystemTime(fixture.nowMs);
   const member = await securedMember();
-  await clusterOf(member);
-  await it.put("users", etcdUser({ login: "Password", permissions: [{ access: "ReadWrite", everything: true }] }));
+  await createCluster(member);
+  await fixture.put("users", etcdUser({ login: "Password", permissions: [{ access: "ReadWrite", everything: true }] }));
   await drive();
-  expect(ready()).toBe("True UserReady");
+  expect(readyCondition()).toBe("True UserReady");
   const root = clientWith(member.endpoint, member.secrets.Operator);
   await enableAuth(root);
-  const secret = () => it.get("secrets", "shop")["data"] as SecretData;
+  const secret = () => fixture.get("secrets", "shop")["data"] as SecretData;
   const logIn = async (data: SecretData): Promise<number> => {
     const text = (key: string): string => secretText(data, key) ?? "";
     const tls = { ca: bytes(text("ca.crt")), cert: bytes(text("tls.crt")), key: bytes(text("tls.key")) };
@@ -132,59 +133,62 @@ test("a user with a password logs in at the JSON gateway, and gets another one w
 
   // A look that finds all well must not end the user's tokens.
   const { authRevision } = await root.auth.authStatus({});
-  it.harness.clock.advance(300_000);
+  fixture.harness.clock.advance(300_000);
   await drive();
   expect(await root.auth.authStatus({})).toMatchObject({ authRevision });
 
-  await it.delete("secrets", "shop");
+  await fixture.delete("secrets", "shop");
   await drive();
   expect([await logIn(first), await logIn(secret())]).toEqual([400, 200]);
 });
 
 test.each(["root", "member of x"])("nobody gets a certificate with the name %s", async (name) => {
-  await clusterOf({ endpoint: "https://127.0.0.1:1", secrets: {} as never });
-  await it.put("users", etcdUser({ name }));
+  await createCluster({ endpoint: "https://127.0.0.1:1", secrets: {} as never });
+  await fixture.put("users", etcdUser({ name }));
   await drive();
-  expect([ready(), it.names("secrets")]).toEqual(["False NameReserved", []]);
+  expect([readyCondition(), fixture.names("secrets")]).toEqual(["False NameReserved", []]);
 });
 
 test("a user waits for its cluster, and goes without it", async () => {
-  controller = new EtcdUserController(it.world);
-  await it.put("users", etcdUser());
+  controller = new EtcdUserController(fixture.dependencies);
+  await fixture.put("users", etcdUser());
   await drive();
-  expect(ready()).toBe("False ClusterNotFound");
-  await it.delete("users", "shop");
+  expect(readyCondition()).toBe("False ClusterNotFound");
+  await fixture.delete("users", "shop");
   await drive();
-  expect(it.find("users", "shop")).toBeUndefined();
+  expect(fixture.find("users", "shop")).toBeUndefined();
 });
 
 /** The user is in etcd already, as it should be. */
-async function withUser(secrets: object): Promise<void> {
-  await clusterOf({ endpoint: "https://127.0.0.1:1", secrets: secrets as never });
+async function createExistingUser(secrets: object): Promise<void> {
+  await createCluster({ endpoint: "https://127.0.0.1:1", secrets: secrets as never });
   const auth = { userGet: () => ({ roles: [ROLE] }), roleGet: () => ({ perm: [] }) };
-  Object.assign(it.world, { members: { of: () => ({ auth }) } as unknown as EndpointClients });
-  await it.put("users", etcdUser());
+  Object.assign(fixture.dependencies, { members: { of: () => ({ auth }) } as unknown as EndpointClients });
+  await fixture.put("users", etcdUser());
 }
 
 test("somebody else's Secret is not touched", async () => {
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "shop" }, data: { password: "c2VjcmV0" } };
-  await it.put("secrets", secret);
+  await fixture.put("secrets", secret);
   const { Authority, Members } = await clusterSecrets();
-  await withUser({ Authority, Members });
+  await createExistingUser({ Authority, Members });
   await drive();
-  expect(ready()).toBe("False SecretExists");
-  expect(it.get("secrets", "shop")["data"] as JsonObject).toEqual(secret.data);
+  expect(readyCondition()).toBe("False SecretExists");
+  expect(fixture.get("secrets", "shop")["data"] as JsonObject).toEqual(secret.data);
 });
 
 test("no certificate is made while the cluster has no authority", async () => {
-  await withUser({});
+  await createExistingUser({});
   await drive();
-  expect([ready(), it.names("secrets")]).toEqual(["False MakingUser", []]);
+  expect([readyCondition(), fixture.names("secrets")]).toEqual(["False MakingUser", []]);
 });
 
 test("nor while its members do not trust it yet", async () => {
   const [{ Authority }, { Members }] = [await clusterSecrets(), await clusterSecrets()];
-  await withUser({ Authority, Members });
+  await createExistingUser({ Authority, Members });
   await drive();
-  expect([ready(), it.names("secrets")]).toEqual(["False MakingUser", ["x-kvorum-authority", "x-kvorum-members"]]);
+  expect([readyCondition(), fixture.names("secrets")]).toEqual([
+    "False MakingUser",
+    ["x-kvorum-authority", "x-kvorum-members"],
+  ]);
 });

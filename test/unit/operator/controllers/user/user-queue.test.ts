@@ -2,30 +2,30 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { feedUserQueue } from "../../../../../operator/controllers/user/user-queue.ts";
 import { clusterLabels } from "../../../../../operator/types/names.ts";
 import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
-import { BackupWorld } from "../backup/backup-world.ts";
+import { ControllerFixture } from "../backup/backup-world.ts";
 
-let it: BackupWorld;
-let told: Set<string>;
+let fixture: ControllerFixture;
+let enqueued: Set<string>;
 beforeEach(async () => {
-  it = await BackupWorld.start();
-  await it.put("clusters", etcdCluster());
-  await it.put("users", etcdUser({ name: "u" }, "a"));
-  await it.put("users", etcdUser({ name: "u" }, "b"));
-  await it.put("users", etcdUser({}, "c"));
-  await it.put("users", etcdUser({ clusterRef: { name: "y" } }, "d"));
-  told = new Set();
-  feedUserQueue(it.world.informers, { add: (key) => void told.add(key) });
+  fixture = await ControllerFixture.start();
+  await fixture.put("clusters", etcdCluster());
+  await fixture.put("users", etcdUser({ name: "u" }, "a"));
+  await fixture.put("users", etcdUser({ name: "u" }, "b"));
+  await fixture.put("users", etcdUser({}, "c"));
+  await fixture.put("users", etcdUser({ clusterRef: { name: "y" } }, "d"));
+  enqueued = new Set();
+  feedUserQueue(fixture.dependencies.informers, { add: (key) => void enqueued.add(key) });
 });
-afterEach(() => it.stop());
+afterEach(() => fixture.stop());
 
 const secret = (name: string) => ({ apiVersion: "v1", kind: "Secret", metadata: { name, labels: clusterLabels("x") } });
 
 test.each<readonly [what: string, change: () => Promise<unknown>, expected: readonly string[]]>([
-  ["a cluster is told to its users", () => it.patch("clusters", "x", { spec: { paused: true } }), ["a", "b", "c"]],
-  ["a user to those who name the same one", () => it.delete("users", "a"), ["a", "b"]],
-  ["a Secret to its user", () => it.put("secrets", secret("c")), ["c"]],
-  ["another Secret to nobody", () => it.put("secrets", secret("x-connection")), []],
-])("a change: %s", async (_what, change, expected) => {
+  ["a cluster is told to its users", () => fixture.patch("clusters", "x", { spec: { paused: true } }), ["a", "b", "c"]],
+  ["a user to those who name the same one", () => fixture.delete("users", "a"), ["a", "b"]],
+  ["a Secret to its user", () => fixture.put("secrets", secret("c")), ["c"]],
+  ["another Secret to nobody", () => fixture.put("secrets", secret("x-connection")), []],
+])("a change: %s", async (_label, change, expected) => {
   await change();
-  expect([...told].toSorted()).toEqual(expected.map((name) => `ns/${name}`));
+  expect([...enqueued].toSorted()).toEqual(expected.map((name) => `ns/${name}`));
 });

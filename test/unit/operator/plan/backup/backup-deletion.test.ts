@@ -5,7 +5,11 @@ import { etcdBackup } from "../../../../support/operator-objects.ts";
 
 const DELETED_MS = Date.parse("2026-01-02T03:04:05Z");
 
-function deleted(isStored: boolean, afterMs: number, more: Partial<DeletionObservation> = {}): DeletionObservation {
+function deletedBackup(
+  isStored: boolean,
+  afterMs: number,
+  overrides: Partial<DeletionObservation> = {},
+): DeletionObservation {
   const { metadata, ...backup } = etcdBackup({ deletionPolicy: "Delete" });
   return {
     nowMs: DELETED_MS + afterMs,
@@ -18,7 +22,7 @@ function deleted(isStored: boolean, afterMs: number, more: Partial<DeletionObser
     upload: { kind: "Missing" },
     isUploading: false,
     deletion: { kind: "Missing" },
-    ...more,
+    ...overrides,
   };
 }
 
@@ -32,9 +36,9 @@ describe("a backup that is being deleted", () => {
     ["a minute for a store that is gone", true, storeGone, 60_000],
     ["a minute for a store that is gone, if nothing is known to be stored", false, storeGone, 60_000],
     ["an hour for a Job that was begun before its store went", true, { ...running, ...storeGone }, 3_600_000],
-  ])("waits %s, and is let go then", (_, isStored, more, limitMs) => {
-    expect(deletionStep(deleted(isStored, limitMs - 1, more)).kind).toBe("Wait");
-    const step = deletionStep(deleted(isStored, limitMs, more));
+  ])("waits %s, and is let go then", (_, isStored, overrides, limitMs) => {
+    expect(deletionStep(deletedBackup(isStored, limitMs - 1, overrides)).kind).toBe("Wait");
+    const step = deletionStep(deletedBackup(isStored, limitMs, overrides));
     expect(step).toEqual({ kind: "Release", leftBehind: expect.any(String) as string });
   });
 });

@@ -40,7 +40,13 @@ const broken = {
 
 describe("whether backups of a cluster work", () => {
   test.each<
-    readonly [what: string, known: Partial<ClusterBackups>, verdict: string, message: string, last: string | undefined]
+    readonly [
+      what: string,
+      overrides: Partial<ClusterBackups>,
+      expectedCondition: string,
+      message: string,
+      lastBackupName: string | undefined,
+    ]
   >([
     ["nothing was asked for", {}, "False NoBackupYet", "create an EtcdBackupSchedule or an EtcdBackup", undefined],
     [
@@ -105,9 +111,9 @@ describe("whether backups of a cluster work", () => {
     [
       "the backups are of an earlier cluster of that name",
       {
-        backups: [stored("a", 9), failed("b", 10, "Evicted")].map((b) => ({
-          ...b,
-          status: { ...b.status, clusterUID: "v" },
+        backups: [stored("a", 9), failed("b", 10, "Evicted")].map((oldBackup) => ({
+          ...oldBackup,
+          status: { ...oldBackup.status, clusterUID: "v" },
         })),
       },
       "False NoBackupYet",
@@ -128,17 +134,17 @@ describe("whether backups of a cluster work", () => {
       "a holds",
       "a",
     ],
-  ])("%s", (_what, known, verdict, message, last) => {
+  ])("%s", (_name, overrides, expectedCondition, message, lastBackupName) => {
     const { condition, lastBackup } = backupReadiness({
       clusterUid: "u",
       backups: [],
       schedules: [],
       lastBackup: undefined,
-      ...known,
+      ...overrides,
     });
-    expect(`${condition.status} ${condition.reason}`).toBe(verdict);
+    expect(`${condition.status} ${condition.reason}`).toBe(expectedCondition);
     expect(condition.message).toContain(message);
-    expect(lastBackup?.name).toBe(last);
+    expect(lastBackup?.name).toBe(lastBackupName);
   });
 
   test("tells the revision and the time of the last one", () => {

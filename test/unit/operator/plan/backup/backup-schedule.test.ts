@@ -9,13 +9,13 @@ import {
 const at = (text: string): number => Date.parse(`2026-11-01T${text}Z`);
 
 describe("from when on the times of a schedule count", () => {
-  const memory: ScheduleCursorState = {
+  const state: ScheduleCursorState = {
     nowMs: at("10:30:00"),
     createdMs: at("09:00:00"),
     seen: "Current",
     nextMs: at("11:00:00"),
   };
-  test.each<readonly [what: string, change: Partial<ScheduleCursorState>, from: number]>([
+  test.each<readonly [what: string, change: Partial<ScheduleCursorState>, expectedMs: number]>([
     ["a new one: from when it was made", { seen: "Never", nextMs: undefined }, at("09:00:00")],
     ["one that waits for its next time: from right before that", {}, at("11:00:00") - 1],
     [
@@ -30,8 +30,8 @@ describe("from when on the times of a schedule count", () => {
       { seen: "Before", nextMs: at("10:00:00") },
       at("10:00:00") - 1,
     ],
-  ])("%s", (_what, change, from) => {
-    expect(scheduleCursorMs({ ...memory, ...change })).toBe(from);
+  ])("%s", (_name, change, expectedMs) => {
+    expect(scheduleCursorMs({ ...state, ...change })).toBe(expectedMs);
   });
 });
 
@@ -44,7 +44,9 @@ describe("the times of a schedule that have come", () => {
     active: [],
     obstacle: undefined,
   };
-  test.each<readonly [what: string, change: Partial<ScheduleObservation>, begin: string | undefined, skips: string[]]>([
+  test.each<
+    readonly [what: string, change: Partial<ScheduleObservation>, expectedStart: string | undefined, skips: string[]]
+  >([
     ["one: it is begun", {}, "12:00:00", []],
     ["none: nothing happens", { dueMs: [] }, undefined, []],
     [
@@ -91,9 +93,9 @@ describe("the times of a schedule that have come", () => {
       undefined,
       ["1: skipped the backup due at 2026-11-01T12:00:00Z: EtcdCluster x does not exist"],
     ],
-  ])("%s", (_what, change, begin, skips) => {
+  ])("%s", (_name, change, expectedStart, skips) => {
     const decision = scheduleDecision({ ...observation, ...change });
-    expect(decision.beginMs).toBe(begin === undefined ? undefined : at(begin));
+    expect(decision.beginMs).toBe(expectedStart === undefined ? undefined : at(expectedStart));
     expect(decision.skips.map(({ count, note }) => `${String(count)}: ${note}`)).toEqual(skips);
   });
 });

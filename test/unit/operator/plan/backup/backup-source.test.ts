@@ -38,8 +38,8 @@ test("a member that is asked for by name gives what it has", () => {
 });
 
 test("one that cannot give anything says why", () => {
-  const waits = "x-1 cannot provide a snapshot yet: x-1 is waiting with an empty volume";
-  expect(backupSource("x", cluster, "x-1")).toMatchObject({ reason: "NoHealthyMember", message: waits });
-  const unknown = "EtcdCluster x has no pod y-0: its pods are x-1, x-2";
-  expect(backupSource("x", cluster, "y-0")).toMatchObject({ reason: "NoSuchMember", message: unknown });
+  const waitingMessage = "x-1 cannot provide a snapshot yet: x-1 is waiting with an empty volume";
+  expect(backupSource("x", cluster, "x-1")).toMatchObject({ reason: "NoHealthyMember", message: waitingMessage });
+  const unknownPodMessage = "EtcdCluster x has no pod y-0: its pods are x-1, x-2";
+  expect(backupSource("x", cluster, "y-0")).toMatchObject({ reason: "NoSuchMember", message: unknownPodMessage });
 });

@@ -15,7 +15,7 @@ const NOW = 1000 * HOUR;
  * `v9` is a verified backup of nine hours ago, `c9` a completed one, `f9` a failed one; `!` is being restored. `old:v9` is of
  * an earlier life of the cluster.
  */
-function backups(text: string): readonly FinishedBackup[] {
+function parseBackups(text: string): readonly FinishedBackup[] {
   const outcomes = { v: "Verified", c: "Completed", f: "Failed" } as const;
   return text
     .split(" ")
@@ -32,12 +32,12 @@ function backups(text: string): readonly FinishedBackup[] {
     });
 }
 
-const newest = (some: readonly FinishedBackup[]) => Math.max(...some.map(({ endedMs }) => endedMs));
-const verified = ({ outcome }: FinishedBackup): boolean => outcome === "Verified";
-const good = ({ outcome }: FinishedBackup): boolean => outcome !== "Failed";
+const newestEndMs = (backups: readonly FinishedBackup[]) => Math.max(...backups.map(({ endedMs }) => endedMs));
+const isVerified = ({ outcome }: FinishedBackup): boolean => outcome === "Verified";
+const isSuccessful = ({ outcome }: FinishedBackup): boolean => outcome !== "Failed";
 
 describe("what is beyond a schedule's retention", () => {
-  test.each<readonly [what: string, have: string, retention: Retention, gone: string]>([
+  test.each<readonly [what: string, existing: string, retention: Retention, expired: string]>([
     ["nothing within both bounds", "v1 v2 v3", { keepLast: 3, maxAgeMs: 4 * HOUR }, ""],
     ["nothing without bounds", "v1 v2 v900", {}, ""],
     ["the oldest beyond the count", "v1 v2 v3 v4", { keepLast: 2 }, "v4 v3"],
@@ -59,9 +59,9 @@ describe("what is beyond a schedule's retention", () => {
     ],
     ["failures of each life apart", "v1 f2 f3 old:f4 old:v5", { keepLast: 1 }, "f3"],
     ["nothing of nothing", "", { keepLast: 1, maxAgeMs: HOUR }, ""],
-  ])("%s", (_what, have, retention, gone) => {
-    const names = expiredBackups(backups(have), retention, NOW).map(({ name }) => name);
-    expect(names.join(" ")).toBe(gone);
+  ])("%s", (_name, existing, retention, expired) => {
+    const names = expiredBackups(parseBackups(existing), retention, NOW).map(({ name }) => name);
+    expect(names.join(" ")).toBe(expired);
   });
 
   const anyBackups = fc.array(
@@ -81,15 +81,15 @@ describe("what is beyond a schedule's retention", () => {
   test("whatever there is: keepLast successful backups stay at most, plus those that the status names", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
-        const all = list.map((backup, at) => ({ ...backup, name: `b${String(at)}` }));
-        const gone = expiredBackups(all, retention, NOW).map(({ name }) => name);
-        const named = retainedExceptions(all, retention, NOW).map(({ name }) => name);
-        const others = all.filter(({ name }) => !gone.includes(name) && !named.includes(name));
+        const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
+        const expired = expiredBackups(all, retention, NOW).map(({ name }) => name);
+        const exceptions = retainedExceptions(all, retention, NOW).map(({ name }) => name);
+        const others = all.filter(({ name }) => !expired.includes(name) && !exceptions.includes(name));
         expect(others.length).toBeLessThanOrEqual(retention.keepLast ?? Infinity);
-        expect(others.filter((each) => !good(each) || NOW - each.endedMs >= (retention.maxAgeMs ?? Infinity))).toEqual(
-          [],
-        );
-        expect(named.filter((name) => gone.includes(name))).toEqual([]);
+        expect(
+          others.filter((backup) => !isSuccessful(backup) || NOW - backup.endedMs >= (retention.maxAgeMs ?? Infinity)),
+        ).toEqual([]);
+        expect(exceptions.filter((name) => expired.includes(name))).toEqual([]);
       }),
     );
   });
@@ -97,33 +97,41 @@ describe("what is beyond a schedule's retention", () => {
   test("whatever there is: what could be restored best stays, the rest fits, and nothing more goes the next time", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
-        const all = list.map((backup, at) => ({ ...backup, name: `b${String(at)}` }));
-        const gone = new Set(expiredBackups(all, retention, NOW));
-        const left = all.filter((backup) => !gone.has(backup));
-        for (const life of ["now", "old", "older"]) {
-          const of = (some: readonly FinishedBackup[]) => some.filter((backup) => backup.incarnation === life);
-          expect(newest(of(left).filter(verified))).toBe(newest(of(all).filter(verified)));
-          if (!of(all).some(verified)) expect(newest(of(left).filter(good))).toBe(newest(of(all).filter(good)));
+        const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
+        const expired = new Set(expiredBackups(all, retention, NOW));
+        const remaining = all.filter((backup) => !expired.has(backup));
+        for (const incarnation of ["now", "old", "older"]) {
+          const inIncarnation = (backups: readonly FinishedBackup[]) =>
+            backups.filter((backup) => backup.incarnation === incarnation);
+          expect(newestEndMs(inIncarnation(remaining).filter(isVerified))).toBe(
+            newestEndMs(inIncarnation(all).filter(isVerified)),
+          );
+          if (!inIncarnation(all).some(isVerified))
+            expect(newestEndMs(inIncarnation(remaining).filter(isSuccessful))).toBe(
+              newestEndMs(inIncarnation(all).filter(isSuccessful)),
+            );
           // The newest verified one and those in use are on top of the count.
-          const spared = of(left).filter(({ isInUse }) => isInUse).length + 1;
-          expect(of(left).filter(good).length).toBeLessThanOrEqual((retention.keepLast ?? Infinity) + spared);
+          const spared = inIncarnation(remaining).filter(({ isInUse }) => isInUse).length + 1;
+          expect(inIncarnation(remaining).filter(isSuccessful).length).toBeLessThanOrEqual(
+            (retention.keepLast ?? Infinity) + spared,
+          );
         }
-        expect([...gone].some(({ isInUse }) => isInUse)).toBe(false);
-        expect(expiredBackups(left, retention, NOW)).toEqual([]);
+        expect([...expired].some(({ isInUse }) => isInUse)).toBe(false);
+        expect(expiredBackups(remaining, retention, NOW)).toEqual([]);
       }),
     );
   });
 });
 
 describe("the next backup that grows too old", () => {
-  test.each<readonly [what: string, have: string, maxAgeHours: number | undefined, atHours: number | undefined]>([
+  test.each<readonly [what: string, existing: string, maxAgeHours: number | undefined, atHours: number | undefined]>([
     ["is the oldest one that is not too old yet", "v1 v5 v9", 10, 1],
     ["is no backup that is too old already", "v1 v11", 10, 9],
     ["is none without a bound", "v1", undefined, undefined],
     ["is none if all are too old", "v11", 10, undefined],
-  ])("%s", (_what, have, maxAgeHours, atHours) => {
+  ])("%s", (_name, existing, maxAgeHours, atHours) => {
     const maxAgeMs = maxAgeHours === undefined ? undefined : maxAgeHours * HOUR;
-    const at = nextExpiryMs(backups(have), { maxAgeMs }, NOW);
-    expect(at).toBe(atHours === undefined ? undefined : NOW + atHours * HOUR);
+    const expiryMs = nextExpiryMs(parseBackups(existing), { maxAgeMs }, NOW);
+    expect(expiryMs).toBe(atHours === undefined ? undefined : NOW + atHours * HOUR);
   });
 });

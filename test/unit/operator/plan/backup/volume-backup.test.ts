@@ -13,9 +13,9 @@ const backup = {
 } as EtcdBackup;
 const failed = (reason: string): JobOutcome => ({ kind: "Failed", reason, message: "", endedMs: 0, isOver: false });
 
-function step(upload: JobOutcome, volume: Partial<MemberVolume> = {}, more: Partial<BackupObservation> = {}) {
+function step(upload: JobOutcome, volume: Partial<MemberVolume> = {}, overrides: Partial<BackupObservation> = {}) {
   const source = volumeSource(cluster, { member: "x-1", claim: "data-x-1", hasPod: false, ...volume });
-  return backupStep({ nowMs: 0, backup, source, hasStore: true, upload, ...more });
+  return backupStep({ nowMs: 0, backup, source, hasStore: true, upload, ...overrides });
 }
 
 test.each([
@@ -25,8 +25,8 @@ test.each([
   ["it cannot be mounted", step(failed("JobNotStarted")), "VolumeUnreachable"],
   ["the store's claim may be at fault", step(failed("Unschedulable"), {}, { isStoreOnVolume: true }), "Unschedulable"],
   ["the image is missing", step(failed("ImagePullBackOff")), "ImagePullBackOff"],
-])("the backup of a volume fails, and blames the volume only if it can: %s", (_, found, reason) => {
-  expect(found).toMatchObject({ kind: "Fail", reason });
+])("the backup of a volume fails, and blames the volume only if it can: %s", (_, actual, reason) => {
+  expect(actual).toMatchObject({ kind: "Fail", reason });
 });
 
 test("its Job goes as soon as it has ended, since the pod holds the claim", () => {

@@ -5,7 +5,7 @@ import { learnerAt, observed, pod, running, unreachable, voter } from "../observ
 const ordinals = (size: number): readonly number[] => Array.from({ length: size }, (_, ordinal) => ordinal);
 const pods = (size: number) => ordinals(size).map((ordinal) => pod(ordinal));
 const voters = (size: number) => ordinals(size).map((ordinal) => voter(ordinal));
-const learning = (ordinal: number, healthy = true) =>
+const learnerPod = (ordinal: number, healthy = true) =>
   pod(ordinal, { ready: false, process: running(ordinal, { isLearner: true, healthy }) });
 
 test.each([
@@ -16,15 +16,15 @@ test.each([
   [5, 3],
   [6, 4],
   [7, 4],
-])("of %i members %i have to stay", (size, kept) => {
+])("of %i members %i have to stay", (size, expected) => {
   const { pods: all, members = [] } = observed(size);
-  expect(readyPodsToKeep(all, members, size)).toBe(kept);
+  expect(readyPodsToKeep(all, members, size)).toBe(expected);
 });
 
 test("a learner that is about to vote counts already, one that has yet to come up does not", () => {
   const members = [...voters(3), learnerAt(3)];
-  expect(readyPodsToKeep([...pods(3), learning(3)], members, 4)).toBe(3);
-  expect(readyPodsToKeep([...pods(3), learning(3, false)], members, 4)).toBe(2);
+  expect(readyPodsToKeep([...pods(3), learnerPod(3)], members, 4)).toBe(3);
+  expect(readyPodsToKeep([...pods(3), learnerPod(3, false)], members, 4)).toBe(2);
   expect(readyPodsToKeep([...pods(3), unreachable(3, { ready: false })], members, 4)).toBe(2);
 });
 
@@ -45,6 +45,6 @@ test.each([
   [4, 3],
   [3, 2],
   [2, 1],
-])("of %i members the last of which is to leave %i have to stay", (size, kept) => {
-  expect(readyPodsToKeep(pods(size), voters(size), size - 1)).toBe(kept);
+])("of %i members the last of which is to leave %i have to stay", (size, expected) => {
+  expect(readyPodsToKeep(pods(size), voters(size), size - 1)).toBe(expected);
 });

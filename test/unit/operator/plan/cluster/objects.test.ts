@@ -8,15 +8,15 @@ import type { Step } from "../../../../../operator/plan/cluster/step.ts";
 import { NOW_MS, observed, voter } from "../observed.ts";
 
 const service = (state: ClusterObject["state"]): ClusterObject => ({ kind: "Service", name: "x-client", state });
-const SET: ClusterObject = { kind: "StatefulSet", name: "x", state: "Different" };
+const STATEFUL_SET: ClusterObject = { kind: "StatefulSet", name: "x", state: "Different" };
 const APPLY = { kind: "ApplyObject", object: "Service", name: "x-client" } as const;
 
-const refusal = (step: Step, different: Partial<Refusal> = {}): Refusal => ({
+const refusal = (step: Step, overrides: Partial<Refusal> = {}): Refusal => ({
   key: refusalKey(step),
   reason: "ObjectRefused",
   message: "exceeded quota",
   retryAtMs: NOW_MS + 1000,
-  ...different,
+  ...overrides,
 });
 
 function progressing(observation: Observation) {
@@ -94,8 +94,8 @@ describe("what is refused", () => {
   test("does not keep a lost member from being replaced when more pods are refused", () => {
     const scale = { kind: "ScaleStatefulSet", replicas: 5 } as const;
     const lost = observed(3, { cluster: { desired: 5 }, refusals: [refusal(scale)] });
-    const pods = lost.pods.map((each) =>
-      each.ordinal === 2 ? { ...each, ready: false, process: { kind: "Waiting", volume: "Empty" } as const } : each,
+    const pods = lost.pods.map((pod) =>
+      pod.ordinal === 2 ? { ...pod, ready: false, process: { kind: "Waiting", volume: "Empty" } as const } : pod,
     );
     expect(plan({ ...lost, pods }).step.kind).toBe("StartReplace");
   });
@@ -121,7 +121,9 @@ test("an upgrade that waits for its turn leaves the StatefulSet alone, and nothi
     isStuck: false,
   } as const;
   const upgrade = { key: "ns/x", fleet: [other, { ...other, key: "ns/x" }] };
-  expect(plan(observed(3, { objects: [SET], upgrade }))).toMatchObject({ reason: "UpgradeWaiting" });
-  expect(plan(observed(3, { objects: [SET, service("Missing")], upgrade })).step).toEqual(APPLY);
-  expect(plan(observed(3, { objects: [SET], members: [voter(0), voter(1), voter(2)] })).step.kind).toBe("ApplyObject");
+  expect(plan(observed(3, { objects: [STATEFUL_SET], upgrade }))).toMatchObject({ reason: "UpgradeWaiting" });
+  expect(plan(observed(3, { objects: [STATEFUL_SET, service("Missing")], upgrade })).step).toEqual(APPLY);
+  expect(plan(observed(3, { objects: [STATEFUL_SET], members: [voter(0), voter(1), voter(2)] })).step.kind).toBe(
+    "ApplyObject",
+  );
 });

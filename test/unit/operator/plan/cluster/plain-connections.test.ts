@@ -11,13 +11,15 @@ test.each([
   ["are unknown while a member is silent", "Optional", [0, undefined, 0], 0, undefined],
   ["are not counted without TLS", "Disabled", [0, 0, 0], 0, undefined],
 ] as const)("plain connections %s", (_, mode, counts, before, expected) => {
-  const pods = counts.map((plainConnections, at) =>
-    plainConnections === undefined ? unreachable(at) : pod(at, { process: running(at, { plainConnections }) }),
+  const pods = counts.map((plainConnections, ordinal) =>
+    plainConnections === undefined
+      ? unreachable(ordinal)
+      : pod(ordinal, { process: running(ordinal, { plainConnections }) }),
   );
-  const seen = observed(3, { pods, cluster: { tls: { mode } } });
+  const observation = observed(3, { pods, cluster: { tls: { mode } } });
   const cluster = { ...etcdCluster(), status: { tls: { mode, plainConnections: before } } };
   const backups = backupReadiness({ clusterUid: "", backups: [], schedules: [], lastBackup: undefined });
-  expect(clusterStatus(seen, plan(seen), cluster, { refreshesNumbers: false, backups }).tls?.plainConnections).toBe(
-    expected,
-  );
+  expect(
+    clusterStatus(observation, plan(observation), cluster, { refreshesNumbers: false, backups }).tls?.plainConnections,
+  ).toBe(expected);
 });

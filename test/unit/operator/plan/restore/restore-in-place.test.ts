@@ -48,7 +48,7 @@ test.each([
     "The archive has the previous data up to revision 60, and lacks revisions 61 to 70",
   ],
   ["nothing", [{ clusterID: "old" }], "The archive cannot restore the previous data"],
-])("a restore says how much of the previous data is archived: %s", (_what, archives, text) => {
+])("a restore says how much of the previous data is archived: %s", (_name, archives, text) => {
   const restore = { status: { snapshot: { revision: 50 } } };
   expect(previousDataText({ ...observation(true), restore, archives }, 1_000_000_070)).toBe(text);
 });
@@ -60,22 +60,22 @@ test.each([
 ])("a snapshot of 100 MiB stops the members only if it may fit into the %s MiB that are free", (freeMib, step) => {
   const { restore, cluster, ...rest } = observation(false);
   const members = [{ name: "x-0", volumeFreeBytes: freeMib && freeMib * 2 ** 20 }];
-  const decided = restoreInPlace({
+  const actual = restoreInPlace({
     ...rest,
     restore: { ...restore, status: { snapshot: restore.status.snapshot } },
     cluster: { ...cluster, status: { ...cluster.status, members } },
     check: { kind: "Succeeded", result: { ok: true, command: "backup-verify", sizeBytes: 100 * 2 ** 20 } },
   });
-  expect(decided).toMatchObject(step);
+  expect(actual).toMatchObject(step);
 });
 
 test("a restore that waits because the new pod would be rejected quotes the cluster", () => {
-  const seen = observation(false);
+  const base = observation(false);
   const conditions = [
     { type: "Ready", status: "False", reason: "RolloutBlocked", message: "the API server would reject x-0" },
   ];
-  const cluster = { ...seen.cluster, status: { ...seen.cluster.status, conditions } };
-  expect(restoreInPlace({ ...seen, cluster })).toMatchObject({
+  const cluster = { ...base.cluster, status: { ...base.cluster.status, conditions } };
+  expect(restoreInPlace({ ...base, cluster })).toMatchObject({
     reason: "ClusterNotReady",
     message: expect.stringContaining("the API server would reject x-0"),
   });

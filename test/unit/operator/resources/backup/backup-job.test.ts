@@ -102,8 +102,9 @@ test("a Job without keys is who the store says, and has no token that the API se
   expect(pod.containers[0]?.command).toEqual(
     expect.arrayContaining([`--s3-sts-endpoint=${stsEndpoint}`, "--s3-token-file=/etc/kvorum/s3-token/token"]),
   );
-  const byCloud = jobOf(UPLOAD, { s3: { bucket: "backups", serviceAccountName: "etcd-backups" } }).spec.template.spec;
-  expect(byCloud.volumes).toEqual([{ name: "tmp", emptyDir: {} }]);
+  const cloudIdentityPod = jobOf(UPLOAD, { s3: { bucket: "backups", serviceAccountName: "etcd-backups" } }).spec
+    .template.spec;
+  expect(cloudIdentityPod.volumes).toEqual([{ name: "tmp", emptyDir: {} }]);
 });
 
 test.each([
@@ -112,12 +113,15 @@ test.each([
   [DELETE, undefined],
 ])("a volume is mounted for $purpose, read-only: %s", (task, readOnly) => {
   const { containers, volumes } = jobOf(task, VOLUME).spec.template.spec;
-  const given = readOnly ? { readOnly } : {};
-  expect(volumes).toContainEqual({ name: "backups", persistentVolumeClaim: { claimName: "backups", ...given } });
+  const readOnlyField = readOnly ? { readOnly } : {};
+  expect(volumes).toContainEqual({
+    name: "backups",
+    persistentVolumeClaim: { claimName: "backups", ...readOnlyField },
+  });
   expect(containers[0]?.volumeMounts).toContainEqual({
     name: "backups",
     mountPath: "/var/lib/kvorum-backups",
-    ...given,
+    ...readOnlyField,
   });
   expect(containers[0]?.command).toContain("--store=file:///var/lib/kvorum-backups/etcd");
 });

@@ -7,7 +7,7 @@ import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster
 import { must } from "../../../../../server/base/assert.ts";
 import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../../support/operator-platform.ts";
-import { isLetIn, type Caller } from "../../../../support/network-policy.ts";
+import { allowsIngress, type Caller } from "../../../../support/network-policy.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 
@@ -35,64 +35,66 @@ const CALLERS = {
   operator: { namespace: OPERATOR_NAMESPACE, labels: { "app.kubernetes.io/name": "kvorum-operator" } },
   backup: { namespace: NAMESPACE, labels: backup.spec.template.metadata.labels },
   application: { namespace: NAMESPACE, labels: { app: "shop" } },
-  stranger: { namespace: "other", labels: { app: "shop" } },
+  otherNamespaceApplication: { namespace: "other", labels: { app: "shop" } },
   monitoring: { namespace: "monitoring", labels: {} },
   outside: { address: "192.0.2.7" },
 } as const satisfies Readonly<Record<string, Caller>>;
 
-type Name = keyof typeof CALLERS;
+type CallerName = keyof typeof CALLERS;
 
 /** Who gets through to a port. */
-function letIn(policy: NetworkPolicy | undefined, port: number): readonly string[] {
-  return Object.entries(CALLERS).flatMap(([name, caller]) => (policy && isLetIn(policy, caller, port) ? [name] : []));
+function admittedCallers(policy: NetworkPolicy | undefined, port: number): readonly string[] {
+  return Object.entries(CALLERS).flatMap(([name, caller]) =>
+    policy && allowsIngress(policy, caller, port) ? [name] : [],
+  );
 }
 
-const OWN: readonly Name[] = ["operator", "backup"];
+const OPERATOR_AND_BACKUP: readonly CallerName[] = ["operator", "backup"];
 
 describe("the ports of a cluster", () => {
-  test.each<[string, EtcdClusterSpecInput["access"], readonly Name[]]>([
+  test.each<[string, EtcdClusterSpecInput["access"], readonly CallerName[]]>([
     [
       "the pods of its namespace, if nothing is said",
       undefined,
       ["member", "member of another cluster", "operator", "backup", "application"],
     ],
-    ["nobody, for an empty list", { clients: [] }, OWN],
+    ["nobody, for an empty list", { clients: [] }, OPERATOR_AND_BACKUP],
     [
       "who is named, and nobody else",
       { clients: [{ podSelector: { matchLabels: { app: "shop" } } }] },
-      [...OWN, "application"],
+      [...OPERATOR_AND_BACKUP, "application"],
     ],
     [
       "whole namespaces",
       { clients: [{ namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "other" } } }] },
-      ["member of the same name elsewhere", ...OWN, "stranger"],
+      ["member of the same name elsewhere", ...OPERATOR_AND_BACKUP, "stranger"],
     ],
-    ["addresses outside", { clients: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, [...OWN, "outside"]],
+    ["addresses outside", { clients: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, [...OPERATOR_AND_BACKUP, "outside"]],
   ])("let clients in: %s", (_, access, expected) => {
-    expect(letIn(policyOf(access), 2379)).toEqual(
-      Object.keys(CALLERS).filter((name) => expected.includes(name as Name)),
+    expect(admittedCallers(policyOf(access), 2379)).toEqual(
+      Object.keys(CALLERS).filter((name) => expected.includes(name as CallerName)),
     );
   });
 
   test("let everybody in by a Service that is open to the outside, unless clients are named", () => {
     for (const type of ["NodePort", "LoadBalancer"] as const) {
-      expect(letIn(policyOf(undefined, true, { type }), 2379)).toEqual(Object.keys(CALLERS));
-      expect(letIn(policyOf({ clients: [] }, true, { type }), 2379)).toEqual(OWN);
-      expect(letIn(policyOf(undefined, true, { type }), 2380)).toEqual(["member", "operator", "backup"]);
+      expect(admittedCallers(policyOf(undefined, true, { type }), 2379)).toEqual(Object.keys(CALLERS));
+      expect(admittedCallers(policyOf({ clients: [] }, true, { type }), 2379)).toEqual(OPERATOR_AND_BACKUP);
+      expect(admittedCallers(policyOf(undefined, true, { type }), 2380)).toEqual(["member", "operator", "backup"]);
     }
   });
 
   test("let in peers, the operator and backups alone, whoever the clients are", () => {
     for (const access of [undefined, { clients: [{ namespaceSelector: {} }] }])
-      expect(letIn(policyOf(access), 2380)).toEqual(["member", "operator", "backup"]);
+      expect(admittedCallers(policyOf(access), 2380)).toEqual(["member", "operator", "backup"]);
   });
 
   test("let the monitoring alone in to metrics, or who is named", () => {
-    expect(letIn(policyOf(undefined), 2381)).toEqual(["monitoring"]);
-    expect(letIn(policyOf({ metrics: [{ podSelector: { matchLabels: { app: "shop" } } }] }), 2381)).toEqual([
+    expect(admittedCallers(policyOf(undefined), 2381)).toEqual(["monitoring"]);
+    expect(admittedCallers(policyOf({ metrics: [{ podSelector: { matchLabels: { app: "shop" } } }] }), 2381)).toEqual([
       "application",
     ]);
-    expect(letIn(policyOf({ metrics: [] }), 2381)).toEqual([]);
+    expect(admittedCallers(policyOf({ metrics: [] }), 2381)).toEqual([]);
   });
 
   test.each([
@@ -100,11 +102,11 @@ describe("the ports of a cluster", () => {
     ["false", false],
   ])("take a namespace with the label kvorum.io/monitoring=%s for the monitoring: %s", (value, expected) => {
     const caller = { namespace: "other", namespaceLabels: { "kvorum.io/monitoring": value }, labels: {} };
-    expect(isLetIn(must(policyOf(undefined)), caller, 2381)).toBe(expected);
+    expect(allowsIngress(must(policyOf(undefined)), caller, 2381)).toBe(expected);
   });
 
   test("let everybody in to health", () => {
-    expect(letIn(policyOf({ clients: [], metrics: [] }), 2382)).toEqual(Object.keys(CALLERS));
+    expect(admittedCallers(policyOf({ clients: [], metrics: [] }), 2382)).toEqual(Object.keys(CALLERS));
   });
 });
 

@@ -20,7 +20,7 @@ function everyPod(spec: EtcdClusterSpecInput) {
   return [podTemplate(etcdCluster(spec), PLATFORM), ...jobs.map((job) => job.spec.template)];
 }
 
-function changeBy(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput): string {
+function changeCause(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput): string {
   const existing = statefulSet(etcdCluster(before), PLATFORM, { replicas: 3 });
   const cluster = etcdCluster(after);
   const changed = { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };
@@ -44,11 +44,11 @@ test("a user cannot replace or add the labels by which the operator finds pods",
 });
 
 test("adding, changing or removing metadata restarts the members without waiting for an upgrade's turn", () => {
-  expect(changeBy({}, { podMetadata })).toBe("Spec");
-  expect(changeBy({ podMetadata }, { podMetadata: { labels: { team: "other" } } })).toBe("Spec");
-  expect(changeBy({ podMetadata }, {})).toBe("Spec");
+  expect(changeCause({}, { podMetadata })).toBe("Spec");
+  expect(changeCause({ podMetadata }, { podMetadata: { labels: { team: "other" } } })).toBe("Spec");
+  expect(changeCause({ podMetadata }, {})).toBe("Spec");
 });
 
 test("empty metadata restarts nothing", () => {
-  expect(changeBy({}, { podMetadata: { labels: {}, annotations: {} } })).toBe("None");
+  expect(changeCause({}, { podMetadata: { labels: {}, annotations: {} } })).toBe("None");
 });

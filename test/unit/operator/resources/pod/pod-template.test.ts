@@ -30,11 +30,11 @@ test("the member is told who it is, whose permits it takes and how it is reached
 
 test("a process is ended after a minute of silence, and leaves the Service after seconds", () => {
   const [member] = templateOf().spec.containers;
-  const patience = (probe = member?.livenessProbe): number =>
+  const toleratedFailureSeconds = (probe = member?.livenessProbe): number =>
     (probe?.periodSeconds ?? 0) * (probe?.failureThreshold ?? 0);
-  expect(patience(member?.livenessProbe)).toBe(60);
-  expect(patience(member?.readinessProbe)).toBe(10);
-  expect(patience(member?.startupProbe)).toBe(180);
+  expect(toleratedFailureSeconds(member?.livenessProbe)).toBe(60);
+  expect(toleratedFailureSeconds(member?.readinessProbe)).toBe(10);
+  expect(toleratedFailureSeconds(member?.startupProbe)).toBe(180);
   expect(member?.livenessProbe?.httpGet).toEqual({ path: "/livez", port: "health" });
   expect(member?.readinessProbe?.httpGet).toEqual({ path: "/readyz", port: "health" });
 });
@@ -118,9 +118,9 @@ test("a member knows no store, also if its cluster began with a backup", () => {
 
 test("a pod is of its EtcdCluster in every life of that, and of no other one that has the name", () => {
   const pod = podTemplate({ ...etcdCluster(), status: { life: "uid-of-x.r" } }, PLATFORM);
-  for (const each of [templateOf(), pod]) {
-    expect(belongsToCluster(each, "uid-of-x")).toBe(true);
-    expect(belongsToCluster(each, "uid-of")).toBe(false);
-    expect(belongsToCluster(each, "another")).toBe(false);
+  for (const template of [templateOf(), pod]) {
+    expect(belongsToCluster(template, "uid-of-x")).toBe(true);
+    expect(belongsToCluster(template, "uid-of")).toBe(false);
+    expect(belongsToCluster(template, "another")).toBe(false);
   }
 });

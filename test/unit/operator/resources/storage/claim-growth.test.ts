@@ -9,9 +9,9 @@ test.each([
   ["10Gi", "10240Mi", undefined],
   ["20Gi", "10Gi", undefined],
   ["1G", "1Gi", "1Gi"],
-])("a claim of %s in a cluster of %s grows to %s", (current, wanted, grown) => {
-  const growth = claimGrowth(etcdCluster({ storage: { size: wanted } }), claimOf(current));
-  expect(growth?.spec.resources.requests.storage).toBe(grown);
+])("a claim of %s in a cluster of %s grows to %s", (current, desired, expected) => {
+  const growth = claimGrowth(etcdCluster({ storage: { size: desired } }), claimOf(current));
+  expect(growth?.spec.resources.requests.storage).toBe(expected);
 });
 
 test.each([

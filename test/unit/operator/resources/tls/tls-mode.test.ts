@@ -16,47 +16,53 @@ import { PLATFORM } from "../../../../support/operator-platform.ts";
 const mode = constantFrom<TlsMode>("Disabled", "Optional", "Required");
 
 const SEED = { podUid: "u", grantedAt: "2026-01-02T03:04:05Z", started: false };
-const ADOPTS = { bootstrap: { adopt: "former" } };
+const ADOPTING_SPEC = { bootstrap: { adopt: "former" } };
 /** What an operator without a default had written of a cluster before anything was made of it. */
-const LOOKED_AT = { observedGeneration: 1, endpoints: { client: "http://x-client.ns.svc:2379" } };
+const LEGACY_STATUS = { observedGeneration: 1, endpoints: { client: "http://x-client.ns.svc:2379" } };
 
 /** What a cluster is in when its spec says nothing of TLS: the template that there is, its status, and the rest of the spec. */
 test.each<[string, TlsMode | undefined, EtcdClusterStatus, EtcdClusterSpecInput, TlsMode]>([
   ["a new cluster has TLS", undefined, {}, {}, "Required"],
-  ["so has one that begins with a snapshot", undefined, {}, restoring(), "Required"],
+  ["so has one that begins with a snapshot", undefined, {}, restoringSpec(), "Required"],
   ["also before any operator has looked", undefined, { observedGeneration: -1 }, {}, "Required"],
-  ["so has one that was looked at, and not founded", undefined, lookedAt("Required"), {}, "Required"],
-  ["unless an earlier release has told its address without", undefined, LOOKED_AT, {}, "Disabled"],
-  ["which stays so at the next look", undefined, lookedAt("Disabled"), {}, "Disabled"],
-  ["but for volumes that it adopts", undefined, LOOKED_AT, ADOPTS, "Optional"],
-  ["one that adopts volumes takes their clients, too", undefined, {}, ADOPTS, "Optional"],
-  ["also if it is told after a look", undefined, lookedAt("Required"), ADOPTS, "Optional"],
-  ["unless they have certificates", undefined, {}, { ...ADOPTS, auth: { enabled: true } }, "Required"],
+  ["so has one that was looked at, and not founded", undefined, reconciled("Required"), {}, "Required"],
+  ["unless an earlier release has told its address without", undefined, LEGACY_STATUS, {}, "Disabled"],
+  ["which stays so at the next look", undefined, reconciled("Disabled"), {}, "Disabled"],
+  ["but for volumes that it adopts", undefined, LEGACY_STATUS, ADOPTING_SPEC, "Optional"],
+  ["one that adopts volumes takes their clients, too", undefined, {}, ADOPTING_SPEC, "Optional"],
+  ["also if it is told after a look", undefined, reconciled("Required"), ADOPTING_SPEC, "Optional"],
+  ["unless they have certificates", undefined, {}, { ...ADOPTING_SPEC, auth: { enabled: true } }, "Required"],
   ["a founding goes on as it was begun", "Disabled", {}, {}, "Disabled"],
   ["also with TLS", "Required", { seed: SEED }, {}, "Required"],
   ["a cluster of an earlier release stays plain", "Disabled", { clusterID: "c1" }, {}, "Disabled"],
   ["without its StatefulSet, too", undefined, { clusterID: "c1" }, {}, "Disabled"],
-  ["that of an interrupted founding, too", undefined, { ...LOOKED_AT, seed: SEED }, {}, "Disabled"],
+  ["that of an interrupted founding, too", undefined, { ...LEGACY_STATUS, seed: SEED }, {}, "Disabled"],
   ["that of a restore in place, too", undefined, { life: "u.r" }, {}, "Disabled"],
-  ["the status says how a lost StatefulSet was", undefined, founded("Required"), {}, "Required"],
-  ["and the StatefulSet how a status was", "Optional", founded("Disabled"), {}, "Optional"],
-  ["a wish to adopt that is left in the spec changes nothing", "Required", founded("Required"), ADOPTS, "Required"],
+  ["the status says how a lost StatefulSet was", undefined, bootstrapped("Required"), {}, "Required"],
+  ["and the StatefulSet how a status was", "Optional", bootstrapped("Disabled"), {}, "Optional"],
+  [
+    "a wish to adopt that is left in the spec changes nothing",
+    "Required",
+    bootstrapped("Required"),
+    ADOPTING_SPEC,
+    "Required",
+  ],
   ["what the spec says counts for new ones", undefined, {}, { tls: { mode: "Disabled" } }, "Disabled"],
-  ["and for all others", "Required", founded("Required"), { tls: { mode: "Disabled" } }, "Disabled"],
-  ["names alone say nothing about it", "Disabled", founded("Disabled"), { tls: { names: ["a"] } }, "Disabled"],
-])("%s", (_, template, status, spec, wanted) => {
-  expect(desiredTlsMode({ ...etcdCluster(spec), status }, template)).toBe(wanted);
+  ["and for all others", "Required", bootstrapped("Required"), { tls: { mode: "Disabled" } }, "Disabled"],
+  ["names alone say nothing about it", "Disabled", bootstrapped("Disabled"), { tls: { names: ["a"] } }, "Disabled"],
+])("%s", (_, template, status, spec, desired) => {
+  expect(desiredTlsMode({ ...etcdCluster(spec), status }, template)).toBe(desired);
 });
 
-function lookedAt(tlsMode: TlsMode): EtcdClusterStatus {
-  return { ...LOOKED_AT, tls: { mode: tlsMode } };
+function reconciled(tlsMode: TlsMode): EtcdClusterStatus {
+  return { ...LEGACY_STATUS, tls: { mode: tlsMode } };
 }
 
-function founded(tlsMode: TlsMode): EtcdClusterStatus {
+function bootstrapped(tlsMode: TlsMode): EtcdClusterStatus {
   return { clusterID: "c1", seed: { ...SEED, started: true }, tls: { mode: tlsMode } };
 }
 
-function restoring(): EtcdClusterSpecInput {
+function restoringSpec(): EtcdClusterSpecInput {
   return { bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } };
 }
 
@@ -69,8 +75,8 @@ test.each<[string, TlsMode, TlsMode | undefined, readonly TlsMode[], TlsMode]>([
   ["one after the other", "Required", "Required", ["Required", "Optional"], "Required"],
   ["and back the same way", "Disabled", "Required", ["Required", "Required"], "Optional"],
   ["to the end", "Disabled", "Optional", ["Optional", "Optional"], "Disabled"],
-])("%s", (_, wanted, template, pods, next) => {
-  expect(nextTlsMode(wanted, { template, pods, hasCertificates: true, isClientCertificateReady: true })).toBe(next);
+])("%s", (_, desired, template, pods, next) => {
+  expect(nextTlsMode(desired, { template, pods, hasCertificates: true, isClientCertificateReady: true })).toBe(next);
 });
 
 test("pods do not wait for a certificate that cannot be made", () => {
@@ -104,19 +110,19 @@ test("whatever is wanted in between, pods without TLS and such that want it neve
     property(
       array(mode, { minLength: 1, maxLength: 5 }),
       array(tuple(mode, nat({ max: 6 })), { maxLength: 12 }),
-      (wishes, steps) => {
-        let template: TlsMode = wishes[0] ?? "Disabled";
+      (desiredModes, steps) => {
+        let template: TlsMode = desiredModes[0] ?? "Disabled";
         const pods: TlsMode[] = Array.from({ length: 3 }, () => template);
-        const settle = (wanted: TlsMode, restarts: number): void => {
-          for (let at = 0; at < restarts; at++) {
-            template = nextTlsMode(wanted, { template, pods, hasCertificates: true, isClientCertificateReady: true });
-            const outdated = pods.findIndex((each) => each !== template);
+        const settle = (desired: TlsMode, restarts: number): void => {
+          for (let restart = 0; restart < restarts; restart++) {
+            template = nextTlsMode(desired, { template, pods, hasCertificates: true, isClientCertificateReady: true });
+            const outdated = pods.findIndex((podMode) => podMode !== template);
             if (outdated >= 0) pods[outdated] = template;
             expect(pods.includes("Disabled") && pods.includes("Required")).toBe(false);
           }
         };
-        for (const [wanted, restarts] of steps) settle(wanted, restarts);
-        const last = wishes.at(-1) ?? "Disabled";
+        for (const [desired, restarts] of steps) settle(desired, restarts);
+        const last = desiredModes.at(-1) ?? "Disabled";
         settle(last, 12);
         expect(pods).toEqual([last, last, last]);
         expect(commonTlsMode(pods)).toBe(last);

@@ -5,14 +5,14 @@ import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../../support/operator-platform.ts";
 
-const setOf = (spec: EtcdClusterSpecInput = {}, claimSize?: string) =>
+const buildStatefulSet = (spec: EtcdClusterSpecInput = {}, claimSize?: string) =>
   statefulSet(etcdCluster(spec), PLATFORM, {
     replicas: 2,
     ...(claimSize !== undefined && { claim: { size: claimSize } }),
   });
 
 test("Kubernetes starts all pods at once, restarts none by itself, and keeps every claim", () => {
-  expect(setOf({ deletionPolicy: "Delete" }).spec).toMatchObject({
+  expect(buildStatefulSet({ deletionPolicy: "Delete" }).spec).toMatchObject({
     podManagementPolicy: "Parallel",
     updateStrategy: { type: "OnDelete" },
     persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain", whenScaled: "Retain" },
@@ -21,17 +21,17 @@ test("Kubernetes starts all pods at once, restarts none by itself, and keeps eve
 });
 
 test("how many pods there are is the plan's decision, not the spec's", () => {
-  expect(setOf({ replicas: 5 }).spec.replicas).toBe(2);
+  expect(buildStatefulSet({ replicas: 5 }).spec.replicas).toBe(2);
 });
 
 test("the selector finds the template's pods", () => {
-  const { selector, template } = setOf().spec;
+  const { selector, template } = buildStatefulSet().spec;
   expect(selector.matchLabels).toEqual(memberSelector("x"));
   expect(template.metadata.labels).toMatchObject(selector.matchLabels);
 });
 
 test("a claim says for which life of the cluster's name it was made", () => {
-  const [claim] = setOf({ storage: { size: "20Gi", storageClassName: "fast" } }).spec.volumeClaimTemplates;
+  const [claim] = buildStatefulSet({ storage: { size: "20Gi", storageClassName: "fast" } }).spec.volumeClaimTemplates;
   expect(claim?.metadata).toMatchObject({ name: "data", labels: { [LABELS.clusterUid]: "uid-of-x" } });
   expect(claim?.spec).toMatchObject({
     accessModes: ["ReadWriteOnce"],
@@ -41,16 +41,16 @@ test("a claim says for which life of the cluster's name it was made", () => {
 });
 
 test("without a StorageClass the default one is used", () => {
-  expect(setOf().spec.volumeClaimTemplates[0]?.spec).not.toHaveProperty("storageClassName");
+  expect(buildStatefulSet().spec.volumeClaimTemplates[0]?.spec).not.toHaveProperty("storageClassName");
 });
 
 test("a volume that grows leaves the claim template as it is, because it cannot change", () => {
-  const grown = setOf({ storage: { size: "20Gi" } }, "10Gi").spec;
+  const grown = buildStatefulSet({ storage: { size: "20Gi" } }, "10Gi").spec;
   expect(grown.volumeClaimTemplates[0]?.spec.resources.requests.storage).toBe("10Gi");
 });
 
 test("it goes when its cluster goes", () => {
-  expect(setOf().metadata.ownerReferences).toEqual([
+  expect(buildStatefulSet().metadata.ownerReferences).toEqual([
     {
       apiVersion: "kvorum.io/v1alpha1",
       kind: "EtcdCluster",

@@ -10,12 +10,12 @@ import { etcdCluster } from "../../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../../support/operator-platform.ts";
 
 const GiB = 2 ** 30;
-const OTHER = { ...PLATFORM, image: "localhost/kvorum:new" };
+const UPGRADED_PLATFORM = { ...PLATFORM, image: "localhost/kvorum:new" };
 const SMALL: EtcdClusterSpecInput = { storage: { size: "2Gi" } };
 const LARGE: EtcdClusterSpecInput = { storage: { size: "8Gi" } };
 
 /** The same cluster with another spec. */
-function changed(spec: EtcdClusterSpecInput) {
+function withSpec(spec: EtcdClusterSpecInput) {
   const cluster = etcdCluster(spec);
   return { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };
 }
@@ -25,7 +25,7 @@ const disk = (gibibytes: number) => gibibytes * GiB;
 
 test("a larger volume is no reason for another template, whether or not it is there yet", () => {
   for (const size of [2, 8]) {
-    const change = templateChange(changed(LARGE), PLATFORM, existing, { diskBytes: disk(size) });
+    const change = templateChange(withSpec(LARGE), PLATFORM, existing, { diskBytes: disk(size) });
     expect(change).toEqual({
       cause: "None",
       lastCause: "Spec",
@@ -36,33 +36,35 @@ test("a larger volume is no reason for another template, whether or not it is th
 
 test("the quota follows the disk, not the wish, when there is another reason", () => {
   const spec = { ...LARGE, resources: { limits: { memory: "1Gi" } } };
-  expect(templateChange(changed(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
+  expect(templateChange(withSpec(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
     cause: "Spec",
     lastCause: "Spec",
     preserved: { quota: { diskBytes: 2 * GiB }, account: "x-kvorum", release: "v3.6" },
   });
-  expect(templateChange(changed(LARGE), OTHER, existing, { diskBytes: disk(8) })).toMatchObject({
+  expect(templateChange(withSpec(LARGE), UPGRADED_PLATFORM, existing, { diskBytes: disk(8) })).toMatchObject({
     cause: "Operator",
     preserved: { quota: { diskBytes: 8 * GiB } },
   });
 });
 
 test("a template that was made for a larger disk is not made again", () => {
-  const grown = statefulSet(changed(LARGE), OTHER, {
+  const grown = statefulSet(withSpec(LARGE), UPGRADED_PLATFORM, {
     replicas: 3,
     preserved: { quota: { diskBytes: 8 * GiB } },
     cause: "Operator",
   });
   expect(quotaFromCommand(grown.spec.template.spec.containers[0]?.command ?? [])).toBe(4 * GiB);
-  expect(templateChange(changed(LARGE), OTHER, grown, { diskBytes: disk(8) })).toMatchObject({
+  expect(templateChange(withSpec(LARGE), UPGRADED_PLATFORM, grown, { diskBytes: disk(8) })).toMatchObject({
     cause: "None",
     lastCause: "Operator",
   });
 });
 
 test("a quota that the spec no longer names goes", () => {
-  const asked = statefulSet(etcdCluster({ ...LARGE, server: { quotaBackendBytes: "1Gi" } }), PLATFORM, { replicas: 3 });
-  expect(templateChange(changed(LARGE), PLATFORM, asked, { diskBytes: disk(8) })).toMatchObject({
+  const withExplicitQuota = statefulSet(etcdCluster({ ...LARGE, server: { quotaBackendBytes: "1Gi" } }), PLATFORM, {
+    replicas: 3,
+  });
+  expect(templateChange(withSpec(LARGE), PLATFORM, withExplicitQuota, { diskBytes: disk(8) })).toMatchObject({
     cause: "Spec",
     preserved: { quota: { diskBytes: 8 * GiB } },
   });
@@ -74,7 +76,7 @@ test("a cluster keeps the name of its ServiceAccount", () => {
     cause: "None",
     preserved: { account: "x" },
   });
-  expect(templateChange(etcdCluster(SMALL), OTHER, former, { diskBytes: disk(2) })).toMatchObject({
+  expect(templateChange(etcdCluster(SMALL), UPGRADED_PLATFORM, former, { diskBytes: disk(2) })).toMatchObject({
     preserved: { account: "x" },
   });
 });

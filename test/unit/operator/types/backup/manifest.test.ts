@@ -54,16 +54,16 @@ test.each([
     JSON.stringify({ ...manifest, [name]: undefined }),
     name === "formatVersion" ? "it has no formatVersion" : `its field ${name} is missing or invalid`,
   ]),
-])("%s is no manifest", (_what, text, reason) => {
+])("%s is no manifest", (_name, text, reason) => {
   expect(parseManifest(text)).toEqual({ kind: "Foreign", reason });
 });
 
-const place = { namespace: "team-a", cluster: "x", clusterUid: "5d0c", backup: "nightly-1" };
+const location = { namespace: "team-a", cluster: "x", clusterUid: "5d0c", backup: "nightly-1" };
 
 test("the key of a snapshot tells whose it is, and its manifest is beside it", () => {
-  const key = snapshotKey(place);
+  const key = snapshotKey(location);
   expect(key).toBe("team-a/x/5d0c/nightly-1/snapshot.db");
-  expect(parseSnapshotKey(key)).toEqual(place);
+  expect(parseSnapshotKey(key)).toEqual(location);
   expect(manifestKey(key)).toBe("team-a/x/5d0c/nightly-1/manifest.json");
   expect(manifestKey("backup.db")).toBe("manifest.json");
 });

@@ -3,11 +3,11 @@ import { EXTRA_ARGS } from "../../../../../operator/types/cluster-spec/server-fl
 import { OPTION_GROUPS } from "../../../../../server/config/flags/options.ts";
 
 /** The one flag that is read before there are options. */
-const NAMES = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];
+const SERVER_FLAGS = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];
 
 test("every flag that the rules name is one of the server's", () => {
   const rules = EXTRA_ARGS.items["x-kubernetes-validations"].map(({ rule }) => rule).join(" ");
-  const named = Array.from(rules.matchAll(/'([a-z0-9-]*[a-z0-9])'/g), ([, name = ""]) => name);
-  expect(named.length).toBeGreaterThan(20);
-  expect(named.filter((name) => !NAMES.some((flag) => flag.startsWith(name)))).toEqual([]);
+  const flagsInRules = Array.from(rules.matchAll(/'([a-z0-9-]*[a-z0-9])'/g), ([, name = ""]) => name);
+  expect(flagsInRules.length).toBeGreaterThan(20);
+  expect(flagsInRules.filter((name) => !SERVER_FLAGS.some((flag) => flag.startsWith(name)))).toEqual([]);
 });

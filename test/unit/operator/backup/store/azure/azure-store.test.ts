@@ -6,7 +6,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { AzureStore } from "../../../../../../operator/backup/store/azure/azure-store.ts";
 import { bytesSource } from "../../../../../../operator/backup/store/object-store.ts";
 import { openStore } from "../../../../../../operator/backup/store/open-store.ts";
-import { testWorld } from "../../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../../support/job-world.ts";
 import { tempFolder } from "../../../../../support/temp-folder.ts";
 
 // test/stores runs the store against Azurite. These tests cover the responses that Azurite does not give.
@@ -15,7 +15,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-async function storeBehind(
+async function storeWithServer(
   respond: (request: IncomingMessage, response: ServerResponse) => void,
   idleTimeoutMs?: number,
 ) {
@@ -25,7 +25,7 @@ async function storeBehind(
   const credential = { accountKey: btoa("key") };
   const store = new AzureStore(
     { account: "account", container: "c", endpoint, credential, idleTimeoutMs },
-    testWorld(),
+    testJobDependencies(),
   );
   onTestFinished(() => {
     store.close();
@@ -47,14 +47,14 @@ test.each([
   [503, "ServerBusy", "Unavailable", "will be retried"],
   [409, "SomethingNew", "Unexpected", "look up this code"],
 ])("%i %s is %s, with a remedy and without the request's ID", async (status, code, fault, advice) => {
-  const store = await storeBehind((_, response) => refuse(response, status, code));
+  const store = await storeWithServer((_, response) => refuse(response, status, code));
   const message = expect.stringMatching(new RegExp(`failed \\(${code}(: no)?\\); .*${advice}`));
   await expect(store.head("k")).rejects.toMatchObject({ fault, message });
   await expect(store.read("k", 0, 1)).rejects.toMatchObject({ fault, message });
 });
 
 test("a 404 from another kind of web server is not taken for a missing blob", async () => {
-  const store = await storeBehind((_, response) => response.writeHead(404).end("<h1>Not Found"));
+  const store = await storeWithServer((_, response) => response.writeHead(404).end("<h1>Not Found"));
   const failure = {
     fault: "Invalid",
     message: expect.stringMatching(/check the store's account, container and endpoint$/),
@@ -66,9 +66,9 @@ test("a 404 from another kind of web server is not taken for a missing blob", as
 test.each([
   ["its own", true],
   ["another upload's", false],
-])("after a lost response to its commit, an upload tells whether the blob is %s", async (_whose, isOwn) => {
+])("after a lost response to its commit, an upload tells whether the blob is %s", async (_label, isOwn) => {
   let committed: string | undefined;
-  const store = await storeBehind(({ method, url = "", headers, socket }, response) => {
+  const store = await storeWithServer(({ method, url = "", headers, socket }, response) => {
     if (method === "HEAD" && committed === undefined) refuse(response, 404, "BlobNotFound");
     else if (method === "HEAD") response.writeHead(200, { "x-ms-meta-kvorumupload": isOwn ? committed : "x" }).end();
     else if (!url.includes("comp=blocklist")) response.writeHead(201).end();
@@ -83,15 +83,15 @@ test.each([
 
 test("a listing follows the marker through an empty page", async () => {
   const pages: Record<string, [string[], string]> = { "": [["a"], "m1"], m1: [[], "m2"], m2: [["b"], ""] };
-  const more = {
+  const extraProperties = {
     a: "",
     b: "<Last-Modified>Thu, 01 Jan 1970 00:00:07 GMT</Last-Modified><AccessTier>Archive</AccessTier>",
   };
-  const store = await storeBehind(({ url }, response) => {
+  const store = await storeWithServer(({ url }, response) => {
     const [names, next] = pages[new URLSearchParams(url?.split("?")[1]).get("marker") ?? ""];
     const blobs = names.map(
       (name) =>
-        `<Blob><Name>${name}</Name><Properties><Content-Length>3</Content-Length>${more[name]}</Properties></Blob>`,
+        `<Blob><Name>${name}</Name><Properties><Content-Length>3</Content-Length>${extraProperties[name]}</Properties></Blob>`,
     );
     response.writeHead(200, { "content-type": "application/xml" });
     response.end(
@@ -106,7 +106,7 @@ test("a listing follows the marker through an empty page", async () => {
 
 test.each(["before its headers", "in its body"])("a response that stalls %s is requested again", async (where) => {
   let attempts = 0;
-  const store = await storeBehind((_, response) => {
+  const store = await storeWithServer((_, response) => {
     const isFirst = ++attempts === 1;
     if (isFirst && where === "before its headers") return;
     response.writeHead(206, { "content-length": "5", etag: '"e"' }).write("hel");
@@ -123,14 +123,14 @@ test.each([
   const folder = tempFolder();
   if (key !== undefined) writeFileSync(join(folder, "accountKey"), key);
   const flags = { store: "az://c", azureAccount: "account", azureCredentialsFolder: folder };
-  const error = await openStore(flags, testWorld()).catch((reason: unknown) => reason);
+  const error = await openStore(flags, testJobDependencies()).catch((reason: unknown) => reason);
   expect(error).toMatchObject({ code, message: expect.stringMatching(message) });
   expect(String(error)).not.toContain("c2VjcmV0");
 });
 
 test("a pod that the workload identity webhook has not changed is told what to set", async () => {
   vi.stubEnv("AZURE_CLIENT_ID", "");
-  await expect(openStore({ store: "az://c", azureAccount: "account" }, testWorld())).rejects.toMatchObject({
+  await expect(openStore({ store: "az://c", azureAccount: "account" }, testJobDependencies())).rejects.toMatchObject({
     code: "StoreRefused",
     message: expect.stringMatching(/AZURE_CLIENT_ID.* not set.*azure.workload.identity\/client-id$/),
   });

@@ -6,7 +6,7 @@ import { fakeS3, type FakeS3 } from "../../../../../support/fake-s3.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-function storeOf(fake: FakeS3, options: Partial<S3Options> = {}) {
+function createStore(fake: FakeS3, options: Partial<S3Options> = {}) {
   const lines: string[] = [];
   const store = new S3Store(
     {
@@ -27,7 +27,7 @@ function storeOf(fake: FakeS3, options: Partial<S3Options> = {}) {
 /** Bytes that tell where they come from. */
 function content(size: number): Buffer {
   const bytes = Buffer.alloc(size);
-  for (let at = 0; at + 4 <= size; at += 4) bytes.writeUInt32LE(at, at);
+  for (let offset = 0; offset + 4 <= size; offset += 4) bytes.writeUInt32LE(offset, offset);
   return bytes;
 }
 
@@ -43,7 +43,7 @@ const operations = (fake: FakeS3): string[] => fake.requests.map(({ operation })
 
 test("a small object goes in one request, on the condition that there is none", async () => {
   const fake = await fakeS3();
-  const { store } = storeOf(fake);
+  const { store } = createStore(fake);
   expect(await store.put("a/b", bytesSource(Buffer.from("hello")))).toEqual({ parts: 1 });
   expect(fake.objects.get("a/b")?.toString()).toBe("hello");
   expect(operations(fake)).toEqual(["GetObject", "PutObject"]);
@@ -57,7 +57,7 @@ test("a small object goes in one request, on the condition that there is none", 
 
 test("a large one goes in parts, never more under way than said, and arrives whole", async () => {
   const fake = await fakeS3();
-  const { store } = storeOf(fake, { partsInFlight: 2 });
+  const { store } = createStore(fake, { partsInFlight: 2 });
   expect(await store.put("big", bigSource)).toEqual({ parts: 5 });
   expect(fake.objects.get("big")?.equals(big)).toBe(true);
   expect(fake.uploadsAtOnceMax).toBe(2);
@@ -68,7 +68,7 @@ test("a part whose connection is cut is sent again, alone", async () => {
   const fake = await fakeS3(({ operation, part, attempt }) =>
     operation === "UploadPart" && part === 3 && attempt <= 2 ? "cut" : undefined,
   );
-  const { store, lines } = storeOf(fake);
+  const { store, lines } = createStore(fake);
   await store.put("big", bigSource);
   expect(fake.objects.get("big")?.equals(big)).toBe(true);
   expect(fake.requests.filter(({ part }) => part > 0)).toHaveLength(7);
@@ -77,11 +77,11 @@ test("a part whose connection is cut is sent again, alone", async () => {
 
 test.each(["CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload"])(
   "%s whose answer is lost is found to be done",
-  async (lost) => {
+  async (lostOperation) => {
     const fake = await fakeS3(({ operation, attempt }) =>
-      operation === lost && attempt === 1 ? "cutAfter" : undefined,
+      operation === lostOperation && attempt === 1 ? "cutAfter" : undefined,
     );
-    const { store } = storeOf(fake);
+    const { store } = createStore(fake);
     await store.put("big", bigSource);
     expect(fake.objects.get("big")?.equals(big)).toBe(true);
   },
@@ -91,13 +91,13 @@ test("a small object whose answer is lost is found to be done", async () => {
   const fake = await fakeS3(({ operation, attempt }) =>
     operation === "PutObject" && attempt === 1 ? "cutAfter" : undefined,
   );
-  await storeOf(fake).store.put("a", bytesSource(Buffer.from("hello")));
+  await createStore(fake).store.put("a", bytesSource(Buffer.from("hello")));
   expect(fake.objects.get("a")?.toString()).toBe("hello");
 });
 
 test("an upload that cannot be ended is aborted: no object, no parts left", async () => {
   const fake = await fakeS3(({ operation, part }) => (operation === "UploadPart" && part === 2 ? "cut" : undefined));
-  const { store } = storeOf(fake);
+  const { store } = createStore(fake);
   await expect(store.put("big", bigSource)).rejects.toMatchObject({
     fault: "Unavailable",
     message: expect.stringMatching(/^bucket b at http.*: sending part 2 of 5 failed/) as string,
@@ -108,7 +108,7 @@ test("an upload that cannot be ended is aborted: no object, no parts left", asyn
 
 test("what is refused is not asked again", async () => {
   const fake = await fakeS3(({ operation }) => (operation === "UploadPart" ? [403, "AccessDenied"] : undefined));
-  const { store } = storeOf(fake, { partsInFlight: 1 });
+  const { store } = createStore(fake, { partsInFlight: 1 });
   await expect(store.put("big", bigSource)).rejects.toMatchObject({ fault: "AccessDenied" });
   expect(operations(fake).filter((name) => name === "UploadPart")).toHaveLength(1);
   expect(fake.uploads.size).toBe(0);
@@ -117,7 +117,7 @@ test("what is refused is not asked again", async () => {
 test("nothing is overwritten, and nothing is sent for it", async () => {
   const fake = await fakeS3();
   fake.objects.set("big", Buffer.from("first"));
-  const { store } = storeOf(fake);
+  const { store } = createStore(fake);
   await expect(store.put("big", bigSource)).rejects.toMatchObject({
     fault: "AlreadyExists",
     message: expect.stringContaining("big already exists; backups are never overwritten") as string,
@@ -128,12 +128,12 @@ test("nothing is overwritten, and nothing is sent for it", async () => {
 test.each([
   ["a small object", bytesSource(Buffer.from("second"))],
   ["a large one", bigSource],
-])("%s that somebody else puts meanwhile stays as it is", async (_what, source) => {
+])("%s that somebody else puts meanwhile stays as it is", async (_label, source) => {
   const fake: FakeS3 = await fakeS3(({ operation }) => {
     if (operation === "PutObject" || operation === "UploadPart") fake.objects.set("k", Buffer.from("first"));
     return undefined;
   });
-  await expect(storeOf(fake).store.put("k", source)).rejects.toMatchObject({ fault: "AlreadyExists" });
+  await expect(createStore(fake).store.put("k", source)).rejects.toMatchObject({ fault: "AlreadyExists" });
   expect(fake.objects.get("k")?.toString()).toBe("first");
 });
 
@@ -144,7 +144,7 @@ test.each([
   const fake = await fakeS3(({ operation, ifNoneMatch }) =>
     operation === conditional && ifNoneMatch !== undefined ? [501, "NotImplemented"] : undefined,
   );
-  await storeOf(fake).store.put("k", source);
+  await createStore(fake).store.put("k", source);
   expect(fake.objects.get("k")?.length).toBe(source.size);
 });
 
@@ -152,7 +152,7 @@ test("parts that a killed upload of this object left are removed, those of other
   const fake = await fakeS3();
   fake.uploads.set("old", { key: "big", parts: new Map() });
   fake.uploads.set("other", { key: "big/other", parts: new Map() });
-  await storeOf(fake).store.put("big", bigSource);
+  await createStore(fake).store.put("big", bigSource);
   expect([...fake.uploads.keys()]).toEqual(["other"]);
 });
 
@@ -160,7 +160,7 @@ test("a server that does not list uploads is no reason not to upload", async () 
   const fake = await fakeS3(({ operation }) =>
     operation === "ListMultipartUploads" ? [403, "AccessDenied"] : undefined,
   );
-  const { store, lines } = storeOf(fake);
+  const { store, lines } = createStore(fake);
   await store.put("big", bigSource);
   expect(lines[0]).toMatch(/^could not check for incomplete uploads of big/);
 });
@@ -168,14 +168,14 @@ test("a server that does not list uploads is no reason not to upload", async () 
 test("a source that fails ends the upload with its own error", async () => {
   const fake = await fakeS3();
   const failing: ObjectSource = { size: big.length, read: () => Promise.reject(new Error("the disk is gone")) };
-  await expect(storeOf(fake).store.put("big", failing)).rejects.toThrow("the disk is gone");
+  await expect(createStore(fake).store.put("big", failing)).rejects.toThrow("the disk is gone");
   expect([fake.objects.size, fake.uploads.size]).toEqual([0, 0]);
 });
 
 test("a range whose connection is cut is read again", async () => {
   const fake = await fakeS3(({ operation, attempt }) => (operation === "GetObject" && attempt < 3 ? "cut" : undefined));
   fake.objects.set("big", big);
-  expect(Buffer.from(await storeOf(fake).store.read("big", 8, 1000)).equals(big.subarray(8, 1008))).toBe(true);
+  expect(Buffer.from(await createStore(fake).store.read("big", 8, 1000)).equals(big.subarray(8, 1008))).toBe(true);
   expect(operations(fake)).toEqual(["GetObject", "GetObject", "GetObject"]);
 });
 
@@ -183,7 +183,7 @@ test("all pages of a listing come, and what is deleted is gone", async () => {
   const fake = await fakeS3();
   const keys = ["a/1", "a/2", "a/3", "a/4", "a/5", "b/1"];
   for (const key of keys) fake.objects.set(key, Buffer.from(key));
-  const { store } = storeOf(fake);
+  const { store } = createStore(fake);
   const found: string[] = [];
   for await (const { key, size } of store.list("a/")) found.push(`${key}:${String(size)}`);
   expect(found).toEqual(["a/1:3", "a/2:3", "a/3:3", "a/4:3", "a/5:3"]);
@@ -196,7 +196,7 @@ test("all pages of a listing come, and what is deleted is gone", async () => {
 
 test("a store that is down is asked six times and then said to be", async () => {
   const fake = await fakeS3(() => "cut");
-  const { store } = storeOf(fake);
+  const { store } = createStore(fake);
   await expect(store.head("a")).rejects.toMatchObject({ fault: "Unavailable" });
   expect(fake.requests).toHaveLength(6);
 });
@@ -219,7 +219,7 @@ test.each([
   "a look that ends with %i %s is refused, and not taken for absence",
   async (status, code, fault, advice) => {
     const fake = await fakeS3(() => [status, code]);
-    await expect(storeOf(fake).store.head("a")).rejects.toMatchObject({
+    await expect(createStore(fake).store.head("a")).rejects.toMatchObject({
       fault,
       message: expect.stringMatching(new RegExp(`looking up a failed \\(${code}: no\\); ${advice}$`)) as string,
     });
@@ -229,7 +229,7 @@ test.each([
 test.each(["s3.example.com", "ftp://s3", "http://", "https://host/bucket"])(
   "the endpoint %s is refused",
   (endpoint) => {
-    expect(() => storeOf({ endpoint } as FakeS3)).toThrow(
+    expect(() => createStore({ endpoint } as FakeS3)).toThrow(
       `bucket b at ${endpoint}: the endpoint must have the form https://host or http://host:port`,
     );
   },
@@ -241,7 +241,7 @@ test.each([
   [80_000 * MEBIBYTE, 8 * MEBIBYTE, 8 * MEBIBYTE],
   [80_001 * MEBIBYTE, 8 * MEBIBYTE, 9 * MEBIBYTE],
   [5_000_000 * MEBIBYTE, 8 * MEBIBYTE, 500 * MEBIBYTE],
-])("%i bytes with parts of %i wanted go in parts of %i", (size, wanted, expected) => {
-  expect(partBytesFor(size, wanted)).toBe(expected);
-  expect(Math.ceil(size / partBytesFor(size, wanted))).toBeLessThanOrEqual(10_000);
+])("%i bytes with parts of %i wanted go in parts of %i", (size, preferredPartBytes, expected) => {
+  expect(partBytesFor(size, preferredPartBytes)).toBe(expected);
+  expect(Math.ceil(size / partBytesFor(size, preferredPartBytes))).toBeLessThanOrEqual(10_000);
 });

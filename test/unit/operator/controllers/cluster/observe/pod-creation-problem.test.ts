@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import { podCreationProblem } from "../../../../../../operator/controllers/cluster/observe/pod-creation-problem.ts";
 import { KubeError } from "../../../../../../operator/kube/kube-error.ts";
 
-const SET = { metadata: { name: "x", namespace: "a", uid: "s1", resourceVersion: "1" }, spec: { replicas: 3 } };
+const STATEFUL_SET = {
+  metadata: { name: "x", namespace: "a", uid: "s1", resourceVersion: "1" },
+  spec: { replicas: 3 },
+};
 
 const event = (reason: string, minute: number, uid = "s1") => ({
   reason,
@@ -12,10 +15,10 @@ const event = (reason: string, minute: number, uid = "s1") => ({
   metadata: { name: `${reason}${String(minute)}` },
 });
 
-function trouble(pods: number, items: readonly unknown[] | KubeError): Promise<string | undefined> {
+function findProblem(podCount: number, items: readonly unknown[] | KubeError): Promise<string | undefined> {
   const list = () =>
     items instanceof Error ? Promise.reject(items) : Promise.resolve({ items, resourceVersion: "1" });
-  return podCreationProblem({ client: { list } } as never, SET as never, pods);
+  return podCreationProblem({ client: { list } } as never, STATEFUL_SET as never, podCount);
 }
 
 test.each([
@@ -28,10 +31,10 @@ test.each([
   ["nothing once it has made one", 2, [event("FailedCreate", 1), event("SuccessfulCreate", 2)], undefined],
   ["nothing of an earlier StatefulSet", 2, [event("FailedCreate", 1, "s0")], undefined],
   ["nothing while there are all pods", 3, [event("FailedCreate", 1)], undefined],
-])("a missing pod is told with %s", async (_, pods, events, expected) => {
-  expect(await trouble(pods, events)).toBe(expected);
+])("a missing pod is told with %s", async (_, podCount, events, expected) => {
+  expect(await findProblem(podCount, events)).toBe(expected);
 });
 
 test("whoever may not list events looks on without them", async () => {
-  expect(await trouble(2, new KubeError({ kind: "Forbidden" }, "no"))).toBeUndefined();
+  expect(await findProblem(2, new KubeError({ kind: "Forbidden" }, "no"))).toBeUndefined();
 });

@@ -1,31 +1,31 @@
 import { expect, test } from "vitest";
 import type { Claim, Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { Story } from "../../../../../simulation/operator/story.ts";
-import { leftWorld, slotAt } from "../../../../../simulation/operator/world.ts";
+import { PlanRunner } from "../../../../../simulation/operator/story.ts";
+import { adoptionWorld, slotAt } from "../../../../../simulation/operator/world.ts";
 import { NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
 
-const left = (ordinal: number): Claim => claim(ordinal, { isOwned: false, formerUid: "former" });
+const retainedClaim = (ordinal: number): Claim => claim(ordinal, { isOwned: false, formerUid: "former" });
 
 /** A pod on a volume of that cluster, which an EtcdCluster of that UID has left. */
-function onLeft(ordinal: number, clusterId = "c1", clusterUid = "former"): Pod {
+function podOnRetainedVolume(ordinal: number, clusterId = "c1", clusterUid = "former"): Pod {
   const former = { clusterUid, clusterId };
   return pod(ordinal, { process: { kind: "Waiting", volume: "Foreign", memberId: `m${ordinal}`, former } });
 }
 
 /** An EtcdCluster without an id, beside the claims of another one. */
-function fresh(different: Parameters<typeof observed>[1] = {}): Observation {
+function adoptingCluster(overrides: Parameters<typeof observed>[1] = {}): Observation {
   return observed(3, {
     recorded: {},
     statefulSet: { replicas: 3, templateObserved: true },
     members: undefined,
-    ...different,
-    cluster: { adopt: "former", ...different.cluster },
+    ...overrides,
+    cluster: { adopt: "former", ...overrides.cluster },
   });
 }
 
 test("the members that were left go on, all of them before the id is known, and nobody is founded", () => {
-  expect(new Story(leftWorld(3)).untilSettled()).toEqual([
+  expect(new PlanRunner(adoptionWorld(3)).untilSettled()).toEqual([
     "ScaleStatefulSet 3",
     "GrantAdopt x-0",
     "TakeClaim 0",
@@ -39,7 +39,7 @@ test("the members that were left go on, all of them before the id is known, and 
 });
 
 test("one that lost its disk meanwhile is replaced by the others", () => {
-  const story = new Story(leftWorld(3)).change((world) => {
+  const story = new PlanRunner(adoptionWorld(3)).change((world) => {
     slotAt(world, 0).claim = undefined;
   });
   expect(story.untilSettled()).toEqual([
@@ -57,8 +57,11 @@ test("one that lost its disk meanwhile is replaced by the others", () => {
 });
 
 test("without the wish nothing is founded beside them, and the status says how to wish it", () => {
-  const { adopt: _, ...cluster } = fresh().cluster;
-  const { step, reason, message } = plan({ ...fresh({ pods: [], claims: [left(0), left(2)] }), cluster });
+  const { adopt: _, ...cluster } = adoptingCluster().cluster;
+  const { step, reason, message } = plan({
+    ...adoptingCluster({ pods: [], claims: [retainedClaim(0), retainedClaim(2)] }),
+    cluster,
+  });
   expect([step.kind, reason]).toEqual(["Wait", "ForeignVolume"]);
   expect(message).toBe(
     "data-x-0, data-x-2: retained from an earlier EtcdCluster x, and left unchanged. To reuse the data, set " +
@@ -67,19 +70,23 @@ test("without the wish nothing is founded beside them, and the status says how t
 });
 
 test("a wish for what is not there is said to be one", () => {
-  const { reason, message } = plan(fresh({ pods: [], claims: [] }));
+  const { reason, message } = plan(adoptingCluster({ pods: [], claims: [] }));
   expect([reason, message]).toEqual(["AdoptionBlocked", expect.stringContaining("no PVC of the EtcdCluster former")]);
 });
 
 test("data of two clusters are left alone until a person has chosen", () => {
-  const { step, message } = plan(fresh({ pods: [onLeft(0, "c2", "former.r1"), onLeft(1), onLeft(2)] }));
+  const { step, message } = plan(
+    adoptingCluster({
+      pods: [podOnRetainedVolume(0, "c2", "former.r1"), podOnRetainedVolume(1), podOnRetainedVolume(2)],
+    }),
+  );
   expect(step.kind).toBe("Wait");
   expect(message).toContain("x-0 has data from cluster c2, x-1 has data from cluster c1");
 });
 
 test("the first member waits a minute for a word of the others", () => {
-  const pods = [onLeft(0), onLeft(1), unreachable(2)];
-  expect(plan(fresh({ pods }))).toMatchObject({ step: { kind: "Wait" }, reason: "Adopting" });
+  const pods = [podOnRetainedVolume(0), podOnRetainedVolume(1), unreachable(2)];
+  expect(plan(adoptingCluster({ pods }))).toMatchObject({ step: { kind: "Wait" }, reason: "Adopting" });
   const operation = {
     type: "Bootstrap",
     phase: "Wait",
@@ -87,7 +94,7 @@ test("the first member waits a minute for a word of the others", () => {
     startedMs: NOW_MS - 60_000,
     attempt: 1,
   } as const;
-  expect(plan(fresh({ pods, recorded: { operation } })).step).toEqual({
+  expect(plan(adoptingCluster({ pods, recorded: { operation } })).step).toEqual({
     kind: "GrantAdopt",
     pod: "x-0",
     podUid: "p0",
@@ -99,19 +106,19 @@ test("the first member waits a minute for a word of the others", () => {
 
 test("whoever comes late goes on too, if it is of the same cluster, and disturbs nothing that is in flight", () => {
   const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 } as const;
-  const late = (clusterId: string): Observation =>
+  const withLateMember = (clusterId: string): Observation =>
     observed(3, {
       cluster: { adopt: "former" },
       recorded: { clusterId: "c1", operation },
-      pods: [pod(0), pod(1), onLeft(2, clusterId)],
+      pods: [pod(0), pod(1), podOnRetainedVolume(2, clusterId)],
     });
-  expect(plan(late("c1"))).toMatchObject({ step: { kind: "GrantAdopt", pod: "x-2" }, operation });
-  expect(plan(late("c2")).step.kind).toBe("Wait");
+  expect(plan(withLateMember("c1"))).toMatchObject({ step: { kind: "GrantAdopt", pod: "x-2" }, operation });
+  expect(plan(withLateMember("c2")).step.kind).toBe("Wait");
 });
 
 test("without a majority of what there was a person is asked", () => {
   const starting = pod(0, { process: { kind: "Starting", memberId: "m0" } });
-  const { reason, message } = plan(fresh({ pods: [starting, waiting(1, "Lost"), waiting(2, "Empty")] }));
+  const { reason, message } = plan(adoptingCluster({ pods: [starting, waiting(1, "Lost"), waiting(2, "Empty")] }));
   expect(reason).toBe("AdoptionBlocked");
   expect(message).toContain("x-1 is waiting with a volume that has lost its data; x-2 is waiting with an empty volume");
 });
@@ -119,26 +126,32 @@ test("without a majority of what there was a person is asked", () => {
 test("claims that nobody has gone on with are not the cluster's: they are never deleted with its own", () => {
   const running = observed(1, {
     cluster: { adopt: "former" },
-    claims: [claim(0), left(1), left(2)],
+    claims: [claim(0), retainedClaim(1), retainedClaim(2)],
   });
   expect(plan(running).step.kind).toBe("None");
 });
 
 test("a wish that is taken back half-way leaves nobody behind", () => {
-  const story = new Story(leftWorld(3));
-  story.through("GrantAdopt x-0");
+  const story = new PlanRunner(adoptionWorld(3));
+  story.runThrough("GrantAdopt x-0");
   story.change((world) => {
     world.isAdopting = false;
   });
   expect(story.untilSettled().at(-1)).toBe("Wait ForeignVolume");
-  const { adopt: _, ...cluster } = fresh().cluster;
-  const late = { ...fresh({ recorded: { clusterId: "c1" }, pods: [pod(0), onLeft(1), onLeft(2)] }), cluster };
+  const { adopt: _, ...cluster } = adoptingCluster().cluster;
+  const late = {
+    ...adoptingCluster({
+      recorded: { clusterId: "c1" },
+      pods: [pod(0), podOnRetainedVolume(1), podOnRetainedVolume(2)],
+    }),
+    cluster,
+  };
   expect(plan(late).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
 });
 
 test("fewer members than there are volumes, and the first volume gone: nobody is founded beside the others", () => {
-  const { adopt: _, ...cluster } = fresh({ cluster: { desired: 1 } }).cluster;
-  const rest = { ...fresh({ pods: [], claims: [left(1), left(2)] }), cluster };
+  const { adopt: _, ...cluster } = adoptingCluster({ cluster: { desired: 1 } }).cluster;
+  const rest = { ...adoptingCluster({ pods: [], claims: [retainedClaim(1), retainedClaim(2)] }), cluster };
   expect(plan(rest).reason).toBe("ForeignVolume");
   const seedRestore = { store: "s", hasStore: true, job: { kind: "Missing" } } as const;
   expect(plan({ ...rest, seedRestore, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
@@ -146,7 +159,7 @@ test("fewer members than there are volumes, and the first volume gone: nobody is
 
 test("a pod of the former cluster that still runs on a silent node founds nothing", () => {
   const pods = [pod(2, { isFormer: true, terminating: true })];
-  const { adopt: _, ...cluster } = fresh().cluster;
-  const { step } = plan({ ...fresh({ pods, claims: [] }), cluster });
+  const { adopt: _, ...cluster } = adoptingCluster().cluster;
+  const { step } = plan({ ...adoptingCluster({ pods, claims: [] }), cluster });
   expect(step.kind).not.toBe("LatchCluster");
 });

@@ -26,8 +26,8 @@ interface Case {
 }
 
 /** The next step for a deleted cluster whose pods have stopped. */
-function next(volumeBackups: readonly DeletionBackup[], given: Case): string {
-  const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, different } = given;
+function nextStep(volumeBackups: readonly DeletionBackup[], testCase: Case): string {
+  const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, different } = testCase;
   const startedMs = NOW_MS - minutes * MINUTE_MS;
   const deletion = {
     policy: "SnapshotThenDelete",
@@ -45,7 +45,7 @@ function next(volumeBackups: readonly DeletionBackup[], given: Case): string {
   return reason === "FinalBackupFailed" ? "keep the claims" : step.kind;
 }
 
-const WHOLE = [backup(0, "Whole"), backup(1, "Whole")];
+const COMPLETE_BACKUPS = [backup(0, "Whole"), backup(1, "Whole")];
 const STUCK = { pods: [pod(0, { terminating: true }), pod(1, { terminating: true })] };
 
 test.each<[string, readonly DeletionBackup[], Case, string]>([
@@ -53,11 +53,11 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
   ["one volume of three is not enough", [backup(0, "Whole")], {}, "Compare 1"],
   ["the longer log wins", [backup(0, "Whole", 2, 10), backup(1, "Whole", 2, 11)], {}, "Final 1"],
   ["a later term beats a longer log", [backup(0, "Whole", 2, 99), backup(1, "Whole", 3, 11)], {}, "Final 1"],
-  ["two volumes of five are not enough", WHOLE, { voters: 5 }, "Compare 2"],
+  ["two volumes of five are not enough", COMPLETE_BACKUPS, { voters: 5 }, "Compare 2"],
   ["an unreadable volume is skipped", [backup(0, "Unreadable"), backup(1, "Whole")], {}, "Compare 2"],
   ["a readable minority", [backup(0, "Unreadable"), backup(1, "Whole"), backup(2, "Empty")], {}, "keep the claims"],
   ["one claim that is left of three", [backup(0, "Whole")], { claims: 1 }, "keep the claims"],
-  ["a learner on a replaced disk proves nothing", WHOLE, { learners: 1, claims: 3 }, "Compare 2"],
+  ["a learner on a replaced disk proves nothing", COMPLETE_BACKUPS, { learners: 1, claims: 3 }, "Compare 2"],
   [
     "empty volumes of members that never joined",
     [backup(0, "Whole"), backup(1, "Empty")],
@@ -70,15 +70,15 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
   ["pods that never stop", [backup(2, "Whole")], { different: STUCK, minutes: 10 }, "keep the claims"],
   ["a backup without a Job", [backup(0, "Blocked", 0, 0, 9)], {}, "Wait"],
   ["a backup without a Job for ten minutes", [backup(0, "Blocked", 0, 0, 10)], {}, "keep the claims"],
-  ["a slow last backup", WHOLE, { final: backup(0, "Pending", 0, 0, 600) }, "Wait"],
+  ["a slow last backup", COMPLETE_BACKUPS, { final: backup(0, "Pending", 0, 0, 600) }, "Wait"],
   [
     "a last backup that outlasts its Job's deadline",
-    WHOLE,
+    COMPLETE_BACKUPS,
     { final: backup(0, "Pending", 0, 0, 7 * 1440) },
     "keep the claims",
   ],
   ["a last backup that lacks part of the log", [], { final: backup(0, "Unreadable") }, "keep the claims"],
-  ["the compared backups go after the last one", WHOLE, { final: backup(0, "Whole") }, "DeleteBackup"],
+  ["the compared backups go after the last one", COMPLETE_BACKUPS, { final: backup(0, "Whole") }, "DeleteBackup"],
   ["the claims go last", [], { final: backup(0, "Whole") }, "DeleteClaim"],
   ["a cluster that never ran", [], { different: { recorded: {} } }, "keep the claims"],
   [
@@ -87,6 +87,6 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
     { different: { replacement: { isRequested: false, begun: { isAbandoned: false, canRollBack: true } } } },
     "keep the claims",
   ],
-])("%s", (_name, backups, given, expected) => {
-  expect(next(backups, given)).toBe(expected);
+])("%s", (_name, backups, testCase, expected) => {
+  expect(nextStep(backups, testCase)).toBe(expected);
 });

@@ -8,8 +8,8 @@ const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, message:
 const survivor = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { healthy: false }) });
 
 /** x-0 has lost its disk, and x-2 is named and backed up. */
-function asked(recovery: Partial<Recovery> = {}, second = unreachable(1)): Observation {
-  const pods = [waiting(0, "Empty"), second, survivor(2)];
+function recovering(recovery: Partial<Recovery> = {}, secondPod = unreachable(1)): Observation {
+  const pods = [waiting(0, "Empty"), secondPod, survivor(2)];
   return observed(3, {
     members: undefined,
     pods,
@@ -17,46 +17,46 @@ function asked(recovery: Partial<Recovery> = {}, second = unreachable(1)): Obser
   });
 }
 
-test.each<readonly [words: string, observation: Observation]>([
-  ["x-7 is not a surviving member: the pod does not exist", asked({ member: "x-7" })],
-  ["x-0 is waiting with an empty volume", asked({ member: "x-0" })],
-  ["a majority of the members is running", asked({}, survivor(1))],
+test.each<readonly [expectedMessage: string, observation: Observation]>([
+  ["x-7 is not a surviving member: the pod does not exist", recovering({ member: "x-7" })],
+  ["x-0 is waiting with an empty volume", recovering({ member: "x-0" })],
+  ["a majority of the members is running", recovering({}, survivor(1))],
   [
     "EtcdBackup b failed (no room); increase spec.recovery.attempt",
-    asked({ backups: [{ ...BACKUP, state: "Failed" }] }),
+    recovering({ backups: [{ ...BACKUP, state: "Failed" }] }),
   ],
-  ["x-2 has accepted writes since", asked({ backups: [{ ...BACKUP, revision: 6 }] })],
-])("a recovery is blocked, and says: %s", (words, observation) => {
+  ["x-2 has accepted writes since", recovering({ backups: [{ ...BACKUP, revision: 6 }] })],
+])("a recovery is blocked, and says: %s", (expectedMessage, observation) => {
   const { step, reason, message } = plan(observation);
-  expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(words)]);
+  expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(expectedMessage)]);
 });
 
 test("a learner is backed up too, and does not count towards a majority", () => {
   const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9 }) });
-  expect(plan(asked({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
+  expect(plan(recovering({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
   const backups = [BACKUP, { ...BACKUP, ordinal: 1, revision: 9 }];
-  expect(plan(asked({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
+  expect(plan(recovering({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
 });
 
 test("a member that is starting is waited for, but not for ever", () => {
-  const first = asked({}, pod(1, { process: { kind: "Starting" } }));
+  const first = recovering({}, pod(1, { process: { kind: "Starting" } }));
   const recorded = { ...first.recorded, members: memberTable(first) };
   expect(plan(first).message).toContain("x-1 is starting");
   expect(plan({ ...first, recorded, nowMs: NOW_MS + 119_000 }).step.kind).toBe("Wait");
   expect(plan({ ...first, recorded, nowMs: NOW_MS + 120_000 }).step).toMatchObject({ kind: "BeginReplacement" });
 });
 
-test.each<readonly [what: string, second: Pod, volumes: readonly number[] | undefined]>([
+test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[] | undefined]>([
   ["does not answer", unreachable(1), [1]],
   ["has lost its log", waiting(1, "Lost"), [1]],
   ["has an empty one", waiting(1, "Empty"), undefined],
-])("which volumes are to be read is written down: a member that %s", (_, second, volumes) => {
-  expect(plan(asked({}, second)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
+])("which volumes are to be read is written down: a member that %s", (_, secondPod, volumes) => {
+  expect(plan(recovering({}, secondPod)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
 });
 
 test("a survivor's backup is not restored over a quorum that only the operator cannot reach", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
-  expect(plan({ ...asked(), pods }).step.kind).toBe("Wait");
+  expect(plan({ ...recovering(), pods }).step.kind).toBe("Wait");
   expect(plan(observed(3, { pods, replacement: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe("Wait");
 });
 

@@ -42,7 +42,7 @@ test("members that are a majority need nobody's help, and one that is being stop
     status: "False",
     reason: "QuorumLost",
   });
-  const stopping = all.map((each) => ({ ...each, terminating: true }));
+  const stopping = all.map((survivorPod) => ({ ...survivorPod, terminating: true }));
   expect(recoveryPossible(observed(3, { members: undefined, pods: stopping }), LOST)).toMatchObject({
     reason: "NoSurvivor",
   });

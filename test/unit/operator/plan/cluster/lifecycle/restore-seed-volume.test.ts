@@ -6,18 +6,18 @@ import type { JobResult } from "../../../../../../operator/types/jobs/job-result
 import { claim, NOW_MS, observed, unreachable, waiting } from "../../observed.ts";
 
 /** A cluster of three that begins with a backup and has nothing yet. */
-function restoring(job: JobOutcome, different: Partial<Observation> = {}): Observation {
+function restoring(job: JobOutcome, overrides: Partial<Observation> = {}): Observation {
   return observed(0, {
     cluster: { desired: 3, restore: true },
     recorded: {},
     statefulSet: undefined,
     members: undefined,
     seedRestore: { store: "s", hasStore: true, job },
-    ...different,
+    ...overrides,
   });
 }
 
-const told = (observation: Observation): string => {
+const describeStep = (observation: Observation): string => {
   const { step, reason } = plan(observation);
   return step.kind === "Wait"
     ? `Wait ${reason}`
@@ -116,8 +116,8 @@ describe("a cluster that begins with a backup", () => {
       }),
       "Wait BootstrapInterrupted",
     ],
-  ])("%s", (_what, observation, expected) => {
-    expect(told(observation)).toBe(expected);
+  ])("%s", (_name, observation, expected) => {
+    expect(describeStep(observation)).toBe(expected);
   });
 
   test("says on the claim what it was filled with", () => {

@@ -7,44 +7,54 @@ import type { MemberStatus } from "../../../../../../operator/types/cluster/etcd
 import { etcdCluster } from "../../../../../support/operator-objects.ts";
 import { NOW_MS, observed, pod } from "../../observed.ts";
 
-const ago = (minutes: number): number => NOW_MS - minutes * 60_000;
-const SILENT = { kind: "Unreachable" } as const;
+const minutesAgo = (minutes: number): number => NOW_MS - minutes * 60_000;
+const UNREACHABLE = { kind: "Unreachable" } as const;
 
-function decide(different: Partial<Pod>, members: readonly MemberStatus[] = []) {
-  const pods = [pod(0, { upToDate: false }), pod(1), pod(2, different)];
+function decide(overrides: Partial<Pod>, members: readonly MemberStatus[] = []) {
+  const pods = [pod(0, { upToDate: false }), pod(1), pod(2, overrides)];
   return plan(observed(3, { pods, recorded: { clusterId: "c1", members } }));
 }
 
 test.each<[string, Partial<Pod>, string]>([
-  ["pulls its image for five minutes", { ready: false, sinceMs: ago(5), process: SILENT }, "RolloutInProgress"],
+  [
+    "pulls its image for five minutes",
+    { ready: false, sinceMs: minutesAgo(5), process: UNREACHABLE },
+    "RolloutInProgress",
+  ],
   [
     "loads its data for five minutes",
-    { ready: false, sinceMs: ago(5), process: { kind: "Starting" } },
+    { ready: false, sinceMs: minutesAgo(5), process: { kind: "Starting" } },
     "RolloutInProgress",
   ],
   [
     "loads its data for ten minutes",
-    { ready: false, sinceMs: ago(10), process: { kind: "Starting" } },
+    { ready: false, sinceMs: minutesAgo(10), process: { kind: "Starting" } },
     "RolloutStalled",
   ],
-  ["crashes for two minutes", { ready: false, sinceMs: ago(2), process: SILENT, problem: "Error" }, "RolloutStalled"],
+  [
+    "crashes for two minutes",
+    { ready: false, sinceMs: minutesAgo(2), process: UNREACHABLE, problem: "Error" },
+    "RolloutStalled",
+  ],
   [
     "runs in silence for two minutes",
-    { ready: false, sinceMs: ago(2), process: SILENT, silentSinceMs: ago(2) },
+    { ready: false, sinceMs: minutesAgo(2), process: UNREACHABLE, silentSinceMs: minutesAgo(2) },
     "RolloutStalled",
   ],
   [
     "was ready for an hour and misses one check",
-    { ready: true, sinceMs: ago(60), process: SILENT, silentSinceMs: NOW_MS },
+    { ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, silentSinceMs: NOW_MS },
     "RolloutInProgress",
   ],
-])("a pod that %s", (_name, different, reason) => {
-  expect(decide(different).reason).toBe(reason);
+])("a pod that %s", (_name, overrides, reason) => {
+  expect(decide(overrides).reason).toBe(reason);
 });
 
 test("a pod that the kubelet calls ready stalls the rollout by the time in the status, and has no 'not ready since'", () => {
-  const row = { name: "x-2", phase: "Unreachable", healthy: false, lastContactTime: timestamp(ago(3)) } as const;
-  expect(decide({ ready: true, sinceMs: ago(60), process: SILENT, silentSinceMs: ago(3) }, [row])).toMatchObject({
+  const row = { name: "x-2", phase: "Unreachable", healthy: false, lastContactTime: timestamp(minutesAgo(3)) } as const;
+  expect(
+    decide({ ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, silentSinceMs: minutesAgo(3) }, [row]),
+  ).toMatchObject({
     reason: "RolloutStalled",
     message: "the rollout is stalled: x-2 does not respond",
   });
@@ -57,7 +67,7 @@ test("a pod that was ready for an hour and has just been evicted does not stall 
     deletionTimestamp: timestamp(NOW_MS + 30_000),
     deletionGracePeriodSeconds: 30,
   };
-  const conditions = [{ type: "Ready", status: "True", lastTransitionTime: timestamp(ago(60)) }];
+  const conditions = [{ type: "Ready", status: "True", lastTransitionTime: timestamp(minutesAgo(60)) }];
   const stored = { metadata, status: { conditions } } as unknown as StoredPod;
   expect(decide(observedPod(2, stored, etcdCluster(), undefined)).reason).toBe("RolloutInProgress");
 });

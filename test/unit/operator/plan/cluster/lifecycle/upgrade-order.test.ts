@@ -4,9 +4,9 @@ import type { FleetCluster } from "../../../../../../operator/plan/cluster/lifec
 
 const OLD = { upToDate: false, ready: true };
 const NEW = { upToDate: true, ready: true };
-const ILL = { upToDate: true, ready: false };
+const UNHEALTHY = { upToDate: true, ready: false };
 
-const waiting = (key: string, different: Partial<FleetCluster> = {}): FleetCluster => ({
+const waiting = (key: string, overrides: Partial<FleetCluster> = {}): FleetCluster => ({
   key,
   change: "Operator",
   lastChange: "Spec",
@@ -14,13 +14,13 @@ const waiting = (key: string, different: Partial<FleetCluster> = {}): FleetClust
   pods: [NEW, NEW, NEW],
   isHealthy: true,
   isStuck: false,
-  ...different,
+  ...overrides,
 });
-const rolling = (key: string, different: Partial<FleetCluster> = {}): FleetCluster =>
-  waiting(key, { change: "None", lastChange: "Operator", isRolling: true, pods: [OLD, OLD, NEW], ...different });
+const rolling = (key: string, overrides: Partial<FleetCluster> = {}): FleetCluster =>
+  waiting(key, { change: "None", lastChange: "Operator", isRolling: true, pods: [OLD, OLD, NEW], ...overrides });
 const done = rolling("a/x", { isRolling: false, pods: [NEW, NEW, NEW] });
 
-test.each<[name: string, fleet: readonly FleetCluster[], turn: string | undefined]>([
+test.each<[name: string, fleet: readonly FleetCluster[], expected: string | undefined]>([
   ["nobody waits", [done], undefined],
   ["the first by name begins", [waiting("b/x"), waiting("a/y")], "a/y"],
   ["the one that is rolled stays at it", [waiting("a/x"), rolling("b/x")], "b/x"],
@@ -37,10 +37,10 @@ test.each<[name: string, fleet: readonly FleetCluster[], turn: string | undefine
   ["one that is stuck with old pods holds up nobody", [waiting("a/x"), rolling("b/x", { isStuck: true })], "a/x"],
   [
     "one that is stuck with a pod that the new release has made ill holds up all",
-    [waiting("a/x"), rolling("b/x", { isStuck: true, pods: [OLD, OLD, ILL] })],
+    [waiting("a/x"), rolling("b/x", { isStuck: true, pods: [OLD, OLD, UNHEALTHY] })],
     "b/x",
   ],
   ["a spec that asks for another template has nothing to do with it", [waiting("a/x", { change: "Spec" })], undefined],
-])("%s", (_name, fleet, turn) => {
-  expect(nextClusterToUpgrade(fleet)).toBe(turn);
+])("%s", (_name, fleet, expected) => {
+  expect(nextClusterToUpgrade(fleet)).toBe(expected);
 });

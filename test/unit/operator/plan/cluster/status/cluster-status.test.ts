@@ -11,7 +11,7 @@ import { etcdCluster } from "../../../../../support/operator-objects.ts";
 const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
 const CLUSTER_ID = "cafe";
 
-function running(ordinal: number, more: Partial<Extract<Process, { kind: "Running" }>> = {}): Process {
+function running(ordinal: number, overrides: Partial<Extract<Process, { kind: "Running" }>> = {}): Process {
   return {
     kind: "Running",
     memberId: `a${String(ordinal)}`,
@@ -27,11 +27,11 @@ function running(ordinal: number, more: Partial<Extract<Process, { kind: "Runnin
     revision: 7,
     raftIndex: 17,
     errors: [],
-    ...more,
+    ...overrides,
   };
 }
 
-function closed(ordinal: number): Process {
+function loginRequired(ordinal: number): Process {
   return { kind: "LoginRequired", memberId: `a${String(ordinal)}`, clusterId: CLUSTER_ID, healthy: true };
 }
 
@@ -54,8 +54,8 @@ function voter(ordinal: number): Member {
   return { id: `a${String(ordinal)}`, ordinal, name: `example-${String(ordinal)}`, isLearner: false };
 }
 
-function observed(more: Partial<Observation> = {}): Observation {
-  const wanted: Observation["cluster"] = more.cluster ?? {
+function observed(overrides: Partial<Observation> = {}): Observation {
+  const cluster: Observation["cluster"] = overrides.cluster ?? {
     name: "example",
     uid: "uid",
     generation: 4,
@@ -67,7 +67,7 @@ function observed(more: Partial<Observation> = {}): Observation {
   };
   return {
     nowMs: NOW_MS,
-    cluster: wanted,
+    cluster,
     recorded: { clusterId: CLUSTER_ID },
     statefulSet: { replicas: 3, templateObserved: true },
     pods: [pod(0), pod(1), pod(2)],
@@ -75,19 +75,19 @@ function observed(more: Partial<Observation> = {}): Observation {
     members: [voter(0), voter(1), voter(2)],
     objects: [],
     refusals: [],
-    ...more,
+    ...overrides,
   };
 }
 
 const NO_BACKUPS = backupReadiness({ clusterUid: "uid", backups: [], schedules: [], lastBackup: undefined });
-const AT_REST: Decision = { step: { kind: "None" }, reason: "AsWanted", message: "3 members, all healthy" };
+const IDLE: Decision = { step: { kind: "None" }, reason: "AsWanted", message: "3 members, all healthy" };
 
-function statusOf(observation: Observation, decision = AT_REST, before?: EtcdClusterStatus): EtcdClusterStatus {
+function statusOf(observation: Observation, decision = IDLE, before?: EtcdClusterStatus): EtcdClusterStatus {
   const cluster = { ...etcdCluster({}, "example"), ...(before && { status: before }) };
   return clusterStatus(observation, decision, cluster, { refreshesNumbers: true, backups: NO_BACKUPS });
 }
 
-function verdicts(status: EtcdClusterStatus): Readonly<Record<string, string>> {
+function conditionSummary(status: EtcdClusterStatus): Readonly<Record<string, string>> {
   return Object.fromEntries(
     (status.conditions ?? []).map(({ type, status: value, reason }) => [type, `${value} ${reason}`]),
   );
@@ -96,7 +96,7 @@ function verdicts(status: EtcdClusterStatus): Readonly<Record<string, string>> {
 describe("the status of a cluster", () => {
   test("that is as wanted says so, names its leader and what a client types", () => {
     const status = statusOf(observed());
-    expect(verdicts(status)).toEqual({
+    expect(conditionSummary(status)).toEqual({
       Ready: "True ClusterAvailable",
       Available: "True ClusterAvailable",
       Progressing: "False AsWanted",
@@ -132,8 +132,8 @@ describe("the status of a cluster", () => {
       { host: "192.0.2.7", port: 2379 },
       { host: "2001:db8::7", port: 2379 },
     ];
-    const endpointOf = (more: Partial<Observation["cluster"]>) =>
-      statusOf(observed({ cluster: { ...cluster, outside, ...more } })).endpoints?.external;
+    const endpointOf = (overrides: Partial<Observation["cluster"]>) =>
+      statusOf(observed({ cluster: { ...cluster, outside, ...overrides } })).endpoints?.external;
     expect(endpointOf({})).toBe("http://192.0.2.7:2379,http://[2001:db8::7]:2379");
     expect(endpointOf({ tls: { mode: "Required" }, outside: outside.slice(0, 1) })).toBe("https://192.0.2.7:2379");
     expect(endpointOf({ outside: [] })).toBeUndefined();
@@ -157,7 +157,7 @@ describe("the status of a cluster", () => {
     ],
     [
       "that wants a login is available, has its quorum, and needs a person",
-      observed({ pods: [0, 1, 2].map((ordinal) => pod(ordinal, closed(ordinal))), members: undefined }),
+      observed({ pods: [0, 1, 2].map((ordinal) => pod(ordinal, loginRequired(ordinal))), members: undefined }),
       { step: { kind: "Wait", retryMs: 1000 }, reason: "LoginRequired", message: "authentication is on" },
       {
         Available: "True ClusterAvailable",
@@ -218,11 +218,11 @@ describe("the status of a cluster", () => {
     [
       "that is full refuses writes, so it is not available",
       observed({ pods: [pod(0, running(0, { errors: ["memberID:1 alarm:NOSPACE "] })), pod(1), pod(2)] }),
-      AT_REST,
+      IDLE,
       { Ready: "False NoSpace", Available: "False NoSpace" },
     ],
   ])("%s", (_name, observation, decision, expected) => {
-    expect(verdicts(statusOf(observation, decision))).toMatchObject(expected);
+    expect(conditionSummary(statusOf(observation, decision))).toMatchObject(expected);
   });
 
   test("has the operation that is about to begin, and loses it when nothing is in flight", () => {
@@ -234,13 +234,13 @@ describe("the status of a cluster", () => {
       startedMs: NOW_MS,
       attempt: 1,
     } as const;
-    const begun = statusOf(observed(), {
+    const inProgress = statusOf(observed(), {
       step: { kind: "AddLearner", ordinal: 3 },
       reason: "ScalingUp",
       message: "",
       operation,
     });
-    expect(begun.operation).toEqual({
+    expect(inProgress.operation).toEqual({
       type: "ScaleUp",
       phase: "AddLearner",
       target: "example-3",
@@ -248,7 +248,7 @@ describe("the status of a cluster", () => {
       startedAt: "2026-01-02T03:04:05Z",
       attempt: 1,
     });
-    expect(statusOf(observed(), AT_REST, begun).operation).toBeUndefined();
+    expect(statusOf(observed(), IDLE, inProgress).operation).toBeUndefined();
   });
 
   test("keeps what was latched, and what nobody can know without a quorum", () => {
@@ -257,7 +257,7 @@ describe("the status of a cluster", () => {
       clusterID: CLUSTER_ID,
       seed: { podUid: "u0", grantedAt: "2026-01-01T00:00:00Z", started: true },
     };
-    const status = statusOf(observed({ ...lost, members: undefined }), AT_REST, before);
+    const status = statusOf(observed({ ...lost, members: undefined }), IDLE, before);
     expect(status).toMatchObject({ clusterID: CLUSTER_ID, seed: before.seed, voters: 3, leader: "" });
     expect(status.members?.map(({ id }) => id)).toEqual(["a0", "a1", "a2"]);
   });
@@ -269,34 +269,37 @@ describe("the status of a cluster", () => {
       pods: [0, 1, 2].map((ordinal) => pod(ordinal, running(ordinal, { raftIndex: 99, dbSize: 8192 }))),
     });
     const cluster = { ...etcdCluster({}, "example"), status: before };
-    expect(clusterStatus(later, AT_REST, cluster, { refreshesNumbers: false, backups: NO_BACKUPS })).toEqual(before);
+    expect(clusterStatus(later, IDLE, cluster, { refreshesNumbers: false, backups: NO_BACKUPS })).toEqual(before);
     expect(
-      clusterStatus(later, AT_REST, cluster, { refreshesNumbers: true, backups: NO_BACKUPS }).members?.[1]?.raftIndex,
+      clusterStatus(later, IDLE, cluster, { refreshesNumbers: true, backups: NO_BACKUPS }).members?.[1]?.raftIndex,
     ).toBe(99);
   });
 
   test("a condition's time is that of its status, not of its reason", () => {
     const before = statusOf(observed());
     const later = observed({ nowMs: NOW_MS + 60_000, pods: [pod(0), pod(1), pod(2, { kind: "Unreachable" })] });
-    const now = statusOf(later, { ...AT_REST, reason: "MemberUnhealthy" }, before);
-    expect(findCondition(now.conditions, "Progressing")?.lastTransitionTime).toBe("2026-01-02T03:04:05Z");
-    expect(findCondition(now.conditions, "Degraded")?.lastTransitionTime).toBe("2026-01-02T03:05:05Z");
+    const status = statusOf(later, { ...IDLE, reason: "MemberUnhealthy" }, before);
+    expect(findCondition(status.conditions, "Progressing")?.lastTransitionTime).toBe("2026-01-02T03:04:05Z");
+    expect(findCondition(status.conditions, "Degraded")?.lastTransitionTime).toBe("2026-01-02T03:05:05Z");
   });
 });
 
 describe("events of a cluster", () => {
   const learner: Member = { id: "a3", ordinal: 3, name: "", isLearner: true };
-  const learning = observed({
+  const withLearner = observed({
     pods: [pod(0), pod(1), pod(2), pod(3, running(3, { isLearner: true }))],
     members: [voter(0), voter(1), voter(2), learner],
   });
-  const four = observed({ pods: [pod(0), pod(1), pod(2), pod(3)], members: [voter(0), voter(1), voter(2), voter(3)] });
+  const fourVoters = observed({
+    pods: [pod(0), pod(1), pod(2), pod(3)],
+    members: [voter(0), voter(1), voter(2), voter(3)],
+  });
 
   test.each<[name: string, from: Observation, to: Observation, expected: readonly string[]]>([
     ["nothing happened", observed(), observed(), []],
-    ["a learner got its vote", learning, four, ["MemberAdded"]],
-    ["a learner is no member yet that votes", observed(), learning, []],
-    ["a member was removed", four, observed({ pods: [pod(0), pod(1), pod(2)] }), ["MemberRemoved"]],
+    ["a learner got its vote", withLearner, fourVoters, ["MemberAdded"]],
+    ["a learner is no member yet that votes", observed(), withLearner, []],
+    ["a member was removed", fourVoters, observed({ pods: [pod(0), pod(1), pod(2)] }), ["MemberRemoved"]],
     [
       "a member was replaced at its place",
       observed(),
@@ -314,7 +317,7 @@ describe("events of a cluster", () => {
     ],
     [
       "nobody is said to be removed while nobody knows the members",
-      four,
+      fourVoters,
       observed({ members: undefined }),
       ["QuorumLost"],
     ],
@@ -330,7 +333,7 @@ describe("events of a cluster", () => {
       operation: { type: "Replace", phase: "FinishReplace", target: "example-2", startedMs: NOW_MS, attempt: 1 },
     };
     const successor: Member = { id: "b2", ordinal: 2, name: "", isLearner: true };
-    const learns = observed({
+    const withSuccessor = observed({
       pods: [pod(0), pod(1), pod(2, running(2, { memberId: "b2", isLearner: true }))],
       members: [voter(0), voter(1), voter(2), successor],
     });
@@ -338,7 +341,7 @@ describe("events of a cluster", () => {
       pods: [pod(0), pod(1), pod(2, running(2, { memberId: "b2" }))],
       members: [voter(0), voter(1), { ...voter(2), id: "b2" }],
     });
-    expect(eventsOf(learns, swapped, AT_REST, replacing)).toEqual(["MemberReplaced"]);
+    expect(eventsOf(withSuccessor, swapped, IDLE, replacing)).toEqual(["MemberReplaced"]);
   });
 
   test("an even size is warned of once for each change of the spec", () => {
@@ -350,14 +353,9 @@ describe("events of a cluster", () => {
   });
 });
 
-function eventsOf(
-  from: Observation,
-  to: Observation,
-  decision = AT_REST,
-  earlier: Decision = AT_REST,
-): readonly string[] {
+function eventsOf(from: Observation, to: Observation, decision = IDLE, earlier: Decision = IDLE): readonly string[] {
   const before = statusOf(from, earlier);
   const cluster = { ...etcdCluster({}, "example"), status: before };
-  const now = clusterStatus(to, decision, cluster, { refreshesNumbers: true, backups: NO_BACKUPS });
-  return clusterEvents(to, decision, cluster, now).map(({ reason }) => reason);
+  const status = clusterStatus(to, decision, cluster, { refreshesNumbers: true, backups: NO_BACKUPS });
+  return clusterEvents(to, decision, cluster, status).map(({ reason }) => reason);
 }
