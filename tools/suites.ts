@@ -33,7 +33,7 @@ export const SUITES = {
   robustness: "tools/robustness.ts",
   sbom: "tools/sbom.ts",
   sim: "tools/sim.ts",
-  standstills: "test/integration/standstills.ts",
+  standstills: "test/integration/process-pauses.ts",
 } as const;
 
 /**

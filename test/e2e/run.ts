@@ -4,7 +4,7 @@ import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/k
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
 import { enforcesTimeLimits } from "../support/time-limit.ts";
 import { Verdicts } from "../support/verdicts.ts";
-import { collectDiagnostics } from "./harness/diagnosis.ts";
+import { collectDiagnostics } from "./harness/collect-diagnostics.ts";
 import { KubeReader } from "./harness/kube-reader.ts";
 import { OperatorDeployment } from "./harness/operator-deployment.ts";
 import type { Scenario } from "./harness/scenario.ts";

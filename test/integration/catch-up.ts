@@ -4,7 +4,7 @@ import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { FILLED_VALUE_BYTES, fillKeys } from "../support/fill-keys.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { EventLoopMonitor } from "../support/lateness-watch.ts";
+import { EventLoopMonitor } from "../support/event-loop-monitor.ts";
 import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";

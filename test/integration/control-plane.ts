@@ -15,7 +15,7 @@ import {
   verifyDeploymentSizes,
   verifyClientCertificateRequired,
   printStats,
-} from "./control-plane/judge-run.ts";
+} from "./control-plane/verify-run.ts";
 import { prepareRun, type Run, type RunOptions } from "./control-plane/run.ts";
 
 const HELP = `npm run suite -- control-plane [options]

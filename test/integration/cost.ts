@@ -4,9 +4,9 @@ import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { expensiveRequests, fill, KEYS, type ExpensiveRequest } from "./cost/dear-requests.ts";
+import { expensiveRequests, fill, KEYS, type ExpensiveRequest } from "./cost/expensive-requests.ts";
 import { floods } from "./cost/floods.ts";
-import { LatencyProbe } from "./cost/neighbour.ts";
+import { LatencyProbe } from "./cost/latency-probe.ts";
 
 const HELP = `node test/integration/cost.ts [options]
 

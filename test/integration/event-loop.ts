@@ -5,7 +5,7 @@ import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
 import { filledKey, fillKeys } from "../support/fill-keys.ts";
-import { EventLoopMonitor } from "../support/lateness-watch.ts";
+import { EventLoopMonitor } from "../support/event-loop-monitor.ts";
 import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";

@@ -6,7 +6,7 @@ import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { checkDefragmentOnFullDisk } from "./full-disk/defragment.ts";
 import { MIB, mount, resize, unmountAll } from "./full-disk/small-disk.ts";
-import { checkRestartOnFullDisk } from "./full-disk/start-again.ts";
+import { checkRestartOnFullDisk } from "./full-disk/restart-on-full-disk.ts";
 import { checkSnapshotsOnFullDisk } from "./full-disk/stream-snapshots.ts";
 
 const HELP = `npm run suite -- full-disk [options]

@@ -10,7 +10,7 @@ import { fuzzHttp2 } from "./fuzz/fuzz-http2.ts";
 import { fuzzJson } from "./fuzz/fuzz-json.ts";
 import { fuzzPeer } from "./fuzz/fuzz-peer.ts";
 import { GuardedMember } from "./fuzz/guarded-member.ts";
-import type { FuzzStats } from "./fuzz/tally.ts";
+import type { FuzzStats } from "./fuzz/fuzz-stats.ts";
 
 const HELP = `node test/integration/fuzz.ts [options]
 

@@ -3,13 +3,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { fillKeys } from "../support/fill-keys.ts";
 import { harnessArguments } from "../support/harness-arguments.ts";
-import { raisePriority } from "../support/run-first.ts";
+import { raisePriority } from "../support/raise-priority.ts";
 import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
-import { expensiveRequests, fill, type ExpensiveRequest } from "./cost/dear-requests.ts";
+import { expensiveRequests, fill, type ExpensiveRequest } from "./cost/expensive-requests.ts";
 import { floods } from "./cost/floods.ts";
-import { largeWorkloads, logins } from "./heartbeats/large-works.ts";
+import { largeWorkloads, logins } from "./heartbeats/large-workloads.ts";
 import { Listener } from "./heartbeats/listener.ts";
 import { unreadFloods } from "./heartbeats/unread-floods.ts";
 

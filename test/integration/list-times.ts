@@ -10,7 +10,7 @@ import { SERVER_HELP, serverBinary, type ServerBinary } from "../support/server-
 import { Verdicts } from "../support/verdicts.ts";
 import type { KubeApi, KubeList } from "./control-plane/kube-api.ts";
 import { makeStoreCertificate, startApiServer } from "./control-plane/start-control-plane.ts";
-import { verifyStreaming } from "./control-plane/judge-streaming.ts";
+import { verifyStreaming } from "./control-plane/verify-streaming.ts";
 
 const HELP = `npm run suite -- list-times [options]
 

@@ -8,7 +8,7 @@ import type { IdentityResponse } from "../../server/main/pod/phase.ts";
 import { permitFromJson } from "../../server/data-dir/permits/permit.ts";
 import { permittedMember } from "../../server/data-dir/permits/permitted-member.ts";
 import { bytes } from "../support/etcd-client.ts";
-import { ManualOperator } from "../support/hand-operator.ts";
+import { ManualOperator } from "../support/manual-operator.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { kvorumTool } from "../support/kvorum-tool.ts";
 import { PermitSigner, type PermitFields } from "../support/permit-signer.ts";

@@ -7,7 +7,7 @@ import { findCondition } from "../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../operator/types/cluster/etcd-cluster.ts";
 import { memberSecretName } from "../../operator/types/names.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { SimulatedEnvironment } from "../simulation/operator/controllers/nature.ts";
+import { SimulatedEnvironment } from "../simulation/operator/controllers/simulated-environment.ts";
 import { SimulatedMembers } from "../simulation/operator/controllers/simulated-members.ts";
 import { StoredObjects } from "../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../support/fake-kube/fake-kube.ts";

@@ -8,7 +8,7 @@ import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import type { ClusterMember } from "../support/cluster.ts";
-import { ManualOperator } from "../support/hand-operator.ts";
+import { ManualOperator } from "../support/manual-operator.ts";
 import { atEnd } from "../support/lifetime.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 import { ensureReleaseBuilt } from "../integration/promises/built-release.ts";

@@ -8,7 +8,7 @@ import { bytesSource } from "../../operator/backup/store/object-store.ts";
 import { openStore } from "../../operator/backup/store/open-store.ts";
 import { AZURE_ACCOUNT, startAzurite } from "../support/azurite.ts";
 import { TestCA, type CertificateFiles } from "../support/certificates.ts";
-import { testJobDependencies } from "../support/job-world.ts";
+import { testJobDependencies } from "../support/test-job-dependencies.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
 const TENANT = "11111111-1111-1111-1111-111111111111";

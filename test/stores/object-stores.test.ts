@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { bytesSource, type ObjectStore } from "../../operator/backup/store/object-store.ts";
 import { openStore } from "../../operator/backup/store/open-store.ts";
 import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../support/azurite.ts";
-import { testJobDependencies } from "../support/job-world.ts";
+import { testJobDependencies } from "../support/test-job-dependencies.ts";
 import { S3Gateway } from "../support/s3-gateway.ts";
 import { TcpProxy, type ProxiedConnection } from "../support/tcp-proxy.ts";
 import { tempFolder } from "../support/temp-folder.ts";

@@ -6,7 +6,7 @@ import {
   put,
   read,
   type LeasedMember,
-} from "../conformance/proxy/leasing-world.ts";
+} from "../conformance/proxy/leasing-fixture.ts";
 import type { Implementation, RunningProxy } from "../conformance/proxy/running-proxy.ts";
 import { forAll } from "../support/lifetime.ts";
 import { bytes } from "../support/test-machine.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { comparableResponse } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/comparable-responses.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 

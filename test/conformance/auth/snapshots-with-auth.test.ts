@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { comparableResponse } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/comparable-responses.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { etcdBinary, run, startEtcd, startKvorum, type RunningEtcd } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { runBadCalls, type BadCallResult } from "./bad-answers.ts";
+import { runBadCalls, type BadCallResult } from "./run-bad-calls.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 
 /** Recorded from real etcd 3.6.16; RECORD=1 writes it anew. */

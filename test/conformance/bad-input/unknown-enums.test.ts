@@ -9,7 +9,7 @@ import {
 import { Code } from "../../../server/rpc/status.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { runBadCalls } from "./bad-answers.ts";
+import { runBadCalls } from "./run-bad-calls.ts";
 import { bad } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";
 

@@ -3,7 +3,7 @@ import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../server/rpc/status.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { runBadCalls } from "./bad-answers.ts";
+import { runBadCalls } from "./run-bad-calls.ts";
 import { bad } from "./bad-call.ts";
 import { callsWithWrongWireTypes, REPEATED_ONEOFS } from "./wire-types.ts";
 

@@ -2,7 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { SERVER_HELP, serverBinary } from "../../support/server-binary.ts";
 import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.ts";
-import { runRustSuite } from "./own-suites.ts";
+import { runRustSuite } from "./rust-suite.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";
 
 /** `npm run suite -- clients`: clients of other languages against three members with TLS and auth. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { runGatewayCalls, type GatewayResult } from "./gateway-answers.ts";
+import { runGatewayCalls, type GatewayResult } from "./run-gateway-calls.ts";
 
 /** Recorded from real etcd; RECORD=1 writes it anew. */
 const GOLDEN = join(import.meta.dirname, "gateway-answers.json");

@@ -13,7 +13,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { comparable, comparableResult } from "./comparable.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
-import { watchStream } from "./watched.ts";
+import { watchStream } from "./watch-stream.ts";
 
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 

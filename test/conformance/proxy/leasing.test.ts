@@ -13,7 +13,7 @@ import {
   put,
   read,
   type Implementations,
-} from "./leasing-world.ts";
+} from "./leasing-fixture.ts";
 import type { RunningProxy } from "./running-proxy.ts";
 
 /** Reads that have to come from memory: the session itself asks once in twenty seconds. */

@@ -5,7 +5,7 @@ import { bytes } from "../../support/etcd-client.ts";
 import { TcpProxy, type ProxiedConnection } from "../../support/tcp-proxy.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
-import { watchStream } from "./watched.ts";
+import { watchStream } from "./watch-stream.ts";
 
 test("watches, renewals and calls of our proxy outlive its connections to the cluster, and no event is lost or told twice", async () => {
   const member = await startEtcd(tempFolder());

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { comparableResponse, contentsOf } from "../../support/compared-answers.ts";
+import { comparableResponse, contentsOf } from "../../support/comparable-responses.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
 import { RandomOperations } from "../../support/random-operations.ts";
 import { serverBinary } from "../../support/server-binary.ts";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { comparableResponse, contentsOf } from "../../support/compared-answers.ts";
+import { comparableResponse, contentsOf } from "../../support/comparable-responses.ts";
 import { etcdBinary, run, startEtcd, startKvorum, startServer } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { goldenPath } from "../../support/golden.ts";

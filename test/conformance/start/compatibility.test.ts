@@ -14,7 +14,7 @@ import {
 } from "../../../server/proto/gen/rpc_pb.js";
 import { TestCA } from "../../support/certificates.ts";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { comparableResponse } from "../../support/compared-answers.ts";
+import { comparableResponse } from "../../support/comparable-responses.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";

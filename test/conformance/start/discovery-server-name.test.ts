@@ -5,7 +5,7 @@ import { TestCA } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/seeking-member.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/discovery-member.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 

@@ -4,7 +4,7 @@ import type { ClusterMember } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { NameServer } from "../../support/name-server.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/seeking-member.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/discovery-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const DOMAIN = "kvorum.test";

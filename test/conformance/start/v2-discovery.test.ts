@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { TestCA } from "../../support/certificates.ts";
 import type { ClusterMember } from "../../support/cluster.ts";
 import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/seeking-member.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/discovery-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { V2Registry } from "../../support/v2-registry.ts";
 

@@ -5,7 +5,7 @@ import type { EtcdClusterStatus } from "../../../operator/types/cluster/etcd-clu
 import { waitUntil } from "../../support/wait-until.ts";
 import type { NamedClient } from "../observer/hash-members.ts";
 import type { Observer } from "../observer/observer.ts";
-import type { EndState } from "../observer/same-end.ts";
+import type { EndState } from "../observer/same-end-state.ts";
 import { isReady, type KubeEvent, type Pod } from "./kube-objects.ts";
 import type { TestCase } from "./test-case.ts";
 

@@ -7,17 +7,17 @@ import type { NamespaceObjects } from "../harness/namespace-objects.ts";
 import { AppendingClient, readAppendedKeys } from "./appending-client.ts";
 import { equalData } from "./equal-data.ts";
 import { hashMembers, type NamedClient } from "./hash-members.ts";
-import { accurateStatus } from "./honest-status.ts";
-import { observeCluster } from "./look-around.ts";
-import { votingMembers, type Observation } from "./look.ts";
-import { MemberListPoller } from "./member-lists.ts";
+import { accurateStatus } from "./accurate-status.ts";
+import { observeCluster } from "./observe-cluster.ts";
+import { votingMembers, type Observation } from "./observation.ts";
+import { MemberListPoller } from "./member-list-poller.ts";
 import { noEventMissed } from "./no-event-missed.ts";
 import { noWriteLost } from "./no-write-lost.ts";
 import { oneChangeAtATime } from "./one-change-at-a-time.ts";
 import { oneClusterId } from "./one-cluster-id.ts";
-import { quorumPreserved } from "./quorum-kept.ts";
+import { quorumPreserved } from "./quorum-preserved.ts";
 import { RevisionWatcher } from "./revision-watcher.ts";
-import { increasingRevisions } from "./watcher-never-goes-back.ts";
+import { increasingRevisions } from "./increasing-revisions.ts";
 
 const POLL_INTERVAL_MS = 300;
 /** At least one violation of each kind is shown, not a thousand. */

@@ -1,5 +1,5 @@
-import { formatElapsed } from "./look.ts";
-import type { TimedMemberList } from "./member-lists.ts";
+import { formatElapsed } from "./observation.ts";
+import type { TimedMemberList } from "./member-list-poller.ts";
 
 /** Between lists that are further apart a member may have learned unseen. */
 const MAX_GAP_MS = 250;

@@ -1,4 +1,4 @@
-import { formatElapsed, type Observation } from "./look.ts";
+import { formatElapsed, type Observation } from "./observation.ts";
 
 /** I4: there is one cluster id, ever: in what members answer, in the member list and in the status. */
 export function oneClusterId(observations: readonly Observation[]): readonly string[] {

@@ -1,4 +1,4 @@
-import { waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const FAILPOINT = "after-create-backup-job";

@@ -1,5 +1,5 @@
 import { waitUntil } from "../../support/wait-until.ts";
-import { votingMembers } from "../observer/look.ts";
+import { votingMembers } from "../observer/observation.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** A pod and its claim are deleted: the member is replaced in place. */

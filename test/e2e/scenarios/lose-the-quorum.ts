@@ -1,7 +1,7 @@
 import { waitUntil } from "../../support/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { takeSnapshots } from "../harness/etcdutl.ts";
-import { checkNewIncarnation } from "../harness/judge-new-life.ts";
+import { checkNewIncarnation } from "../harness/check-new-incarnation.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

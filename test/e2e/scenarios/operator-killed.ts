@@ -2,7 +2,7 @@ import type { FailpointName } from "../../../operator/config/failpoints.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
-import { sameEndState } from "../observer/same-end.ts";
+import { sameEndState } from "../observer/same-end-state.ts";
 
 interface Interruption {
   readonly id: string;

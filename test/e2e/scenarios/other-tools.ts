@@ -1,7 +1,7 @@
 import type { EtcdRestore } from "../../../operator/types/restore/etcd-restore.ts";
 import { finalBackupName } from "../../../operator/types/names.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { List, Meta } from "../harness/kube-objects.ts";

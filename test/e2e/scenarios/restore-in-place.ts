@@ -1,7 +1,7 @@
 import { waitUntil } from "../../support/wait-until.ts";
-import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { takeSnapshots } from "../harness/etcdutl.ts";
-import { checkNewIncarnation } from "../harness/judge-new-life.ts";
+import { checkNewIncarnation } from "../harness/check-new-incarnation.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { APPEND_PREFIX, readAppendedKeys } from "../observer/appending-client.ts";

@@ -1,5 +1,5 @@
 import { waitUntil } from "../../support/wait-until.ts";
-import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 

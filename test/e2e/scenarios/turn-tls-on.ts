@@ -3,7 +3,7 @@ import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import type { TlsMode } from "../../../operator/types/cluster-spec/tls-schema.ts";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { waitForVerifiedBackup } from "../harness/backup-ends.ts";
+import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

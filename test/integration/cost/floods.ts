@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ExpensiveRequest } from "./dear-requests.ts";
+import type { ExpensiveRequest } from "./expensive-requests.ts";
 
 const CONNECTIONS = 60;
 const FLOOD_MS = 3000;

@@ -6,7 +6,7 @@ import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import { mutate } from "./mutate.ts";
 import { sampleMessage } from "./sample-message.ts";
-import { inParallel, FuzzStats } from "./tally.ts";
+import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const METHODS: readonly DescMethod[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election].flatMap(
   ({ methods }) => methods,

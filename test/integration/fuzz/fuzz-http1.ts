@@ -1,5 +1,5 @@
 import { Agent, request } from "node:http";
-import type { FuzzStats } from "./tally.ts";
+import type { FuzzStats } from "./fuzz-stats.ts";
 
 const TIMEOUT_MS = 20_000;
 

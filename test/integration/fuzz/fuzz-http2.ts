@@ -3,7 +3,7 @@ import { concatBytes } from "../../../server/base/bytes.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import { END_HEADERS, END_STREAM, FRAME, frame, callHeaders, PREFACE } from "../../support/http2-frames.ts";
 import { mutate } from "./mutate.ts";
-import { inParallel, FuzzStats } from "./tally.ts";
+import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const CONCURRENCY = 48;
 /** Whatever there is to say has been said by then. */

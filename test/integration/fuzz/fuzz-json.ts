@@ -4,7 +4,7 @@ import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/pr
 import { PlainSender } from "./fuzz-http1.ts";
 import { mutate } from "./mutate.ts";
 import { sampleJson } from "./sample-message.ts";
-import { inParallel, FuzzStats } from "./tally.ts";
+import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const CONCURRENCY = 32;
 const STREAM_MS = 30;

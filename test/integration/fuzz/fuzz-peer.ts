@@ -6,7 +6,7 @@ import { makeMessage } from "../../../server/raft/make-message.ts";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
 import { PlainSender, type PlainRequest } from "./fuzz-http1.ts";
 import { mutate } from "./mutate.ts";
-import { inParallel, FuzzStats } from "./tally.ts";
+import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const CONCURRENCY = 32;
 const STREAM_MS = 30;

@@ -5,7 +5,7 @@ import { hexId } from "../../../server/base/ids.ts";
 import { Cluster } from "../../../server/proto/gen/rpc_pb.js";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
 import type { ClusterMember } from "../../support/cluster.ts";
-import { raisePriority } from "../../support/run-first.ts";
+import { raisePriority } from "../../support/raise-priority.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { HeartbeatStats } from "./listener-process.ts";
 

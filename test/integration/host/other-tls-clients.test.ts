@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { selfSigned } from "../../../server/host/x509/self-signed.ts";
-import { errorIgnoringPort } from "../../support/careless-port.ts";
+import { errorIgnoringPort } from "../../support/error-ignoring-port.ts";
 import { TestCA } from "../../support/certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ClusterMember } from "../../support/cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { ManualOperator } from "../../support/hand-operator.ts";
+import { ManualOperator } from "../../support/manual-operator.ts";
 import { atEnd } from "../../support/lifetime.ts";
 import { Pod, type PodCluster } from "../../support/pod.ts";
 import { tempFolder } from "../../support/temp-folder.ts";

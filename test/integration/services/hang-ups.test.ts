@@ -4,7 +4,7 @@ import { seededRandom } from "../../../server/base/prng.ts";
 import { startKvorum } from "../../support/etcd-binaries.ts";
 import { openFiles } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { sendAndDisconnect, exchanges } from "./cut-exchanges.ts";
+import { sendAndDisconnect, exchanges } from "./truncated-exchanges.ts";
 
 /** Cuts of each exchange, unless `KVORUM_HANG_UPS=all` asks for one after every byte. */
 const SAMPLED_OFFSETS = 6;

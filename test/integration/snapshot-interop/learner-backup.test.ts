@@ -4,7 +4,7 @@ import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { testJobDependencies } from "../../support/job-world.ts";
+import { testJobDependencies } from "../../support/test-job-dependencies.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 

@@ -9,7 +9,7 @@ import type { RequestContext } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { RangeRequestSchema, type TxnResponse } from "../../../server/proto/gen/rpc_pb.js";
 import type { Change, History } from "./history.ts";
-import type { FailedWriteChecker } from "./given-up-checker.ts";
+import type { FailedWriteChecker } from "./failed-write-checker.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
 import type { LinearizabilityChecker } from "./linearizability-checker.ts";
 import type { MemberListChecker } from "./member-list-checker.ts";

@@ -2,7 +2,7 @@ import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { refusalKey } from "../../../operator/plan/cluster/refusal-backoff.ts";
 import { hasServingQuorum } from "../../../operator/plan/cluster/quorum.ts";
 import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/cluster/step.ts";
-import { executeRestoreInPlace, replaceDisk } from "./change-life.ts";
+import { executeRestoreInPlace, replaceDisk } from "./execute-restore-in-place.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";
 import { type MemberStep, changeMembers, isPrepared } from "./raft-model.ts";

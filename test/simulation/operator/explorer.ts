@@ -7,7 +7,7 @@ import { type FaultOptions, possibleFaults, possibleRecoveries } from "./faults.
 import { LivenessChecker } from "./liveness.ts";
 import { type RemovedMemberBehavior, observeWorld } from "./observe-world.ts";
 import { checkDecision, checkWorld } from "./safety.ts";
-import { checkStatus } from "./honesty.ts";
+import { checkStatus } from "./check-status.ts";
 import { Violation } from "./violation.ts";
 import type { World } from "./world.ts";
 import { worldKey } from "./world-key.ts";

@@ -1,6 +1,6 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import type { Step } from "../../../operator/plan/cluster/step.ts";
-import { checkFormerDataKept, checkIncarnations } from "./judge-lives.ts";
+import { checkFormerDataKept, checkIncarnations } from "./check-incarnations.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, diskIncarnation } from "./raft-model.ts";
 import { checkRecovery, checkVolumesBackedUp } from "./recovery-model.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { ListedMember } from "../../e2e/observer/look.ts";
-import type { TimedMemberList } from "../../e2e/observer/member-lists.ts";
+import type { ListedMember } from "../../e2e/observer/observation.ts";
+import type { TimedMemberList } from "../../e2e/observer/member-list-poller.ts";
 import { oneChangeAtATime } from "../../e2e/observer/one-change-at-a-time.ts";
-import { member } from "./looks.ts";
+import { member } from "./observations.ts";
 
 const three = [member("a", 0), member("b", 1), member("c", 2)];
 const listAt = (atMs: number, members: readonly ListedMember[] = three): TimedMemberList => ({ atMs, members });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { oneClusterId } from "../../e2e/observer/one-cluster-id.ts";
-import { observation, pod } from "./looks.ts";
+import { observation, pod } from "./observations.ts";
 
 describe("I4: there is one cluster id", () => {
   test("one everywhere is fine, also before there is any", () => {

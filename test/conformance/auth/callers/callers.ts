@@ -1,5 +1,5 @@
 import type { CertificateFiles, TestCA } from "../../../support/certificates.ts";
-import { USERS, type ServerFixture, type User } from "./asked-server.ts";
+import { USERS, type ServerFixture, type User } from "./server-fixture.ts";
 
 /** Who asks: what it shows of itself. */
 export interface Caller {

@@ -5,8 +5,8 @@ import { Watch } from "../../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../../server/rpc/status.ts";
 import { rawExchange, type RawResult } from "../../../support/raw-exchange.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
-import { REFUSED } from "./answers-table.ts";
-import type { ServerFixture } from "./asked-server.ts";
+import { REFUSED } from "./outcome-table.ts";
+import type { ServerFixture } from "./server-fixture.ts";
 import type { Caller } from "./callers.ts";
 import type { MethodRequest } from "./method-requests.ts";
 

@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 import { request as plainRequest, type IncomingMessage } from "node:http";
 import { Agent, request as tlsRequest } from "node:https";
 import { toJsonString } from "@bufbuild/protobuf";
-import type { ServerFixture } from "./asked-server.ts";
+import type { ServerFixture } from "./server-fixture.ts";
 import type { Caller } from "./callers.ts";
 import type { MethodRequest } from "./method-requests.ts";
-import { REFUSED } from "./answers-table.ts";
+import { REFUSED } from "./outcome-table.ts";
 
 export interface HttpRequest {
   readonly url: string;

@@ -16,7 +16,7 @@ import {
 import { Election } from "../../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../../server/proto/gen/v3lock_pb.js";
 import { bytes } from "../../../support/etcd-client.ts";
-import type { ServerFixture } from "./asked-server.ts";
+import type { ServerFixture } from "./server-fixture.ts";
 
 /** How a method is asked by each caller. */
 export interface MethodRequest {

@@ -9,7 +9,7 @@ import {
 } from "../../../support/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 let simulation;
 beforeEach(async () => {

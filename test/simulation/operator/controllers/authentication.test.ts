@@ -3,7 +3,7 @@ import { secretCertificate } from "../../../../operator/certificates/secret-data
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, SCENARIOS } from "./situations.ts";
+import { createHealthyCluster, SCENARIOS } from "./scenarios.ts";
 
 let simulation: Simulation;
 

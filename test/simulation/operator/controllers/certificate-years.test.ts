@@ -13,7 +13,7 @@ import { ClusterMetrics } from "../../../../operator/observability/cluster-metri
 import { Registry } from "../../../../operator/observability/registry.ts";
 import { clusterSecrets } from "../../../support/secured-member.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 let simulation: Simulation;
 

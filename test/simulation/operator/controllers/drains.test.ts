@@ -4,7 +4,7 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
 import { StatusError } from "../../../support/fake-kube/object-store.ts";
-import { BAD_IMAGE } from "./nature.ts";
+import { BAD_IMAGE } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 

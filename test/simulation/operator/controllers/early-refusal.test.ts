@@ -4,9 +4,9 @@ import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/tem
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator-objects.ts";
-import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./nature.ts";
+import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 
 const MEBIBYTE = 2 ** 20;
 const SPEC = {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 const SPEC = { replicas: 1, storage: { size: "1Gi" } } as const;
 let simulation: Simulation;

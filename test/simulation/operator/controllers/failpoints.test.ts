@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
-import { runScenario, findDivergingKillPoints } from "./course.ts";
-import { SCENARIOS } from "./situations.ts";
+import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 /** The failpoints that some situation has passed. */
 const reached = new Set<string>();

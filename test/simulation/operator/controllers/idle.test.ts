@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { OperatorHarness } from "./whole-operator.ts";
+import { OperatorHarness } from "./operator-harness.ts";
 
 const QUIET_MS = 120_000;
 

@@ -8,7 +8,7 @@ import { podSecretLayout } from "../../../../operator/resources/tls/tls-mode.ts"
 import { must } from "../../../../server/base/assert.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 let simulation: Simulation;
 /** Pods that were ever seen without the Secret that they read. */

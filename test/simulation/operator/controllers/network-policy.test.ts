@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { allowsIngress } from "../../../support/network-policy.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 const OUTSIDE_POD = { namespace: "other", labels: {} };
 const OPEN_METRICS = { ingress: [{ ports: [{ port: 2381, protocol: "TCP" }] }] };

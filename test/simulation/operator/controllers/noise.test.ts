@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { BAD_IMAGE } from "./nature.ts";
+import { BAD_IMAGE } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
-import { SCENARIOS } from "./situations.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 const EVENTS = "events.k8s.io/v1/events";
 

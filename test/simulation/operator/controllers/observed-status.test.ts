@@ -6,9 +6,9 @@ import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts
 import { findCondition, timestamp } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
-import { BAD_CLASS, CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./nature.ts";
+import { BAD_CLASS, CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 
 const MEBIBYTE = 2 ** 20;
 const TEN_MINUTES_IN_DAYS = 10 / (24 * 60);

@@ -8,7 +8,7 @@ import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.t
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { collectEvents, copyOf, deleteWith, recreateAll, type Cascade } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import type { Resource } from "./stored-objects.ts";
 
 const SPEC = { replicas: 3, storage: { size: "1Gi" } } as const;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { CHART_ROLE } from "../../../support/chart-role.ts";
 import { Simulation } from "./simulation.ts";
-import { SCENARIOS } from "./situations.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 /** What no simulation asks for, and why it is needed. */
 const EXTRA_PERMISSIONS: Readonly<Record<string, string>> = {

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
 import type { recordStatus as realRecordStatus } from "../../../../operator/controllers/cluster/steps/record-status.ts";
 import type { scheduledBackup as realScheduledBackup } from "../../../../operator/resources/backup/requested-backup.ts";
-import { runScenario, findDivergingKillPoints } from "./course.ts";
-import { SCENARIOS } from "./situations.ts";
+import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 // Nobody would notice either of these, if no operator ever died.
 vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {

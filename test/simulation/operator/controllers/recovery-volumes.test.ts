@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
 import { Simulation } from "./simulation.ts";
-import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorumByCrash } from "./situations.ts";
+import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorumByCrash } from "./scenarios.ts";
 
 let simulation: Simulation;
 

@@ -4,7 +4,7 @@ import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
-import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorum } from "./situations.ts";
+import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorum } from "./scenarios.ts";
 
 let simulation: Simulation;
 

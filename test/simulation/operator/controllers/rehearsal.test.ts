@@ -3,7 +3,7 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { seriesValue } from "../../../../operator/types/metrics-text.ts";
 import { etcdBackupSchedule } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 const HOUR_IN_DAYS = 1 / 24;
 let simulation;

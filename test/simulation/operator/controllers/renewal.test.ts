@@ -2,10 +2,10 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { PLAIN } from "../../../support/operator-objects.ts";
-import { runScenario, findDivergingKillPoints } from "./course.ts";
-import { BAD_CLASS } from "./nature.ts";
+import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
+import { BAD_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 
 const MEBIBYTE = 2 ** 20;
 const SPEC = { replicas: 3, storage: { size: "2Gi", storageClassName: "slow" }, ...PLAIN };

@@ -5,7 +5,7 @@ import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
 import { etcdBackup } from "../../../support/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, isClusterHealthy, SCENARIOS } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy, SCENARIOS } from "./scenarios.ts";
 
 let simulation: Simulation;
 

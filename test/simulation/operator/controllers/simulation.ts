@@ -8,10 +8,10 @@ import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluste
 import { requireChartRole } from "../../../support/chart-role.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
-import { StatusChecker } from "./honest-status.ts";
+import { StatusChecker } from "./status-checker.ts";
 import { checkMembershipInvariants } from "./invariants.ts";
 import { MemoryKube } from "./memory-kube.ts";
-import { SimulatedEnvironment } from "./nature.ts";
+import { SimulatedEnvironment } from "./simulated-environment.ts";
 import { SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedOperator } from "./simulated-operator.ts";
 import { StoredObjects } from "./stored-objects.ts";

@@ -4,9 +4,9 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { BAD_IMAGE, NON_EXPANDING_CLASS } from "./nature.ts";
+import { BAD_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster, isClusterHealthy } from "./situations.ts";
+import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 
 const MEBIBYTE = 2 ** 20;
 const QUOTA = 512 * MEBIBYTE;

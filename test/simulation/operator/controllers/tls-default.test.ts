@@ -3,7 +3,7 @@ import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 const SPEC = { replicas: 3, storage: { size: "1Gi" } } as const;
 let simulation: Simulation;

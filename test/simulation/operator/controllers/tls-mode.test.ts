@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
-import { createHealthyCluster } from "./situations.ts";
+import { createHealthyCluster } from "./scenarios.ts";
 
 let simulation: Simulation;
 

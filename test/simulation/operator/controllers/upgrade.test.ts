@@ -3,7 +3,7 @@ import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { LABELS } from "../../../../operator/types/names.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { BAD_IMAGE } from "./nature.ts";
+import { BAD_IMAGE } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 
 const NAMES = ["x", "y", "z"] as const;

@@ -26,7 +26,7 @@ import {
   rsaKey,
   type Party,
 } from "../../../support/forged-certificates.ts";
-import { errorIgnoringPort } from "../../../support/careless-port.ts";
+import { errorIgnoringPort } from "../../../support/error-ignoring-port.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 import { requestOverTls, listenTls } from "../../../support/tls-port.ts";

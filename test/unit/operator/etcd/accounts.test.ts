@@ -6,7 +6,7 @@ import type { AccountChange } from "../../../../operator/types/user/user-account
 import { AuthStore } from "../../../../server/auth/auth-store.ts";
 import { WriteBuffer } from "../../../../server/backend/write-buffer.ts";
 import { Client } from "../../../../server/client/client.ts";
-import { authHandlers } from "../../../support/auth-answers.ts";
+import { authHandlers } from "../../../support/auth-handlers.ts";
 import { fakeEtcd } from "../../../support/fake-etcd.ts";
 
 const NAMES = { user: "client of x", role: "kvorum.io/etcduser/shop" };

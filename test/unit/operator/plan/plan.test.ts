@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Observation } from "../../../../operator/plan/cluster/observation.ts";
 import type { Operation } from "../../../../operator/plan/cluster/operation.ts";
 import { plan } from "../../../../operator/plan/plan.ts";
-import { describeDecision } from "../../../simulation/operator/story.ts";
+import { describeDecision } from "../../../simulation/operator/plan-runner.ts";
 import { NOW_MS, claim, learnerAt, observed, pod, running, unreachable, voter, waiting } from "./observed.ts";
 
 type Row = readonly [situation: string, observation: Observation, step: string, message?: string | RegExp];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { passTime } from "../../../simulation/operator/faults.ts";
-import { PlanRunner } from "../../../simulation/operator/story.ts";
+import { PlanRunner } from "../../../simulation/operator/plan-runner.ts";
 import { TEMPLATES, type World, emptyWorld, healthyWorld, slotAt } from "../../../simulation/operator/world.ts";
 
 /** What it takes to bring in a member whose pod waits. */

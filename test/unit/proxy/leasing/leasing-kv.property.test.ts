@@ -15,7 +15,7 @@ import type { UpstreamKv } from "../../../../server/proxy/upstream/upstream-kv.t
 import { RpcError } from "../../../../server/rpc/status.ts";
 import { bytes, text } from "../../../support/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
-import { putOp, readOp } from "../leased-world.ts";
+import { putOp, readOp } from "../leasing-fixtures.ts";
 
 const KEYS = ["a", "b", "c"] as const;
 const OPERATIONS = 120;

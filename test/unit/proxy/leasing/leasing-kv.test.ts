@@ -16,7 +16,7 @@ import {
   remove,
   valueIs,
   readValue,
-} from "../leased-world.ts";
+} from "../leasing-fixtures.ts";
 
 /** A way that can be cut. */
 function partitionableLink() {

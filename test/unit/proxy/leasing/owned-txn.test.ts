@@ -12,7 +12,7 @@ import { NO_ORIGIN, originWith } from "../../../../server/proxy/upstream/upstrea
 import type { UpstreamKv } from "../../../../server/proxy/upstream/upstream-kv.ts";
 import { bytes } from "../../../support/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
-import { deleteOp, startLeasingProxies, put, putOp, read, readOp, valueIs } from "../leased-world.ts";
+import { deleteOp, startLeasingProxies, put, putOp, read, readOp, valueIs } from "../leasing-fixtures.ts";
 
 type Init = MessageInitShape<typeof TxnRequestSchema>;
 

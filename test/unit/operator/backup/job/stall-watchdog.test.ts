@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { StallWatchdog } from "../../../../../operator/backup/job/stall-watchdog.ts";
-import { testJobDependencies } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { MemoryStore } from "../../../../support/memory-store.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";

@@ -11,7 +11,7 @@ import { verifyBackup } from "../../../../../operator/backup/operations/verify-b
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { goldenFile } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { snapshotMember as member } from "../../../../support/snapshot-member.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 

@@ -15,7 +15,7 @@ import { replaceData } from "../../../../../server/data-dir/restore/replacement.
 import { readVolume, writeOwnerFile } from "../../../../../server/data-dir/permits/volume-files.ts";
 import { decideVolumeAction } from "../../../../../server/data-dir/permits/volume-verdict.ts";
 import { goldenFile } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const KEY = "snapshot.db";

@@ -15,7 +15,7 @@ import { readVolume } from "../../../../../server/data-dir/permits/volume-files.
 import type { Disk, DiskFile } from "../../../../../server/ports/disk.ts";
 import { fileMethods } from "../../../../../server/ports/file-methods.ts";
 import { goldenFile } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const golden = Buffer.from(goldenFile("snapshots/keys100.db"));

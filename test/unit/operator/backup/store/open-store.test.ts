@@ -6,7 +6,7 @@ import { openStore, objectUri } from "../../../../../operator/backup/store/open-
 import { readMountedCredentials } from "../../../../../operator/backup/store/s3/s3-credentials.ts";
 import { TestCA } from "../../../../support/certificates.ts";
 import { fakeS3 } from "../../../../support/fake-s3.ts";
-import { testJobDependencies } from "../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const describeStore = async (flags: Parameters<typeof openStore>[0]) =>

@@ -8,7 +8,7 @@ import {
   etcdCluster,
   etcdRestore,
 } from "../../../../support/operator-objects.ts";
-import { ControllerFixture } from "./backup-world.ts";
+import { ControllerFixture } from "./controller-fixture.ts";
 
 let fixture: ControllerFixture;
 let enqueued: Set<string>;

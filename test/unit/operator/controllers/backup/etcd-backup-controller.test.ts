@@ -5,7 +5,7 @@ import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import { JobError } from "../../../../../operator/backup/job/job-error.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
-import { ControllerFixture, healthyStatus, successfulUpload } from "./backup-world.ts";
+import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
 
 let fixture: ControllerFixture;
 let clusterUid: string;

@@ -12,7 +12,7 @@ import {
   etcdCluster,
   etcdRestore,
 } from "../../../../support/operator-objects.ts";
-import { ControllerFixture, healthyStatus } from "./backup-world.ts";
+import { ControllerFixture, healthyStatus } from "./controller-fixture.ts";
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

@@ -7,7 +7,7 @@ import { EtcdRestoreController } from "../../../../../operator/controllers/resto
 import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
-import { ControllerFixture } from "../backup/backup-world.ts";
+import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 const KEY = "ns/x/u/b/snapshot.db";
 const SHA256 = "ab".repeat(32);

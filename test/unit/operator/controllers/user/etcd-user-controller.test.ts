@@ -12,7 +12,7 @@ import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { atEnd } from "../../../../support/lifetime.ts";
 import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
 import { clientWith, clusterSecrets, securedMember, type SecuredMember } from "../../../../support/secured-member.ts";
-import { ControllerFixture } from "../backup/backup-world.ts";
+import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 const ROLE = userRole("shop");
 /** Who uses the Secret x-connection has this name. */

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { feedUserQueue } from "../../../../../operator/controllers/user/user-queue.ts";
 import { clusterLabels } from "../../../../../operator/types/names.ts";
 import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
-import { ControllerFixture } from "../backup/backup-world.ts";
+import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 let fixture: ControllerFixture;
 let enqueued: Set<string>;

@@ -6,7 +6,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { AzureStore } from "../../../../../../operator/backup/store/azure/azure-store.ts";
 import { bytesSource } from "../../../../../../operator/backup/store/object-store.ts";
 import { openStore } from "../../../../../../operator/backup/store/open-store.ts";
-import { testJobDependencies } from "../../../../../support/job-world.ts";
+import { testJobDependencies } from "../../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../../support/temp-folder.ts";
 
 // test/stores runs the store against Azurite. These tests cover the responses that Azurite does not give.

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Claim, Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { PlanRunner } from "../../../../../simulation/operator/story.ts";
+import { PlanRunner } from "../../../../../simulation/operator/plan-runner.ts";
 import { adoptionWorld, slotAt } from "../../../../../simulation/operator/world.ts";
 import { NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
 

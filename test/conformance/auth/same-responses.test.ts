@@ -1,0 +1,268 @@
+import { expect, test } from "vitest";
+import type { CallOptions } from "../../../server/client/calls.ts";
+import { Client } from "../../../server/client/client.ts";
+import { Permission_Type as Type } from "../../../server/proto/gen/auth_pb.js";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
+import { comparableResponse } from "../../support/comparable-responses.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+type Call = (client: Client, options: CallOptions) => Promise<unknown>;
+
+const range = (key: string, rangeEnd = "") => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
+const put =
+  (key: string, extraFields: object = {}): Call =>
+  (client, options) =>
+    client.kv.put({ key: bytes(key), value: bytes("v"), ...extraFields }, options);
+const get =
+  (key: string, rangeEnd = "", serializable = false): Call =>
+  (client, options) =>
+    client.kv.range({ ...range(key, rangeEnd), serializable }, options);
+const del =
+  (key: string, rangeEnd = "", prevKv = false): Call =>
+  (client, options) =>
+    client.kv.deleteRange({ ...range(key, rangeEnd), prevKv }, options);
+const txn =
+  (request: Parameters<Client["kv"]["txn"]>[0]): Call =>
+  (client, options) =>
+    client.kv.txn(request, options);
+const rangeOp = (key: string) => ({ request: { case: "requestRange" as const, value: range(key) } });
+const putOp = (key: string, lease = 0n) => ({
+  request: { case: "requestPut" as const, value: { key: bytes(key), lease } },
+});
+const user =
+  (name: string, password = ""): Call =>
+  (client, options) =>
+    client.auth.userAdd({ name, password, options: { noPassword: password === "" } }, options);
+const grant =
+  (name: string, permType: Type, key: string, rangeEnd = ""): Call =>
+  (client, options) =>
+    client.auth.roleGrantPermission({ name, perm: { permType, ...range(key, rangeEnd) } }, options);
+/** What is told differs between any two clusters; whether it is told must not. */
+const ignoreResponse =
+  (call: Call): Call =>
+  async (client, options) => {
+    await call(client, options);
+    return {};
+  };
+
+/** alice may read and write `a…`, read `r`, write `w`; bob may do nothing; carol logs in by a certificate only. */
+const SETUP: Readonly<Record<string, Call>> = {
+  "auth on without root": (client, options) => client.auth.authEnable({}, options),
+  root: user("root", "rootpw"),
+  "root again": user("root", "x"),
+  "auth on without root's role": (client, options) => client.auth.authEnable({}, options),
+  "root's role": (client, options) => client.auth.userGrantRole({ user: "root", role: "root" }, options),
+  alice: user("alice", "alicepw"),
+  bob: user("bob", "bobpw"),
+  carol: user("carol"),
+  "no name": user("", "x"),
+  "a long password": user("dave", "x".repeat(73)),
+  "a role": (client, options) => client.auth.roleAdd({ name: "some" }, options),
+  "no role": (client, options) => client.auth.roleAdd({ name: "" }, options),
+  "a role for alice": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
+  "a role for alice again": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
+  "an unknown role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "x" }, options),
+  "a role for nobody": (client, options) => client.auth.userGrantRole({ user: "x", role: "some" }, options),
+  "a range": grant("some", Type.READWRITE, "a", "b"),
+  "a key to read": grant("some", Type.READ, "r"),
+  "a key to write": grant("some", Type.WRITE, "w"),
+  "no permission": (client, options) => client.auth.roleGrantPermission({ name: "some" }, options),
+  "no key": grant("some", Type.READ, ""),
+  "an empty range": grant("some", Type.READ, "b", "a"),
+  "a login while auth is off": (client, options) =>
+    client.auth.authenticate({ name: "alice", password: "alicepw" }, options),
+  state: (client, options) => client.auth.authStatus({}, options),
+  keys: put("a1"),
+  "more keys": put("z"),
+  "alice's lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 1000n }, options),
+  "another lease": (client, options) => client.lease.leaseGrant({ ID: 2n, TTL: 1000n }, options),
+  "a key under alice's": put("a2", { lease: 1n }),
+  "a key under the other": put("z2", { lease: 2n }),
+  "auth on": (client, options) => client.auth.authEnable({}, options),
+};
+
+/** Asked by each caller in turn, in this order. */
+const CALLS: Readonly<Record<string, Call>> = {
+  "get what is granted": get("a1"),
+  "get a range that is granted": get("a", "b", true),
+  "get more than is granted": get("a", "c"),
+  "get all": get("\0", "\0"),
+  "get without a key": get(""),
+  "get what may only be written": get("w"),
+  "put what is granted": put("a1", { prevKv: true }),
+  "put what may only be read": put("r"),
+  "put what may only be written": put("w"),
+  "put it and see what was there": put("w", { prevKv: true }),
+  "put under one's own lease": put("a3", { lease: 1n }),
+  "put under another lease": put("a3", { lease: 2n }),
+  "put under no lease": put("a3", { lease: 9n }),
+  "delete what is granted": del("a3", "", true),
+  "delete more": del("a", "\0"),
+  "a txn that is granted": txn({ compare: [range("r")], success: [putOp("w")], failure: [rangeOp("a1")] }),
+  "a compare that is not": txn({ compare: [range("w")], success: [rangeOp("a1")] }),
+  "a txn to read": txn({ success: [rangeOp("a1")], failure: [rangeOp("r")] }),
+  "a txn to read more": txn({ success: [rangeOp("a1")], failure: [rangeOp("z")] }),
+  "an empty txn": txn({}),
+  "a txn within": txn({ failure: [{ request: { case: "requestTxn", value: { success: [putOp("z")] } } }] }),
+  "a txn with a lease": txn({ success: [putOp("a3", 2n)] }),
+  compact: (client, options) => client.kv.compact({ revision: 1n }, options),
+  "grant a lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 10n }, options),
+  "revoke another lease": (client, options) => client.lease.leaseRevoke({ ID: 7n }, options),
+  "look at one's lease": ignoreResponse((client, options) =>
+    client.lease.leaseTimeToLive({ ID: 1n, keys: true }, options),
+  ),
+  "look at another's keys": ignoreResponse((client, options) =>
+    client.lease.leaseTimeToLive({ ID: 2n, keys: true }, options),
+  ),
+  "look at another lease": ignoreResponse((client, options) => client.lease.leaseTimeToLive({ ID: 2n }, options)),
+  "look at no lease": (client, options) => client.lease.leaseTimeToLive({ ID: 9n, keys: true }, options),
+  "list leases": ignoreResponse((client, options) => client.lease.leaseLeases({}, options)),
+  "keep one's lease": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 1n }),
+  "keep another's": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 2n }),
+  "keep none": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 9n }),
+  "watch what is granted": (client, options) => firstWatchResponse(client, options, "a", "b"),
+  "watch more": (client, options) => firstWatchResponse(client, options, "a", "\0"),
+  "watch from before the beginning": (client, options) => firstWatchResponse(client, options, "z", "", -1n),
+  members: ignoreResponse((client, options) => client.cluster.memberList({}, options)),
+  "add a member with a bad URL": (client, options) => client.cluster.memberAdd({ peerURLs: ["x"] }, options),
+  "remove a member that is none": (client, options) => client.cluster.memberRemove({ ID: 5n }, options),
+  "promote a member that is none": (client, options) => client.cluster.memberPromote({ ID: 5n }, options),
+  status: ignoreResponse((client, options) => client.maintenance.status({}, options)),
+  alarms: (client, options) => client.maintenance.alarm({ action: AlarmAction.GET }, options),
+  disarm: (client, options) =>
+    client.maintenance.alarm({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NOSPACE }, options),
+  defragment: (client, options) => client.maintenance.defragment({}, options),
+  hash: ignoreResponse((client, options) => client.maintenance.hash({}, options)),
+  "hash of keys": ignoreResponse((client, options) => client.maintenance.hashKV({}, options)),
+  "move the leader": (client, options) => client.maintenance.moveLeader({ targetID: 5n }, options),
+  snapshot: ignoreResponse((client, options) => drain(client.maintenance.snapshot({}, options))),
+  "state of auth": (client, options) => client.auth.authStatus({}, options),
+  "add a user": (client, options) => client.auth.userAdd({ name: "", password: "x" }, options),
+  "look at oneself": (client, options) => client.auth.userGet({ name: "alice" }, options),
+  "look at root": (client, options) => client.auth.userGet({ name: "root" }, options),
+  "look at nobody": (client, options) => client.auth.userGet({ name: "x" }, options),
+  "list users": (client, options) => client.auth.userList({}, options),
+  "delete root": (client, options) => client.auth.userDelete({ name: "root" }, options),
+  "take root's role": (client, options) => client.auth.userRevokeRole({ name: "root", role: "root" }, options),
+  "take a role that was not granted": (client, options) =>
+    client.auth.userRevokeRole({ name: "bob", role: "some" }, options),
+  "a password for nobody": (client, options) => client.auth.userChangePassword({ name: "x", password: "x" }, options),
+  "look at one's role": (client, options) => client.auth.roleGet({ role: "some" }, options),
+  "look at the role of root": (client, options) => client.auth.roleGet({ role: "root" }, options),
+  "list roles": (client, options) => client.auth.roleList({}, options),
+  "delete the role of root": (client, options) => client.auth.roleDelete({ role: "root" }, options),
+  "delete no role": (client, options) => client.auth.roleDelete({ role: "x" }, options),
+  "revoke what was not granted": (client, options) =>
+    client.auth.roleRevokePermission({ role: "some", ...range("a") }, options),
+  "auth on again": (client, options) => client.auth.authEnable({}, options),
+};
+
+const LOGINS: readonly (readonly [name: string, password: string])[] = [
+  ["root", "rootpw"],
+  ["alice", "alicepw"],
+  ["bob", "bobpw"],
+  ["alice", "wrong"],
+  ["alice", ""],
+  ["carol", ""],
+  ["carol", "x"],
+  ["nobody", "x"],
+  ["", ""],
+];
+
+/** Changes after which callers are asked again, as root. */
+const CHANGES: Readonly<Record<string, Call>> = {
+  "a permission less": (client, options) =>
+    client.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, options),
+  "a permission to all": grant("some", Type.READ, "\0", "\0"),
+  "a role that goes": (client, options) => client.auth.roleDelete({ role: "some" }, options),
+  "a new password": (client, options) => client.auth.userChangePassword({ name: "alice", password: "new" }, options),
+  "bob as root": (client, options) => client.auth.userGrantRole({ user: "bob", role: "root" }, options),
+  "a user that goes": (client, options) => client.auth.userDelete({ name: "bob" }, options),
+  "auth off": (client, options) => client.auth.authDisable({}, options),
+};
+
+async function firstResponse<T>(
+  stream: AsyncIterable<T> & { send(request: { ID: bigint }): Promise<void>; cancel(): void },
+  request: { ID: bigint },
+): Promise<unknown> {
+  await stream.send(request);
+  for await (const response of stream) {
+    stream.cancel();
+    return response;
+  }
+  return {};
+}
+
+async function firstWatchResponse(
+  client: Client,
+  options: CallOptions,
+  key: string,
+  rangeEnd: string,
+  startRevision = 0n,
+) {
+  const stream = client.watch.watch(options);
+  await stream.send({ requestUnion: { case: "createRequest", value: { ...range(key, rangeEnd), startRevision } } });
+  for await (const response of stream) {
+    stream.cancel();
+    return response;
+  }
+  return {};
+}
+
+async function drain(stream: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of stream);
+}
+
+interface Server {
+  readonly client: Client;
+  readonly tokens: Map<string, string>;
+}
+
+test("every call gets etcd's answer, whoever asks: nobody, root, users with and without rights, and after each change of them", async () => {
+  const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
+  const servers = [theirs, ours].map(({ endpoint }): Server => ({
+    client: new Client({ endpoints: [endpoint] }),
+    tokens: new Map(),
+  }));
+  let calls = 0;
+  const differences: unknown[] = [];
+  const compareCall = async (name: string, call: Call, caller = ""): Promise<void> => {
+    const responses = await Promise.all(
+      servers.map(({ client, tokens }) => {
+        const token = caller === "a stranger" ? "abcdefghijklmnop.1" : tokens.get(caller);
+        const options = token === undefined ? {} : { metadata: { token } };
+        return comparableResponse({ name, make: (target) => call(target, options) }, client);
+      }),
+    );
+    calls++;
+    const [expected, actual] = responses;
+    if (JSON.stringify(actual) === JSON.stringify(expected)) return;
+    differences.push({ call: `${name}, asked by ${caller || "nobody"}`, expected, actual });
+  };
+  const compareAllCalls = async (): Promise<void> => {
+    for (const caller of ["", "a stranger", "bob", "alice", "root"]) {
+      for (const [name, call] of Object.entries(CALLS)) await compareCall(name, call, caller);
+    }
+  };
+
+  for (const [name, call] of Object.entries(SETUP)) await compareCall(name, call);
+  for (const [name, password] of LOGINS) {
+    const login: Call = (client) => client.auth.authenticate({ name, password });
+    await compareCall(`login of ${name} with ${password}`, ignoreResponse(login));
+  }
+  for (const { client, tokens } of servers) {
+    for (const [name, password] of LOGINS.slice(0, 3)) {
+      tokens.set(name, (await client.auth.authenticate({ name, password })).token);
+    }
+  }
+  await compareAllCalls();
+  for (const [name, call] of Object.entries(CHANGES)) {
+    await compareCall(name, call, "root");
+    await compareAllCalls();
+  }
+  for (const { client } of servers) client.close();
+  expect(differences).toEqual([]);
+  process.stdout.write(`${calls} calls, each with etcd's answer\n`);
+});

@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+import { RAW_HTTP_REQUESTS, statusAndLocation } from "./raw-http-requests.ts";
+
+async function collectStatuses(endpoint: string): Promise<Readonly<Record<string, string>>> {
+  const statuses: Record<string, string> = {};
+  for (const [name, request] of Object.entries(RAW_HTTP_REQUESTS))
+    statuses[name] = await statusAndLocation(endpoint, request);
+  return statuses;
+}
+
+test("HTTP is taken in every form that Go's server takes it in, and answered with the same status", async () => {
+  const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
+  expect(await collectStatuses(kvorum.endpoint)).toEqual(await collectStatuses(etcd.endpoint));
+});

@@ -1,0 +1,67 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { hexId } from "../../../operator/types/hex-id.ts";
+import type { Client } from "../../../server/client/client.ts";
+import type { ListedMember } from "./observation.ts";
+
+/** A member learns for as long as its server needs to start, which is some tenths of a second. */
+const POLL_INTERVAL_MS = 100;
+const RESPONSE_TIMEOUT_MS = 1000;
+
+/** A linearizable member list, and when it was answered. */
+export interface TimedMemberList {
+  readonly atMs: number;
+  readonly members: readonly ListedMember[];
+}
+
+/** Asks for the member list many times a second, beside everything else that is looked at. */
+export class MemberListPoller {
+  readonly #endpoints: () => readonly Client[];
+  readonly #lists: TimedMemberList[] = [];
+  #isStopped = false;
+  #polling: Promise<void> = Promise.resolve();
+
+  constructor(endpoints: () => readonly Client[]) {
+    this.#endpoints = endpoints;
+  }
+
+  /** All of them, in the order of their answers. */
+  get all(): readonly TimedMemberList[] {
+    return this.#lists;
+  }
+
+  start(): void {
+    this.#polling = this.#poll();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#polling;
+  }
+
+  async #poll(): Promise<void> {
+    while (!this.#isStopped) {
+      const members = await fetchMemberList(this.#endpoints(), RESPONSE_TIMEOUT_MS).catch(() => undefined);
+      if (members) this.#lists.push({ atMs: performance.now(), members: members.members });
+      await sleep(POLL_INTERVAL_MS);
+    }
+  }
+}
+
+/** The first answer of any member; rejects when there is none. */
+export async function fetchMemberList(
+  clients: readonly Client[],
+  timeoutMs: number,
+): Promise<{ readonly members: readonly ListedMember[]; readonly clusterId: string | undefined }> {
+  const { header, members } = await Promise.any(
+    clients.map(({ cluster }) => cluster.memberList({ linearizable: true }, { timeoutMs })),
+  );
+  return {
+    members: members.map(({ ID, name, isLearner, peerURLs }) => ({
+      id: hexId(ID),
+      name,
+      isLearner,
+      peerUrl: peerURLs[0] ?? "",
+    })),
+    clusterId: header && hexId(header.clusterId),
+  };
+}

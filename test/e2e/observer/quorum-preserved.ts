@@ -1,0 +1,78 @@
+import { formatElapsed, votingMembers, type Observation } from "./observation.ts";
+
+/** A cluster with fewer voters has nobody to spare: its restart is an outage that cannot be avoided. */
+const MIN_FAULT_TOLERANT_VOTERS = 3;
+
+/**
+ * I3: after every step that the operator itself takes, the healthy voters are a quorum. Steps are seen as a voter that
+ * comes or goes, and as a pod that stops without the scenario having stopped it. Hibernation and deletion stop them all
+ * on purpose.
+ */
+export function quorumPreserved(observations: readonly Observation[]): readonly string[] {
+  const violations: string[] = [];
+  let before: Observation | undefined;
+  for (const [index, observation] of observations.entries()) {
+    if (before && observation.desiredReplicas > 0 && !observation.isDeleting) {
+      const step = stepBetween(before, observation);
+      const problem = step && quorumProblem(before, observation, step, observations[index + 1]);
+      if (step && problem !== undefined)
+        violations.push(`${formatElapsed(observation, observations[0])}: ${step.text}, and ${problem}`);
+    }
+    before = observation.members ? observation : before && { ...observation, members: before.members ?? [] };
+  }
+  return violations;
+}
+
+interface OperatorStep {
+  readonly text: string;
+  readonly isStop: boolean;
+}
+
+function stepBetween(before: Observation, after: Observation): OperatorStep | undefined {
+  const current = votingMembers(after.members ? after : before);
+  const stopped = before.pods.find(({ uid, name, isTerminating, isStoppedByScenario, isReady, process }) => {
+    // Nothing is lost with a pod that neither answers nor is called ready by its kubelet.
+    if (!isReady && !process) return false;
+    if (isTerminating || isStoppedByScenario || !current.some(({ peerUrl }) => isPeerUrlOfPod(peerUrl, name)))
+      return false;
+    return after.pods.find((pod) => pod.uid === uid)?.isTerminating ?? true;
+  });
+  if (stopped) return { text: `the operator stopped ${stopped.name}`, isStop: true };
+  const previousIds = new Set(votingMembers(before).map(({ id }) => id));
+  const currentIds = new Set(current.map(({ id }) => id));
+  const added = [...currentIds].filter((id) => !previousIds.has(id)).map((id) => `+${id}`);
+  const removed = [...previousIds].filter((id) => !currentIds.has(id)).map((id) => `-${id}`);
+  if (added.length + removed.length === 0 || previousIds.size === 0) return undefined;
+  return { text: `the operator changed the voters (${[...added, ...removed].join(" ")})`, isStop: false };
+}
+
+/**
+ * A voter counts as healthy if its pod stays and its process has answered with a leader just before or just after.
+ * A new one has until the next look: it can be promoted before the observer has connected to it.
+ */
+function quorumProblem(
+  before: Observation,
+  after: Observation,
+  { isStop }: OperatorStep,
+  next = after,
+): string | undefined {
+  const voters = votingMembers(after.members ? after : before);
+  if (isStop && voters.length < MIN_FAULT_TOLERANT_VOTERS) return undefined;
+  const healthy = voters.filter(({ id }) => {
+    const isNew = !votingMembers(before).some((voter) => voter.id === id);
+    const pods = [before, after, isNew ? next : after].flatMap((observation) =>
+      observation.pods.filter(({ process }) => process?.memberId === id),
+    );
+    const currentPod = after.pods.find(({ uid }) => pods.some((pod) => pod.uid === uid));
+    return currentPod !== undefined && !currentPod.isTerminating && pods.some(({ process }) => process?.hasLeader);
+  });
+  const needed = Math.floor(voters.length / 2) + 1;
+  return healthy.length >= needed
+    ? undefined
+    : `${String(healthy.length)} of ${String(voters.length)} voters are healthy, ${String(needed)} are needed`;
+}
+
+/** Whether a peer URL is that of a pod. */
+function isPeerUrlOfPod(peerUrl: string, pod: string): boolean {
+  return peerUrl.startsWith(`http://${pod}.`);
+}

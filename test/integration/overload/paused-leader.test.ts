@@ -1,0 +1,84 @@
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, onTestFinished, test } from "vitest";
+import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+import { enforcesTimeLimits, timeLimit } from "../../support/time-limit.ts";
+
+async function startCluster(
+  electionTimeoutMs: number,
+  extraFlags: readonly string[] = [],
+  holdFile = "",
+): Promise<Cluster> {
+  const [node, ...args] = serverBinary("source").command;
+  const pauseHook = `${pathToFileURL(join(import.meta.dirname, "../../support/pause-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
+  const binary = { name: "kvorum", isKvorum: true, command: [node, "--import", pauseHook, ...args] } as const;
+  const flags = ["--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...extraFlags];
+  const cluster = await Cluster.create({ binary, size: 3, flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  return cluster;
+}
+
+async function readStatus(member: ClusterMember) {
+  const { leader, raftTerm, header } = await member.client.status(10_000);
+  return { leader, raftTerm, id: header?.memberId };
+}
+
+async function findLeader({ members }: Cluster): Promise<ClusterMember> {
+  const all = await Promise.all(members.map(async (member) => ({ member, ...(await readStatus(member)) })));
+  const found = all.find(({ id, leader }) => id === leader);
+  if (!found) throw new Error("nobody leads");
+  return found.member;
+}
+
+test("a leader that pauses for less than an election timeout stays the leader, and responds afterwards", async () => {
+  const cluster = await startCluster(5000);
+  const leader = await findLeader(cluster);
+  const { raftTerm } = await readStatus(leader);
+  process.kill(leader.pid, "SIGUSR2");
+  await leader.client.put("meanwhile", "", 10_000);
+  expect(await readStatus(leader)).toMatchObject({ raftTerm });
+});
+
+test("when a leader pauses for longer, the other members accept writes meanwhile", async () => {
+  const holdFile = join(tempFolder(), "paused");
+  const cluster = await startCluster(500, [], holdFile);
+  const leader = await findLeader(cluster);
+  const other = cluster.members.find((member) => member !== leader);
+  process.kill(leader.pid, "SIGUSR2");
+  const startMs = performance.now();
+  await expect.poll(() => existsSync(holdFile)).toBe(true);
+  await expect
+    .poll(
+      () =>
+        other?.client.put("others", "", enforcesTimeLimits ? 200 : 1000).then(
+          () => true,
+          () => false,
+        ),
+      { timeout: 60_000 },
+    )
+    .toBe(true);
+  expect(performance.now() - startMs).toBeLessThan(timeLimit(1900));
+  rmSync(holdFile);
+  await leader.client.put("back", "", 10_000);
+});
+
+test("a member joins by a snapshot, and is removed", async () => {
+  const cluster = await startCluster(1000, ["--snapshot-count=10", "--snapshot-catchup-entries=5"]);
+  const value = "x".repeat(500_000);
+  for (let i = 0; i < 20; i++) await cluster.member(0).client.put(`key-${String(i)}`, value);
+  const driver = new MembershipDriver(cluster);
+  await driver.promote(await driver.addLearner());
+  expect(cluster.members).toHaveLength(4);
+  const { count } = await cluster
+    .member(3)
+    .client.range({ key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") }, 10_000);
+  expect(count).toBe(20n);
+  expect(cluster.member(3).lastLog(200)).toContain("received database snapshot");
+  await driver.remove(cluster.member(3));
+  expect(await driver.list()).toHaveLength(3);
+});

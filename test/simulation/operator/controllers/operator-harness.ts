@@ -1,0 +1,143 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { pino } from "pino";
+import { vi } from "vitest";
+import { Controllers } from "../../../../operator/controllers/controllers.ts";
+import { Informers } from "../../../../operator/controllers/informers.ts";
+import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
+import { PodVersionCache } from "../../../../operator/etcd/pod-version-cache.ts";
+import { Applier } from "../../../../operator/kube/applier.ts";
+import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
+import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
+import { OperatorMetrics } from "../../../../operator/observability/operator-metrics.ts";
+import { Registry } from "../../../../operator/observability/registry.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { permissionFor, requireChartRole } from "../../../support/chart-role.ts";
+import type { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
+import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
+import { PLATFORM } from "../../../support/operator-platform.ts";
+import { SimulatedEnvironment } from "./simulated-environment.ts";
+import { SimulatedMembers } from "./simulated-members.ts";
+import { StoredObjects } from "./stored-objects.ts";
+
+const START_MS = Date.parse("2026-11-01T10:20:30Z");
+/** Time that passes between two looks at what has happened. */
+const TICK_MS = 100;
+const TIMEOUT_MS = 900_000;
+const GRACE_MS = 1000;
+
+/**
+ * The operator as it runs, queues, retries and caches included, against an API server over HTTP that tests make ill, and
+ * against simulated members. Only time is not real.
+ */
+export class OperatorHarness {
+  readonly objects: StoredObjects;
+  readonly members: SimulatedMembers;
+  readonly environment: SimulatedEnvironment;
+  readonly #harness: KubeHarness;
+  readonly #running: Controllers[] = [];
+  readonly #signer = new PermitSigner(generatePermitKey());
+
+  private constructor(harness: KubeHarness) {
+    this.#harness = harness;
+    const nowMs = (): number => harness.clock.nowMs;
+    this.objects = new StoredObjects(harness.kube.store);
+    this.members = new SimulatedMembers(nowMs);
+    this.environment = new SimulatedEnvironment(this.objects, this.members, nowMs);
+  }
+
+  static async start(): Promise<OperatorHarness> {
+    vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
+    const harness = await KubeHarness.start();
+    harness.clock.nowMs = START_MS;
+    const operator = new OperatorHarness(harness);
+    await operator.startProcess();
+    return operator;
+  }
+
+  get kube(): FakeKube {
+    return this.#harness.kube;
+  }
+
+  get nowMs(): number {
+    return this.#harness.clock.nowMs;
+  }
+
+  /** One more process of the operator, beside those that there are. */
+  async startProcess(): Promise<void> {
+    const { clock } = this.#harness;
+    const client = this.#harness.client();
+    const settings = {
+      client,
+      namespaces: undefined,
+      resyncPeriodMs: 600_000,
+      clock,
+      random: maxJitter,
+      onProblem: () => {},
+    };
+    const controllers = new Controllers(
+      {
+        client,
+        informers: new Informers(settings),
+        applier: new Applier(client),
+        events: new EventRecorder({ client, clock, instance: "whole", onDropped: () => {} }),
+        members: this.members.clients,
+        requestPeer: this.members.requestPeer,
+        podVersions: new PodVersionCache(),
+        signer: this.#signer,
+        platform: PLATFORM,
+        clusterMetrics: new ClusterMetrics(new Registry()),
+        logger: Object.assign(pino({ level: "silent" }), { with: () => pino({ level: "silent" }) }) as never,
+        clock,
+        isLeader: () => true,
+      },
+      { concurrency: 4, metrics: new OperatorMetrics(new Registry()), random: maxJitter },
+    );
+    this.#running.push(controllers);
+    await controllers.start();
+  }
+
+  cluster(): EtcdCluster {
+    return this.objects.get("clusters", "x") as unknown as EtcdCluster;
+  }
+
+  /** Whether x is as its spec says, with nothing in flight. */
+  get isHealthy(): boolean {
+    const { metadata, spec, status } = this.cluster();
+    if (!status || status.observedGeneration !== metadata.generation || status.operation) return false;
+    const hasAllMembers = status.voters === spec.replicas && status.readyReplicas === spec.replicas;
+    return hasAllMembers && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
+  }
+
+  /** Lets that much time pass. */
+  async advance(ms: number): Promise<void> {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) await this.#tick();
+  }
+
+  async until(description: string, predicate: () => boolean): Promise<void> {
+    for (const endMs = this.nowMs + TIMEOUT_MS; this.nowMs < endMs; await this.#tick()) if (predicate()) return;
+    throw new Error(`it never came to be that ${description}: ${JSON.stringify(this.cluster().status, undefined, 1)}`);
+  }
+
+  async stop(): Promise<void> {
+    this.kube.heal();
+    const stopped = this.#running.map((controllers) => controllers.stop(GRACE_MS));
+    await this.#harness.pass(Promise.all(stopped));
+    await this.#harness.stop();
+    vi.useRealTimers();
+    requireChartRole(this.kube.calls.map(permissionFor));
+  }
+
+  async #tick(): Promise<void> {
+    this.environment.step();
+    this.#harness.clock.advance(TICK_MS);
+    vi.setSystemTime(this.nowMs);
+    // The network is real: give it its time.
+    await sleep(1);
+  }
+}
+
+/** Waits are the longest that they can be. */
+function maxJitter(): number {
+  return 1;
+}

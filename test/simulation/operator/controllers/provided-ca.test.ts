@@ -1,0 +1,106 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
+import { secretCertificate, secretTrustedCAs, type SecretData } from "../../../../operator/certificates/secret-data.ts";
+import { KubeError } from "../../../../operator/kube/kube-error.ts";
+import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
+import { etcdCluster } from "../../../support/operator-objects.ts";
+import { Simulation } from "./simulation.ts";
+import { createHealthyCluster } from "./scenarios.ts";
+
+const TLS = { mode: "Required", authoritySecretRef: { name: "mine" } } as const;
+
+let simulation: Simulation;
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  await createHealthyCluster(simulation);
+});
+afterEach(() => simulation.stop());
+
+/** Makes the Secret mine, as a user does; returns which authority is in it. */
+async function provideCA(
+  labels: Readonly<Record<string, string>>,
+  extraMetadata: object = {},
+): Promise<string | undefined> {
+  const [desired] = clusterCertificates(etcdCluster({}, "elsewhere"));
+  if (!desired) throw new Error("a cluster has an authority");
+  const data = await issueSecret(desired, { caSecret: undefined, former: undefined, nowMs: Date.now() });
+  simulation.objects.create("secrets", { metadata: { name: "mine", namespace: "ns", labels, ...extraMetadata }, data });
+  return secretCertificate(data)?.fingerprint256;
+}
+
+const clusterSecretData = (purpose: string): SecretData =>
+  simulation.objects.get("secrets", `x-kvorum-${purpose}`)["data"] as SecretData;
+const conditionsText = (): string => JSON.stringify(simulation.cluster().status?.conditions);
+
+test("a cluster waits for the authority that it is to have, and takes none that is not meant for it", async () => {
+  const caFingerprint = await provideCA({ "kvorum.io/authority-of": "y" });
+  await simulation.settle({ tls: TLS });
+  expect(conditionsText()).toContain("Secret mine does not exist or lacks the label kvorum.io/authority-of=x");
+  expect(simulation.objects.find("secrets", "x-kvorum-authority")).toBeUndefined();
+  simulation.objects.patch("secrets", "mine", { metadata: { labels: { "kvorum.io/authority-of": "x" } } });
+  await simulation.runUntil("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  expect(secretTrustedCAs(clusterSecretData("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([
+    caFingerprint,
+  ]);
+});
+
+test("a cluster goes over to another authority without a restart: all trust both, and show what they have", async () => {
+  await simulation.settle({ tls: { mode: "Required" } });
+  const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
+  const [formerCAFingerprint, memberFingerprint] = [clusterSecretData("authority"), clusterSecretData("member-0")].map(
+    (data) => secretCertificate(data)?.fingerprint256,
+  );
+  const caFingerprint = await provideCA({ "kvorum.io/authority-of": "x" });
+  await simulation.settle({ tls: TLS });
+  expect(secretCertificate(clusterSecretData("member-0"))?.fingerprint256).toBe(memberFingerprint);
+  for (const purpose of ["member-0", "operator"])
+    expect(secretTrustedCAs(clusterSecretData(purpose)).map(({ fingerprint256 }) => fingerprint256)).toEqual([
+      caFingerprint,
+      formerCAFingerprint,
+    ]);
+  expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
+});
+
+const ISSUED = "x-kvorum-issued";
+const BY_ISSUER = { mode: "Required", issuerRef: { name: "company" } } as const;
+
+/** Fills the Secret as cert-manager does; the scenario `issuer` runs the real one. */
+function issue(uid: string): Promise<string | undefined> {
+  const annotations = {
+    "cert-manager.io/common-name": `Kvorum ${uid}`,
+    "cert-manager.io/issuer-name": "company",
+    "cert-manager.io/issuer-kind": "Issuer",
+    "cert-manager.io/issuer-group": "cert-manager.io",
+  };
+  return provideCA({ "kvorum.io/authority-of": "x" }, { name: ISSUED, annotations });
+}
+
+test("an issuer is asked for an authority, and one that was left by a former cluster is not taken", async () => {
+  await issue("former");
+  await simulation.settle({ tls: BY_ISSUER });
+  expect(conditionsText()).toContain("Issuer company has not signed the cluster's CA yet");
+  simulation.objects.delete("secrets", ISSUED);
+  const caFingerprint = await issue(simulation.cluster().metadata.uid);
+  await simulation.runUntil("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  expect(secretTrustedCAs(clusterSecretData("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([
+    caFingerprint,
+  ]);
+  await simulation.settle({ tls: { issuerRef: { name: "next" } } });
+  expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
+});
+
+test("cert-manager is not sent to overwrite somebody else's Secret", async () => {
+  await provideCA({}, { name: ISSUED });
+  await simulation.settle({ tls: BY_ISSUER });
+  expect(conditionsText()).toContain(`Secret ${ISSUED} already exists`);
+  expect(simulation.objects.list("certificates")).toEqual([]);
+});
+
+test("without cert-manager the status says so, and the cluster is still looked after", async () => {
+  simulation.kube.refuse = ({ kind }) =>
+    kind === "Certificate" ? new KubeError({ kind: "NotFound" }, "no such kind") : undefined;
+  await simulation.settle({ tls: BY_ISSUER, replicas: 5 });
+  expect(conditionsText()).toContain("requires cert-manager");
+  expect(simulation.cluster().status?.voters).toBe(5);
+});

@@ -1,0 +1,216 @@
+import { expect, test } from "vitest";
+import { archiveState } from "../../../../../operator/backup/archive/archive-state.ts";
+import { findBaseBackup, lastGap, windowsOf } from "../../../../../operator/backup/archive/coverage.ts";
+import { expiredKeys } from "../../../../../operator/backup/archive/expiry.ts";
+import { OpenSegment } from "../../../../../operator/backup/archive/open-segment.ts";
+import { pointAtTime, resolveTarget } from "../../../../../operator/backup/archive/resolve-target.ts";
+import { decodeSegment, encodeRows, encodeSegment } from "../../../../../operator/backup/archive/segment-format.ts";
+
+const HEADER = { clusterID: "c1", first: 5, last: 6, marks: [[1000, 6]], leases: { 7: 30 }, authRevision: 1 };
+const ROWS = [
+  { main: 5, sub: 0, isTombstone: false, record: Buffer.from("a") },
+  { main: 5, sub: 1, isTombstone: true, record: Buffer.from("b") },
+  { main: 6, sub: 0, isTombstone: false, record: Buffer.from("c") },
+];
+/** Written by the first release that had format 1. */
+const FORMAT_1 =
+  "S1ZPUlVNU0cBQym1kZz14dlvYy8Q0CWsMM94Wfs8lt+moKhfu/0ug1sotS/9AFgVAwDihhcbcGtzxbGREZqqUSTS6NC9iwOjf0/TpPoc35IU6thGDsf20WMbATxSntFgyxzLkHiMHh8okB+8ye9aXe24LAkihJKi5FfhdHFM8m+1HQX5t44hjk/qeULBrbdMU28CAA==";
+
+test("format 1 still opens, and so does what this release writes", async () => {
+  for (const bytes of [Buffer.from(FORMAT_1, "base64"), await encodeSegment(HEADER, [encodeRows(ROWS)])]) {
+    const { header, rows } = await decodeSegment(bytes);
+    expect([header, [...rows()]]).toEqual([HEADER, ROWS]);
+  }
+});
+
+test("any changed or missing byte is noticed", async () => {
+  const bytes = await encodeSegment(HEADER, [encodeRows(ROWS)]);
+  for (let at = 0; at < bytes.length; at++)
+    for (const damaged of [bytes.with(at, bytes[at] ^ 1), bytes.subarray(0, at)])
+      await expect(decodeSegment(damaged)).rejects.toMatchObject({ code: "Damaged" });
+});
+
+const change = (modRevision) => ({ isDeletion: true, key: Buffer.from("k"), modRevision });
+
+test("an open segment takes only whole revisions without a hole, and only the marks that it covers", () => {
+  const open = new OpenSegment(4);
+  expect([open.add([change(6)], true), open.add([change(5)], true), open.add([change(6)], false)]).toEqual([
+    false,
+    true,
+    true,
+  ]);
+  for (const mark of [
+    [1, 5],
+    [2, 5],
+    [3, 5],
+    [4, 6],
+  ])
+    open.mark(mark);
+  open.dropPartial();
+  expect(open.seal()).toMatchObject({
+    first: 5,
+    last: 5,
+    marks: [
+      [1, 5],
+      [3, 5],
+    ],
+  });
+  open.add([change(6)], true);
+  expect(open.seal()).toMatchObject({
+    first: 6,
+    last: 6,
+    marks: [
+      [3, 5],
+      [4, 6],
+    ],
+  });
+});
+
+test("the marks of a segment without rows are in the next one too", () => {
+  const open = new OpenSegment(6, [[1000, 5]]);
+  const sealedAt = (timeMs) => (open.mark([timeMs, 6]), open.seal().marks.map(([ms]) => ms));
+  expect([2000, 9000, 60_000].map(sealedAt).at(-1)).toEqual([1000, 2000, 60_000]);
+});
+
+const HOUR = 3_600_000;
+const segment = (first, last, hour) => ({ first, last, timeMs: hour * HOUR, key: `/c1/${first}-${last}-${hour}` });
+const base = (revision, hour) => {
+  const time = new Date(hour * HOUR).toISOString();
+  return { revision, startedAt: time, completedAt: time };
+};
+const SEGMENTS = [segment(2, 10, 1), segment(11, 20, 2), segment(15, 30, 3), segment(31, 30, 5), segment(41, 50, 7)];
+
+const catalog = (overrides) => ({
+  timeline: {},
+  segments: SEGMENTS,
+  untimed: [],
+  unreadable: new Map(),
+  skipped: [],
+  ...overrides,
+});
+
+test("a window runs from a backup to the next gap", () => {
+  const windows = windowsOf(catalog({ bases: [base(5, 0), base(30, 4), base(35, 6), base(40, 6)] }));
+  expect(windows.map(({ first, last }) => [first, last])).toEqual([
+    [5, 30],
+    [35, 35],
+    [40, 50],
+  ]);
+  expect(windows.map(({ times }) => times)).toEqual([
+    { fromMs: HOUR, toMs: 5 * HOUR },
+    undefined,
+    { fromMs: 7 * HOUR, toMs: 7 * HOUR },
+  ]);
+});
+
+const catalogWithLostSegment = (at) =>
+  catalog({ segments: SEGMENTS.slice(0, 4), bases: [], unreadable: new Map([[SEGMENTS[at].key, "lost"]]) });
+
+test("an unreadable segment is a gap, unless another archiver stored its revisions too", () => {
+  expect([0, 1, 2, 3].map((at) => lastGap(catalogWithLostSegment(at)))).toEqual([
+    { first: 2, last: 10 },
+    { first: 11, last: 14 },
+    { first: 21, last: 30 },
+    undefined,
+  ]);
+});
+
+test.each([
+  ["the newest backup beyond keep", [base(10, 1.5), base(30, 4)], [], 3, [10, 20, 30]],
+  ["the oldest backup, if all are younger", [base(10, 1.5), base(30, 4)], [], 100, [10]],
+  ["their age, if the oldest backup may be one that is skipped", [base(30, 4)], ["archived"], 6.5, [10]],
+  ["their age, without a backup", [], [], 5.5, [10, 20]],
+  ["their age, once the timeline has ended", [base(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
+])("segments expire by %s", (_label, bases, skipped, keepHours, expectedLastRevisions) => {
+  const keys = expiredKeys(catalog({ bases, skipped }), keepHours * HOUR, 8 * HOUR);
+  expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(expectedLastRevisions);
+});
+
+test("an untimed span expires with the segments around it", () => {
+  const untimed = [1, 3].map((hour) => ({ fromMs: hour * HOUR, toMs: (hour + 0.5) * HOUR, key: `after ${hour}` }));
+  const keys = expiredKeys(catalog({ bases: [], untimed }), 5.5 * HOUR, 8 * HOUR);
+  expect(untimed.map(({ key }) => keys.has(key))).toEqual([true, false]);
+});
+
+test("a time between distant marks is restored only if nothing was written between them", async () => {
+  const marks = [
+    [HOUR, 5],
+    [2 * HOUR, 5],
+    [2 * HOUR + 4000, 6],
+  ];
+  const bytes = await encodeSegment({ ...HEADER, marks }, [encodeRows(ROWS)]);
+  const from = { store: { read: async () => bytes } };
+  const segments = [{ ...segment(5, 6, 2), timeMs: 2 * HOUR + 4000, size: bytes.length }];
+  const catalogs = [catalog({ segments, bases: [base(4, 0)] })];
+  expect((await pointAtTime(from, catalogs, 1.5 * HOUR)).revision).toBe(5);
+  await expect(pointAtTime(from, catalogs, 2 * HOUR + 3000)).rejects.toThrow(
+    "are 1970-01-01T02:00:00.000Z and 1970-01-01T02:00:04.000Z",
+  );
+});
+
+test("a target that fits several EtcdClusters of one name is refused", async () => {
+  const catalogs = ["a", "b"].map((clusterUid) => catalog({ timeline: { clusterUid }, bases: [base(5, 0)] }));
+  for (const target of [{}, { time: new Date(2 * HOUR).toISOString() }])
+    await expect(resolveTarget({}, catalogs, target)).rejects.toThrow(
+      /several EtcdClusters .* \(UID a until .*, UID b until /,
+    );
+});
+
+test("a gap in one cluster's archive does not select the same revision of another cluster", async () => {
+  const catalogs = [
+    catalog({ timeline: { clusterUid: "a", clusterId: "1" }, bases: [base(5, 0)] }),
+    catalog({ timeline: { clusterUid: "b", clusterId: "2" }, segments: [segment(2, 99, 9)], bases: [base(5, 8)] }),
+  ];
+  await expect(resolveTarget({}, catalogs, { revision: 35 })).rejects.toThrow("several clusters of this name had");
+  expect((await resolveTarget({}, catalogs, { revision: 60 })).catalog).toBe(catalogs[1]);
+});
+
+const timesAfter = (hour) =>
+  windowsOf(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, hour)] }))[0].times;
+
+test("a window has only times at which the archiver ran", () => {
+  expect([timesAfter(1), timesAfter(4)]).toEqual([{ fromMs: 3 * HOUR, toMs: 3 * HOUR }, undefined]);
+});
+
+test("the status gives up the times before the untimed spans that it cannot list", () => {
+  const untimed = Array.from({ length: 40 }, (_, at) => ({
+    fromMs: HOUR + at * 10_000,
+    toMs: HOUR + at * 10_000 + 5000,
+  }));
+  const { archive } = archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases: [base(5, 0)], untimed }), 1);
+  expect([archive.untimed.length, Date.parse(archive.recoverableFrom), Date.parse(archive.untimed[0].from)]).toEqual([
+    32,
+    untimed[7].toMs,
+    untimed[8].fromMs,
+  ]);
+});
+
+test.each([
+  ["the newest backup has them", 3, 3, undefined],
+  ["they changed after it", 3, 4, expect.stringContaining("users or roles have changed")],
+  ["its manifest predates the field, and there never was a user", undefined, 1, undefined],
+  ["its manifest predates the field, and there are users", undefined, 2, expect.stringContaining("users or roles")],
+])("the need to back up users follows from the store and the cluster: %s", (_label, stored, current, cause) => {
+  const bases = [{ ...base(5, 0), authRevision: stored }];
+  expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
+});
+
+test("a time gets the users of the backup before it, although a later backup has the same revision", () => {
+  const idle = catalog({ bases: [base(5, 1), base(5, 3)] });
+  expect([0, 2, 4].map((hour) => idle.bases.indexOf(findBaseBackup(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
+});
+
+test("a time past the end names the last revision of the current data, in any order of the listing", async () => {
+  const replaced = catalog({ segments: [segment(6, 9, 1)], bases: [base(5, 0)] });
+  const current = catalog({ segments: [segment(106, 109, 3)], bases: [base(105, 2)] });
+  for (const catalogs of [
+    [replaced, current],
+    [current, replaced],
+  ])
+    await expect(pointAtTime({}, catalogs, 4 * HOUR)).rejects.toThrow(/03:00:00.000Z and revision 109$/);
+});
+
+test("the segments of a deleted cluster without backups do not make a revision ambiguous", async () => {
+  const catalogs = [catalog({ bases: [] }), catalog({ segments: [segment(2, 99, 9)], bases: [base(5, 8)] })];
+  expect((await resolveTarget({}, catalogs, { revision: 12 })).catalog).toBe(catalogs[1]);
+});

@@ -1,0 +1,189 @@
+import { createHash } from "node:crypto";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
+import { expect, test } from "vitest";
+import { encryptionKeys } from "../../../../../operator/backup/encryption/encryption-keys.ts";
+import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
+import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
+import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
+import { takeBackup } from "../../../../../operator/backup/operations/take-backup.ts";
+import { verifyBackup } from "../../../../../operator/backup/operations/verify-backup.ts";
+import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
+import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
+import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
+import { goldenFile, goldenPath } from "../../../../support/golden.ts";
+import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
+import { snapshotMember } from "../../../../support/snapshot-member.ts";
+import { tempFolder } from "../../../../support/temp-folder.ts";
+
+const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
+const key = snapshotKey(location);
+
+/** A Secret's file with these identities. */
+function writeKeyFile(...identities: readonly string[]): string {
+  const path = join(tempFolder(), "key.txt");
+  writeFileSync(path, `# created by age-keygen\n${identities.join("\n")}\n`);
+  return path;
+}
+
+/** A store on a volume, and what can be done with it. */
+function fixture() {
+  const [root, workFolder, data] = [tempFolder(), tempFolder(), tempFolder()];
+  const [store, dependencies] = [new VolumeStore(nodeDisk, root), testJobDependencies()];
+  const file = join(root, key);
+  mkdirSync(dirname(file), { recursive: true });
+  return {
+    file,
+    workFolder,
+    data,
+    take: async (keyFile?: string) => {
+      const { source } = await snapshotMember();
+      return takeBackup({ location, endpoints: [source], store, keyFile, workFolder, dependencies });
+    },
+    verify: (keyFile?: string) => verifyBackup({ store, key, keyFile, workFolder, dependencies }),
+    restore: (keyFile?: string) =>
+      restoreFetch({
+        open: () => Promise.resolve(store),
+        key,
+        keyFile,
+        dataFolder: data,
+        clusterUid: "new",
+        member: { name: "y-0", peerUrl: "http://y-0:2380" },
+        dependencies,
+      }),
+  };
+}
+
+test("with a key nothing leaves in the clear, and the manifest says for whom it is and what the stored bytes are", async () => {
+  const { file, workFolder, take } = fixture();
+  const identity = await generateX25519Identity();
+  const manifest = await take(writeKeyFile(identity));
+  const stored = readFileSync(file);
+  expect(stored.subarray(0, 22).toString()).toBe("age-encryption.org/v1\n");
+  expect(manifest).toMatchObject({
+    encryptedFor: await identityToRecipient(identity),
+    sizeBytes: stored.length,
+    sha256: createHash("sha256").update(stored).digest("hex"),
+    revision: 14,
+    hashKV: 1_487_948_429,
+  });
+  expect(readdirSync(workFolder)).toEqual([]);
+});
+
+test("after a change of keys the former one still opens what it has encrypted", async () => {
+  const { take, verify, restore } = fixture();
+  const [oldIdentity, newIdentity] = [await generateX25519Identity(), await generateHybridIdentity()];
+  await take(writeKeyFile(oldIdentity));
+  const keyFileWithBoth = writeKeyFile(newIdentity, oldIdentity);
+  expect(await verify(keyFileWithBoth)).toMatchObject({ facts: { revision: 14 } });
+  expect(await restore(keyFileWithBoth)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
+  const { encryptedFor } = await fixture().take(keyFileWithBoth);
+  expect(encryptedFor).toBe(await identityToRecipient(newIdentity));
+});
+
+test("what an editor or a template leaves around a key does not matter", async () => {
+  const identity = await generateX25519Identity();
+  const keys = await encryptionKeys(testJobDependencies(), writeKeyFile("  # indented", `  ${identity} \t\r`, " "));
+  const recipient = await identityToRecipient(identity);
+  expect(keys).toEqual({ recipient, recipients: [recipient], identities: [identity] });
+});
+
+test("without the right key a restore says what to do, and leaves the volume as it was", async () => {
+  const { data, take, restore } = fixture();
+  const { encryptedFor = "" } = await take(writeKeyFile(await generateX25519Identity()));
+  await expect(restore()).rejects.toMatchObject({
+    code: "KeyNotFound",
+    message: expect.stringMatching(
+      `is encrypted for ${encryptedFor}: set the store's spec.encryption.keySecretRef to the Secret that holds its key$`,
+    ) as string,
+  });
+  await expect(restore(writeKeyFile(await generateX25519Identity()))).rejects.toMatchObject({
+    code: "KeyNotFound",
+    message: expect.stringMatching(
+      /none of the store's keys can decrypt it: append its key to key.txt in the store's encryption Secret/,
+    ) as string,
+  });
+  expect(readdirSync(data)).toEqual([]);
+});
+
+test("the advice is not cut off behind a long key", async () => {
+  const { take, verify } = fixture();
+  const { encryptedFor = "" } = await take(writeKeyFile(await generateHybridIdentity()));
+  expect(encryptedFor.length).toBeGreaterThan(1500);
+  const error: unknown = await verify().catch((reason: unknown) => reason);
+  expect(failedResult(toJobError(error)).error).toMatchObject({
+    code: "KeyNotFound",
+    message: expect.stringMatching(/ for age1pq1.{20,40}….{8}: set the store's .+ that holds its key$/) as string,
+  });
+});
+
+test.each([
+  ["-----BEGIN AGE ENCRYPTED FILE-----\nYWdl", /: encrypt it with age without -a/],
+  ["age-encryption.org/v1\n-> scrypt c2FsdA 18\n", /encrypt it for the store's key with age -r$/],
+])("a file that somebody has encrypted by hand as %o is told apart from a damaged one", async (content, advice) => {
+  const { file, verify } = fixture();
+  writeFileSync(file, content);
+  const message = expect.stringMatching(advice) as string;
+  await expect(verify(writeKeyFile(await generateX25519Identity()))).rejects.toMatchObject({
+    code: "Foreign",
+    message,
+  });
+});
+
+test("damage is found before anybody is asked for a key", async () => {
+  const { file, take, verify } = fixture();
+  await take(writeKeyFile(await generateX25519Identity()));
+  const stored = readFileSync(file);
+  stored[30_000]! ^= 1;
+  writeFileSync(file, stored);
+  await expect(verify()).rejects.toMatchObject({ code: "Damaged" });
+});
+
+test("backups from before the store had a key are read as they are, even if the key is not there yet", async () => {
+  const { take, verify, restore } = fixture();
+  expect((await take()).encryptedFor).toBeUndefined();
+  const missing = join(tempFolder(), "key.txt");
+  expect(await verify(missing)).toMatchObject({ facts: { revision: 14 } });
+  expect(await restore(missing)).toMatchObject({ kind: "Restored" });
+  await expect(fixture().take(missing)).rejects.toMatchObject({ code: "ReferenceNotFound" });
+});
+
+test("what is kept for a restore needs no key any more", async () => {
+  const [root, keepFolder] = [tempFolder(), tempFolder()];
+  writeFileSync(join(root, "a.age"), goldenFile("snapshots/keys100.db.age"));
+  const keyFile = goldenPath("snapshots/keys100.key.txt");
+  const store = new VolumeStore(nodeDisk, root);
+  await verifyBackup({ store, key: "a.age", keyFile, workFolder: "", keepFolder, dependencies: testJobDependencies() });
+  expect(readdirSync(keepFolder)).toEqual(["a.age"]);
+  expect(readFileSync(join(keepFolder, "a.age")).equals(goldenFile("snapshots/keys100.db"))).toBe(true);
+});
+
+test("what the age tool has encrypted is restored, too", async () => {
+  const { file, verify, restore } = fixture();
+  const encrypted = Buffer.from(goldenFile("snapshots/keys100.db.age"));
+  writeFileSync(file, encrypted);
+  const keyFile = goldenPath("snapshots/keys100.key.txt");
+  expect(await restore(keyFile)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
+  // There is no manifest whose checksum would tell.
+  encrypted[30_000]! ^= 1;
+  writeFileSync(file, encrypted);
+  await expect(verify(keyFile)).rejects.toMatchObject({
+    code: "Damaged",
+    message: expect.stringMatching(/is corrupt: it cannot be decrypted \(.+\); use another backup$/) as string,
+  });
+});
+
+test.each([
+  "",
+  "# only a comment",
+  "secret",
+  "AGE-SECRET-KEY-1QQQ",
+  "age1uw4wjd6mmgrnpv6zln6p2mkppz9q0qx7x0g2ay3kdwqy9rz9cp2s3zx74g",
+])("a key file with %o is refused without a word of what is in it", async (line) => {
+  const reading = encryptionKeys(testJobDependencies(), writeKeyFile(line));
+  await expect(reading).rejects.toMatchObject({
+    code: "StoreInvalid",
+    message: "key.txt in the store's encryption Secret is not a list of age keys: set it to the output of age-keygen",
+  });
+});

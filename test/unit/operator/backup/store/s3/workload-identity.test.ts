@@ -1,0 +1,116 @@
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { createServer as createSilentServer, type AddressInfo } from "node:net";
+import { join } from "node:path";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { openStore, type StoreFlags } from "../../../../../../operator/backup/store/open-store.ts";
+import { s3StoreError } from "../../../../../../operator/backup/store/s3/s3-error.ts";
+import { tokenCredentials } from "../../../../../../operator/backup/store/s3/token-credentials.ts";
+import { nodeDisk } from "../../../../../../server/host/disk/node-disk.ts";
+import { TestCA } from "../../../../../support/certificates.ts";
+import { fakeS3 } from "../../../../../support/fake-s3.ts";
+import { fakeSts } from "../../../../../support/fake-sts.ts";
+import { testJobDependencies } from "../../../../../support/test-job-dependencies.ts";
+import { tempFolder } from "../../../../../support/temp-folder.ts";
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+});
+
+/** A bucket and an STS server of one private authority, and a token as kubelet mounts it. */
+async function fixture() {
+  const folder = tempFolder();
+  const ca = await TestCA.make(folder, "private");
+  const certificate = await ca.issue("server", ["127.0.0.1"]);
+  const tokenFile = join(folder, "token");
+  writeFileSync(tokenFile, "of-the-pod");
+  const [s3, sts] = [await fakeS3(undefined, certificate), await fakeSts(certificate, "of-the-role")];
+  const flags = { store: "s3://b", s3Endpoint: s3.endpoint, s3ForcePathStyle: true, s3CaFile: ca.caFile };
+  return { s3, sts, tokenFile, flags };
+}
+
+async function headMissingObject(flags: StoreFlags): Promise<void> {
+  const store = await openStore(flags, testJobDependencies());
+  expect(await store.head("k")).toBeUndefined();
+  store.close();
+}
+
+test("with what EKS puts into a pod whose ServiceAccount has a role, the SDK gets keys by itself", async () => {
+  const { s3, sts, tokenFile, flags } = await fixture();
+  vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/etcd-backups");
+  vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile);
+  vi.stubEnv("AWS_ENDPOINT_URL_STS", sts.endpoint);
+  await headMissingObject(flags);
+  expect(Object.fromEntries(sts.requests[0]?.form ?? [])).toMatchObject({
+    Action: "AssumeRoleWithWebIdentity",
+    RoleArn: "arn:aws:iam::111122223333:role/etcd-backups",
+    WebIdentityToken: "of-the-pod",
+  });
+  expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
+});
+
+test("with what EKS Pod Identity puts into a pod, too", async () => {
+  const { s3, tokenFile, flags } = await fixture();
+  const authorizationHeaders: (string | undefined)[] = [];
+  const agent = createServer(({ headers }, response) => {
+    authorizationHeaders.push(headers.authorization);
+    const Expiration = new Date(Date.now() + 3_600_000).toISOString();
+    response.end(JSON.stringify({ AccessKeyId: "of-the-agent", SecretAccessKey: "s", Token: "t", Expiration }));
+  });
+  await new Promise<void>((resolve) => agent.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void agent.close());
+  const { port } = agent.address() as AddressInfo;
+  vi.stubEnv("AWS_CONTAINER_CREDENTIALS_FULL_URI", `http://127.0.0.1:${String(port)}/v1/credentials`);
+  vi.stubEnv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", tokenFile);
+  await headMissingObject(flags);
+  expect(authorizationHeaders).toEqual(["of-the-pod"]);
+  expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-agent" }]);
+});
+
+test("MinIO gives keys for the token alone, at exactly the path that the store names", async () => {
+  const { s3, sts, tokenFile, flags } = await fixture();
+  await headMissingObject({ ...flags, s3StsEndpoint: `${sts.endpoint}/sts/tenant`, s3TokenFile: tokenFile });
+  expect(sts.requests.map(({ path }) => path)).toEqual(["/sts/tenant"]);
+  expect(sts.requests[0]?.form.get("WebIdentityToken")).toBe("of-the-pod");
+  expect(sts.requests[0]?.form.has("RoleArn")).toBe(false);
+  expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
+});
+
+test("a private authority may be that of the STS server alone", async () => {
+  const { sts, tokenFile, flags } = await fixture();
+  const plaintextS3 = await fakeS3();
+  await headMissingObject({
+    ...flags,
+    s3Endpoint: plaintextS3.endpoint,
+    s3StsEndpoint: sts.endpoint,
+    s3TokenFile: tokenFile,
+  });
+  expect(plaintextS3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
+});
+
+test("an STS server that takes a connection and stays silent is given up soon, and by its name", async () => {
+  const { tokenFile } = await fixture();
+  vi.stubEnv("AWS_REGION", "us-east-1");
+  let connections = 0;
+  const silent = createSilentServer(() => void connections++);
+  await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void silent.close());
+  const stsEndpoint = `http://127.0.0.1:${String((silent.address() as AddressInfo).port)}`;
+  const error: unknown = await tokenCredentials(nodeDisk, { stsEndpoint, tokenFile, timeoutMs: 500 })().catch(
+    (reason: unknown) => reason,
+  );
+  expect(s3StoreError(error, { description: "bucket b", operation: "looking for k" })).toMatchObject({
+    fault: "Unavailable",
+    message: expect.stringContaining(`${stsEndpoint} returned no credentials: `) as string,
+  });
+  await expect.poll(() => connections).toBe(1);
+});
+
+test("a pod that is nobody is told what to do", async () => {
+  const { flags } = await fixture();
+  vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
+  await expect(headMissingObject(flags)).rejects.toMatchObject({
+    fault: "AccessDenied",
+    message: expect.stringMatching(/; give the store's ServiceAccount a role, or set credentialsSecretRef$/) as string,
+  });
+});
