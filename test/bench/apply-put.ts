@@ -5,8 +5,8 @@ import type { StoreOperation } from "../../server/backend/store.ts";
 import { StateMachine } from "../../server/apply/state-machine.ts";
 
 /**
- * What applying a Put of a 16-byte key and a 256-byte value costs, and what loading the result takes:
- * `node test/bench/apply-put.ts [puts] [distinct keys]`.
+ * Measures the cost of applying a Put with a 16-byte key and a 256-byte value, and of loading the resulting store.
+ * Usage: `node test/bench/apply-put.ts [puts] [distinct keys]`.
  */
 const puts = Number(process.argv[2] ?? 1_000_000);
 const keys = Number(process.argv[3] ?? puts);
@@ -19,7 +19,7 @@ const options = {
   valueCacheBytes: 32 * 1024 * 1024,
   persistLeaseCheckpoints: false,
 };
-/** Entries applied between two looks at the clock. */
+/** The number of entries applied between two clock readings. */
 const BATCH_SIZE = 1000;
 const template = toBinary(
   InternalRaftRequestSchema,
@@ -36,13 +36,13 @@ function print(line: string): void {
 
 function request(sequence: number): ReturnType<typeof fromBinary<typeof InternalRaftRequestSchema>> {
   const entry = template.slice();
-  // Scattered over the key space.
+  // Scatter the keys over the key space.
   const key = Math.imul(sequence % keys, 0x9e3779b1) >>> 0;
   for (let i = 0; i < 8; i++) entry[keyOffset + i] = 0x61 + ((key >>> (4 * i)) & 0xf);
   return fromBinary(InternalRaftRequestSchema, entry);
 }
 
-/** Applies all puts; what goes to the store is handed on. */
+/** Applies all puts, and passes the resulting store operations to `onFlush`. */
 function run(onFlush: (operations: readonly StoreOperation[]) => void): void {
   const machine = new StateMachine(options);
   let index = 0;

@@ -4,7 +4,10 @@ import { Inventory } from "../../operator/backup/archive/inventory.ts";
 import { segmentKey } from "../../operator/backup/archive/segment-name.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/launcher.ts";
 
-/** `npm run suite -- archive-inventory [DAYS]`: what an archiver holds for an archive with a segment every ten seconds. */
+/**
+ * Measures the archiver's memory for an archive with one segment every ten seconds.
+ * Usage: `npm run suite -- archive-inventory [DAYS]`.
+ */
 const COUNT = Number(process.argv[2] ?? 30) * 8640;
 const LISTINGS = 5;
 const timeline = {
@@ -17,7 +20,7 @@ const timeline = {
 async function* list() {
   for (let index = 0; index < COUNT; index++) {
     const span = { first: 1000 * index + 1, last: 1000 * (index + 1), timeMs: 1.8e12 + index * 10_000 };
-    // A key from a response is a new, flat string.
+    // Copy the key, because a key parsed from a real response is a new, flat string.
     yield { key: Buffer.from(segmentKey(timeline, span, "0123abcd")).toString(), size: 50_000 };
   }
 }

@@ -122,7 +122,7 @@ function startLoad({ cluster }, total) {
   return spawn(join(etcdBinaries(), "benchmark"), args, { stdio: "ignore" });
 }
 
-/** Microseconds of the members' CPU for each put, and the rate that was reached. */
+/** Runs the load, and describes the members' CPU time per put in microseconds and the achieved rate. */
 async function timedLoad(bench, length = seconds) {
   const cpu = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
   const [before, startMs] = [cpu(), performance.now()];
@@ -146,7 +146,8 @@ async function underLoad(bench) {
   }
   const archiver = await startArchiver(bench, "loss");
   const writes = [];
-  // A low rate, so that the period ends a segment and its size does not. The loss comes just before an upload.
+  // Write slowly, so that segments are closed by the period and not by their size. The processes are killed just before
+  // an upload.
   for (const endMs = Date.now() + 19_500; Date.now() < endMs; await sleep(20))
     writes.push([Date.now(), Number((await bench.client.kv.put({ key: Buffer.from("k") })).header.revision)]);
   archiver.child.kill("SIGKILL");
@@ -158,7 +159,7 @@ async function underLoad(bench) {
   );
 }
 
-/** Half of each value is random. */
+/** Writes `count` values of 1 KiB. Half of each value is random. */
 async function write({ client }, count, keyForIndex) {
   let next = 0;
   const writer = async () => {

@@ -123,7 +123,7 @@ function plan(): readonly Loads[] {
     .filter(({ runs }) => runs.length > 0);
 }
 
-/** 1, 100 and 1000 clients share 1, 10 and 100 connections. */
+/** Describes one run. 1, 100 and 1000 clients use 1, 10 and 100 connections respectively. */
 function load(operation: Operation, clients: number, total: number): BenchmarkRun {
   return { operation, clients, connections: Math.max(1, clients / 10), total: Math.ceil(total * Number(values.scale)) };
 }
@@ -144,7 +144,8 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
     await using etcdCluster = await LoadedCluster.start(etcd, loads, warmUp, certificate);
     await using kvorumCluster = await LoadedCluster.start(kvorum, loads, warmUp, certificate);
     for (const benchCase of cases) {
-      // Seconds apart, and who is first alternates: a machine whose speed drifts favours nobody.
+      // Measure both servers seconds apart and alternate their order, so that drift in the machine's speed favors
+      // neither.
       const earlyResult = round % 2 === 0 ? await kvorumCluster.measure(benchCase.run) : undefined;
       const etcdResult = await etcdCluster.measure(benchCase.run);
       const kvorumResult = earlyResult ?? (await kvorumCluster.measure(benchCase.run));

@@ -10,33 +10,33 @@ const RUN_TIMEOUT_MS = 180_000;
 export const VALUE_BYTES = 256;
 /** The one key that ranges read. */
 export const RANGE_KEY = "a-key-of-16bytes";
-/** What lists read: so many keys from the first to before the second, with values of so many bytes. */
+/** The key range that the list workload reads (`to` is exclusive), with its key count and value size. */
 export const LIST = { from: "list/", to: "list0", keys: 1000, valueBytes: 1024 } as const;
 
 const PUT_FLAGS = ["--key-size", "16", "--val-size", String(VALUE_BYTES), "--key-space-size", "100000"];
 
 interface Command {
   readonly args: readonly string[];
-  /** The flag for how often it is done. */
+  /** The flag that sets the number of operations. */
   readonly total: "--total" | "--put-total";
-  /** Some print figures of two kinds of work: of which the rate counts. */
+  /** Which of the printed rates to use. Some commands print results for two kinds of operations. */
   readonly rate: "only" | "last" | "sum";
 }
 
-/** What can be done over and over, as etcd's `benchmark` is told. */
+/** The workloads, as arguments to etcd's `benchmark` tool. */
 const COMMANDS = {
   put: { args: ["put", ...PUT_FLAGS], total: "--total", rate: "only" },
   range: { args: ["range", RANGE_KEY, "--consistency", "l"], total: "--total", rate: "only" },
   "range-serializable": { args: ["range", RANGE_KEY, "--consistency", "s"], total: "--total", rate: "only" },
   list: { args: ["range", LIST.from, LIST.to], total: "--total", rate: "only" },
   "txn-mixed": { args: ["txn-mixed", RANGE_KEY, ...PUT_FLAGS], total: "--total", rate: "sum" },
-  // All keys are the same one: each put is told to 1000 watchers.
+  // All keys are identical, so each put notifies 1000 watchers.
   watch: {
     args: ["watch", "--streams", "10", "--watch-per-stream", "100", "--watched-key-total", "10"],
     total: "--put-total",
     rate: "last",
   },
-  // As many puts a second as are asked for: what counts is how soon the watchers are told.
+  // The put rate is fixed. This workload measures how quickly the watchers are notified.
   "watch-latency": { args: ["watch-latency", "--put-rate", "300"], total: "--put-total", rate: "last" },
   "lease-keepalive": { args: ["lease-keepalive"], total: "--total", rate: "only" },
   stm: { args: ["stm", "--keys", "1000", "--keys-per-txn", "2"], total: "--total", rate: "only" },
@@ -52,7 +52,7 @@ export interface BenchmarkRun {
   readonly total: number;
 }
 
-/** What it printed at the end. */
+/** The summary that the load generator prints at the end of a run. */
 export interface BenchmarkResult {
   readonly perSecond: number;
   readonly p50Ms: number;
@@ -69,7 +69,7 @@ export async function benchmark(endpoints: string, load: BenchmarkRun, tls?: Cli
     maxBuffer: 1 << 26,
     timeout: RUN_TIMEOUT_MS,
   }).catch((error: unknown) => {
-    // It logs thousands of lines before the one that says why.
+    // The tool logs thousands of lines before the one with the cause.
     const { stderr = "" } = error as { readonly stderr?: string };
     throw new Error(`benchmark ${operation} failed: ${stderr.trimEnd().split("\n").slice(-3).join("\n")}`);
   });

@@ -10,7 +10,10 @@ process.on("exit", () => {
   for (const child of children) child.kill("SIGKILL");
 });
 
-/** Measures the transport alone: the same calls, answered empty by a server without a node behind. */
+/**
+ * Measures the transport alone, by sending the same calls to a server that returns empty responses and has no store or
+ * Raft node.
+ */
 export async function ceiling(runs: readonly BenchmarkRun[]): Promise<readonly BenchmarkResult[]> {
   const [port = 0] = await freePorts(1);
   const main = join(import.meta.dirname, "empty-server.ts");
@@ -25,7 +28,7 @@ export async function ceiling(runs: readonly BenchmarkRun[]): Promise<readonly B
       once(child, "exit").then(() => Promise.reject(new Error("ended"))),
     ]);
     const results: BenchmarkResult[] = [];
-    // Compiled code on both sides of the comparison.
+    // Warm up first, so that both sides of the comparison run JIT-compiled code.
     await benchmark(endpoint, { operation: "put", clients: 100, connections: 10, total: 10_000 });
     for (const run of runs) results.push(await benchmark(endpoint, run));
     return results;

@@ -15,8 +15,8 @@ import {
 import { bindService } from "../../server/rpc/service.ts";
 
 /**
- * A server whose calls do nothing: the transport's ceiling, which no member over it can exceed. Runs as a process of its
- * own (`node empty-server.ts`), listens on the port that it is given, and prints one line when it serves.
+ * A server whose handlers do nothing. It shows the transport's maximum throughput, which no member can exceed. It runs
+ * as a separate process (`node empty-server.ts`), listens on the given port, and prints one line when it is ready.
  */
 tuneCollector();
 const guard = new ProcessGuard(jsonLogger(process.stderr, "info", "empty-server"));

@@ -1,16 +1,16 @@
 import type { Operation } from "./benchmark-tool.ts";
 import type { Access } from "./loaded-cluster.ts";
 
-/** What Kvorum has to reach, as a part of etcd's figure: at least of its throughput, at most of its CPU an operation. */
+/** Kvorum's targets as ratios to etcd's results: the minimum throughput and the maximum CPU time per operation. */
 export interface Floor {
   readonly throughput: number;
   readonly cpu?: number;
 }
 
-/** The 99th percentile of every case, as a part of etcd's. */
+/** The maximum ratio of Kvorum's p99 latency to etcd's, in every case. */
 export const MAX_P99_RATIO = 1.2;
 
-/** What is measured, as far as the floors depend on it. */
+/** The parameters of a benchmark case that determine its targets. */
 export interface CaseParameters {
   readonly members: number;
   readonly access: Access;
@@ -18,10 +18,13 @@ export interface CaseParameters {
   readonly clients: number;
 }
 
-/** A first honest version reaches these; the aim is twice etcd's throughput for two fifths of its CPU. */
+/**
+ * Returns the minimum targets for a case, which a straightforward implementation reaches. The goal is twice etcd's
+ * throughput for 40% of its CPU time.
+ */
 export function floorForCase({ members, access, operation, clients }: CaseParameters): Floor {
   const isPut = operation === "put";
-  // As many a second as it is told, give or take a rounding: its table shows how soon they come.
+  // The rate is fixed, so the ratio is 1 apart from rounding. The latency in the table is the result of interest.
   if (operation === "watch-latency") return { throughput: 0.98 };
   if (!isPut && operation !== "range" && operation !== "range-serializable") return { throughput: 1 };
   if (access === "TLS") return { throughput: isPut ? 2 : 2.5, cpu: 0.35 };

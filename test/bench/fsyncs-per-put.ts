@@ -6,15 +6,15 @@ import { benchmark } from "./benchmark-tool.ts";
 
 const STRACE = ["strace", "-D", "-f", "--seccomp-bpf", "-e", `trace=${SYNC_CALLS}`, "-o"];
 
-/** What the disk of the leader had to do for puts of 100 clients. */
+/** The leader's disk syncs for puts from 100 clients. */
 export interface SyncCount {
   readonly puts: number;
-  /** Syncs while they ran, of every kind of file. */
+  /** The number of syncs during the puts, across all files. */
   readonly syncs: number;
   readonly perPut: number;
 }
 
-/** Counts the leader's syncs under strace, which traces those calls alone and so hardly slows the rest. */
+/** Counts the leader's syncs with strace. Only sync calls are traced, so the server is hardly slowed down. */
 export async function syncsPerPut(binary: ServerBinary, size: number, puts: number): Promise<SyncCount> {
   const cluster = await Cluster.create({
     binary,

@@ -3,17 +3,20 @@ import { Cluster } from "../support/cluster.ts";
 import { processCpuSeconds, processMemory } from "../support/process-stats.ts";
 import type { ServerBinary } from "../support/server-binary.ts";
 
-/** After the start, until compilers and caches have come to rest: what runs ten times a second is compiled late. */
+/**
+ * The wait after startup for the JIT compiler and caches to settle. Code that runs only ten times per second is
+ * compiled late.
+ */
 const SETTLE_MS = 30_000;
 
-/** Three members that nobody talks to. */
+/** The resource usage of three members without any clients. */
 export interface IdleUsage {
-  /** Of one core, for each member. */
+  /** Each member's CPU usage, as a percentage of one core. */
   readonly cpuPercent: readonly number[];
   readonly rss: readonly number[];
 }
 
-/** Measures CPU over a while, and RSS at its end. */
+/** Measures CPU usage over `durationMs`, and RSS at the end. */
 export async function measureIdleCluster(binary: ServerBinary, durationMs: number): Promise<IdleUsage> {
   const cluster = await Cluster.create({ binary, size: 3 });
   try {
@@ -33,7 +36,10 @@ export async function measureIdleCluster(binary: ServerBinary, durationMs: numbe
   }
 }
 
-/** From the start of the first process to all three ready, for each of several fresh clusters, in milliseconds. */
+/**
+ * Starts several fresh clusters, and returns for each the milliseconds from the first process start until all three
+ * members are ready.
+ */
 export async function measureStartupTimes(binary: ServerBinary, count: number): Promise<readonly number[]> {
   const durationsMs: number[] = [];
   for (let i = 0; i < count; i++) {

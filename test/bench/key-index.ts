@@ -1,8 +1,8 @@
 import { TreeIndex } from "../../server/mvcc/tree-index.ts";
 
 /**
- * What the index of keys costs in time, memory and garbage collection:
- * `node --expose-gc test/bench/key-index.ts [keys] [ascending|random]`.
+ * Measures the time, memory and garbage collection cost of the key index.
+ * Usage: `node --expose-gc test/bench/key-index.ts [keys] [ascending|random]`.
  */
 const keys = Number(process.argv[2] ?? 1_000_000);
 const isRandom = process.argv[3] === "random";
@@ -14,7 +14,7 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Time that the main thread has computed: other load of the machine does not count. */
+/** Returns the main thread's CPU time, which excludes other load on the machine. */
 function threadCpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
@@ -24,17 +24,19 @@ function keyName(n: number): string {
   return `/registry/pods/default/name-${String(n).padStart(8, "0")}`;
 }
 
-/** Every number below `keys` once, scattered. */
+/** Permutes the numbers below `keys` into a scattered order. */
 function scattered(i: number): number {
   return (i * 7_368_787) % keys;
 }
 
-/** As keys come from requests: each a flat string of its own. */
+/** Returns the key as a new, flat string, like a key decoded from a request. */
 function flatKey(n: number): string {
   return String.fromCharCode(...Buffer.from(keyName(n), "latin1"));
 }
 
-/** Names for `count` calls, made beforehand in batches, so that the clock sees the index alone. */
+/**
+ * Returns the CPU time of `count` calls. The keys are generated beforehand in batches, so that only the index is timed.
+ */
 function timeCalls(count: number, name: (i: number) => string, operation: (key: string, i: number) => void): number {
   const batchSize = 10_000;
   let elapsedMs = 0;
@@ -47,7 +49,10 @@ function timeCalls(count: number, name: (i: number) => string, operation: (key: 
   return elapsedMs;
 }
 
-/** Milliseconds of full collections, ascending: the pause of the main thread, on a quiet machine. */
+/**
+ * Returns the durations of several full collections in milliseconds, sorted ascending. On an idle machine, these are
+ * the main thread's pauses.
+ */
 function timeFullCollections(): number[] {
   globalThis.gc?.();
   const durationsMs = Array.from({ length: COLLECTIONS }, () => {

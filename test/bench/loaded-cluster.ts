@@ -7,32 +7,32 @@ import type { ServerBinary } from "../support/server-binary.ts";
 import { benchmark, LIST, RANGE_KEY, VALUE_BYTES, type BenchmarkResult, type BenchmarkRun } from "./benchmark-tool.ts";
 
 /**
- * How clients reach the members: in the open; with certificates on both sides; or so, with etcd's HTTP on a port of its own,
- * which makes its gRPC much faster and which few people know. Kvorum needs no such port.
+ * How clients connect: in plaintext, with mutual TLS, or with mutual TLS and etcd's HTTP API on a separate port. The
+ * separate port is a little-known option that makes etcd's gRPC much faster. Kvorum does not need it.
  */
 export type Access = "open" | "TLS" | "TLS, own HTTP port";
 
-/** One run against one cluster: the tool's figures, and what a member of it takes up right after. */
+/** The result of one run against one cluster: the load generator's figures and the members' resource usage. */
 export interface Measurement extends BenchmarkResult {
-  /** The mean over the members, in bytes. */
+  /** The members' mean RSS right after the run, in bytes. */
   readonly rss: number;
-  /** CPU time that all members together have spent on an operation, in µs. */
+  /** The combined CPU time of all members per operation, in µs. */
   readonly cpuMicros: number;
 }
 
-/** What is run one after the other against the same members. */
+/** A sequence of runs against the same cluster. */
 export interface Loads {
   readonly members: number;
   readonly access: Access;
   readonly runs: readonly BenchmarkRun[];
 }
 
-/** Members have come to rest when each uses less than a tenth of a core for so long, */
+/** The members count as idle when they average less than a tenth of a core each over this period. */
 const IDLE_WINDOW_MS = 100;
-/** or are no longer waited for after so many looks. */
+/** The number of idle checks after which the benchmark continues anyway. */
 const MAX_IDLE_CHECKS = 30;
 
-/** A fresh cluster that has warmed up for its loads. */
+/** A fresh cluster that has been warmed up for its runs. */
 export class LoadedCluster implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #tls: ClientTls | undefined;
@@ -42,7 +42,7 @@ export class LoadedCluster implements AsyncDisposable {
     this.#tls = tls;
   }
 
-  /** `warmUp`: how many requests of each kind come before the first that counts, at most. */
+  /** Starts and warms up a cluster. `warmUp` limits the number of requests in each warm-up run. */
   static async start(
     binary: ServerBinary,
     { members: size, access, runs }: Loads,
@@ -65,7 +65,10 @@ export class LoadedCluster implements AsyncDisposable {
     }
   }
 
-  /** What the members still do after the last answer counts as the run's, and does not disturb the next one. */
+  /**
+   * Measures one run. It waits until the members are idle, so that their work after the last response counts toward
+   * this run and does not disturb the next.
+   */
   async measure(run: BenchmarkRun): Promise<Measurement> {
     const { members, endpointsFlag } = this.#cluster;
     const before = cpuSeconds(this.#cluster);
@@ -83,7 +86,7 @@ export class LoadedCluster implements AsyncDisposable {
 function warmUps(runs: readonly BenchmarkRun[], total: number): readonly BenchmarkRun[] {
   const kinds = [...new Map(runs.map((run) => [run.operation, run])).values()];
   return [
-    // V8 throws compiled code away when the first connections end, so a few requests come before the many.
+    // V8 discards compiled code when the first connections close, so a short warm-up precedes the long one.
     ...[total / 10, total].flatMap((maxRequests) =>
       kinds.map((run) => ({
         ...run,
@@ -92,7 +95,8 @@ function warmUps(runs: readonly BenchmarkRun[], total: number): readonly Benchma
         total: Math.ceil(Math.min(maxRequests, run.total / 2)),
       })),
     ),
-    // What is done once a batch has run seldom so far, and V8 would compile it while a lone client is measured (docs/performance.md).
+    // Per-batch code has rarely run so far. Without this step, V8 would compile it during the single-client measurement
+    // (docs/performance.md).
     ...runs.filter(({ clients }) => clients === 1).map((run) => ({ ...run, total: Math.ceil(total / 3) })),
   ];
 }

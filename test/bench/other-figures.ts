@@ -6,7 +6,7 @@ import { rssAfterPuts, measureRestartTimes, writesUnderKills } from "./restarts.
 
 const MIB = 1024 * 1024;
 
-/** A figure that is no throughput, and what Kvorum's may be, given etcd's. */
+/** A measurement other than throughput, with the limit for Kvorum's value as a function of etcd's. */
 export interface Figure {
   readonly name: string;
   readonly digits: number;
@@ -14,7 +14,7 @@ export interface Figure {
   readonly limit: (etcdValue: number) => number;
 }
 
-/** One experiment, which gives a number for each of its figures. */
+/** An experiment that returns one number for each of its figures. */
 export interface Experiment {
   readonly figures: readonly Figure[];
   readonly run: (server: ServerBinary) => Promise<readonly number[]>;
@@ -24,7 +24,7 @@ function atMost(name: string, limit: Figure["limit"], digits = 0): Figure {
   return { name, limit, digits, bound: "at most" };
 }
 
-/** The disk's work, rest, memory, starts. */
+/** Returns the experiments for disk syncs, idle usage, memory, startup time and writes while members are killed. */
 export function otherExperiments(isShort: boolean): readonly Experiment[] {
   const times = isShort ? 2 : 5;
   const always: readonly Experiment[] = [

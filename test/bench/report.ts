@@ -9,11 +9,11 @@ export interface Case {
   readonly run: BenchmarkRun;
   readonly etcd: readonly Measurement[];
   readonly kvorum: readonly Measurement[];
-  /** Empty calls over the same transport; none where that says nothing. */
+  /** The results of empty calls over the same transport. Empty for cases in which that comparison is meaningless. */
   readonly ceiling: readonly BenchmarkResult[];
 }
 
-/** Medians over the rounds. A ratio is ours divided by etcd's in the same round, and the median of those. */
+/** The medians over all rounds. Each ratio is the median of the per-round ratios of Kvorum's result to etcd's. */
 export interface CaseSummary extends Pick<Case, "members" | "access" | "run"> {
   readonly etcd: Measurement;
   readonly kvorum: Measurement;
@@ -72,7 +72,7 @@ const HEADER = [
   ["RSS MiB etcd / Kvorum", "ratio"],
 ].flat();
 
-/** The table of ratios, as markdown. */
+/** Renders the table of ratios as Markdown. */
 export function ratioTable(summaries: readonly CaseSummary[]): string {
   const rows = summaries.map((summary) => {
     const { members, access, run, etcd, kvorum, ceilingPerSecond } = summary;

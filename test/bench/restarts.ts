@@ -10,7 +10,7 @@ import { benchmark, VALUE_BYTES } from "./benchmark-tool.ts";
 const VALUE = "v".repeat(VALUE_BYTES);
 const KEYS_PER_TXN = 125;
 const WRITERS = 8;
-/** A writer gives a member so long, and goes to the next one after a pause. */
+/** A writer waits this long for a member. After a failure, it pauses and tries the next member. */
 const WRITE_TIMEOUT_MS = 500;
 const WRITE_PAUSE_MS = 10;
 
@@ -24,7 +24,7 @@ async function withCluster<T>(binary: ServerBinary, size: number, use: (cluster:
   }
 }
 
-/** The RSS of a lone member right after so many puts, in bytes. */
+/** Returns the RSS of a single member right after `total` puts, in bytes. */
 export function rssAfterPuts(binary: ServerBinary, total: number): Promise<number> {
   return withCluster(binary, 1, async (cluster) => {
     await benchmark(cluster.endpointsFlag, { operation: "put", clients: 100, connections: 10, total });
@@ -32,7 +32,10 @@ export function rssAfterPuts(binary: ServerBinary, total: number): Promise<numbe
   });
 }
 
-/** From the start of a member that was killed until it serves, in milliseconds. Of several members it is a follower. */
+/**
+ * Kills and restarts a member repeatedly, and returns the milliseconds from each start until it serves. In a cluster
+ * with several members, it kills a follower.
+ */
 export function measureRestartTimes(
   binary: ServerBinary,
   { size, keys, times }: { readonly size: number; readonly keys: number; readonly times: number },
@@ -69,7 +72,10 @@ async function fill({ client }: ClusterMember, keys: number): Promise<void> {
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
 
-/** Writes a second, of eight writers, that three members acknowledge while one is killed and started every second or two: each third time the leader. */
+/**
+ * Returns the acknowledged writes per second of eight writers against three members, while one member is killed and
+ * restarted every one to two seconds. Every third kill hits the leader.
+ */
 export function writesUnderKills(binary: ServerBinary, kills: number): Promise<number> {
   return withCluster(binary, 3, async (cluster) => {
     const done = new AbortController();

@@ -50,7 +50,7 @@ const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
   const selected = selectScenarios();
   const environment = await prepare().catch((error: unknown) => {
-    // What did not run has not passed.
+    // Scenarios that could not run count as failed.
     for (const { id, title } of selected) verdicts.check(false, `${id}: ${title} did not run`);
     throw error;
   });
@@ -101,7 +101,7 @@ async function runScenario(environment: TestEnvironment, { id, title, needsS3 = 
     test.check(false, `the scenario came to its end: ${formatError(error)}`);
   }
   if (test.hasFailed) console.log(await collectDiagnostics(test.namespace, environment.operator).catch(String));
-  // What was gathered still says something about a scenario that failed on the way.
+  // The collected observations are still informative if the scenario failed partway.
   await test
     .checkAllInvariants()
     .catch((error: unknown) => test.check(false, `the observer judged: ${formatError(error)}`));

@@ -59,10 +59,10 @@ import { turnTlsOn } from "./scenarios/turn-tls-on.ts";
 import { changeWithPlugin, inspectWithPlugin } from "./scenarios/use-plugin.ts";
 import { users } from "./scenarios/users.ts";
 
-/** What `npm run test:e2e` runs: the main job. */
+/** The scenarios that `npm run test:e2e` runs. They cover the operator's core functions. */
 export const MAIN_SCENARIOS: readonly Scenario[] = [createThree, scaleUnderLoad, deletePod, loseDisk, backUpAndRestore];
 
-/** What `npm run verify` runs. */
+/** The scenarios that `npm run verify` runs. */
 export const ALL_SCENARIOS: readonly Scenario[] = [
   createThree,
   scaleUnderLoad,

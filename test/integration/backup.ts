@@ -50,12 +50,12 @@ const VALUES_PER_TXN = 16;
 const TXNS_IN_FLIGHT = 4;
 const SMALL_KEYS = 20_000;
 const KEYS_PER_TXN = 100;
-/** The issue's. */
+/** The minimum snapshot size that this test must cover. */
 const DATA_MIN_BYTES = 200 * MEBIBYTE;
 const PARTS_MIN = 5;
-/** The program itself, an S3 client, gRPC, and 32 MiB of parts on their way. */
+/** Allows for the program itself, an S3 client, gRPC, and 32 MiB of parts in flight. */
 const RSS_MAX = 320 * MEBIBYTE;
-/** In the middle of a part of 8 MiB. */
+/** Falls in the middle of an 8 MiB part. */
 const CUT_AFTER_BYTES = 3 * MEBIBYTE;
 const CUTS = 2;
 const LEASES = [1001n, 1002n, 1003n];
@@ -73,7 +73,7 @@ function freshFolder(name: string): string {
   return path;
 }
 
-/** Cuts connections to the S3 server in the middle of what they send, as often as it is told to. */
+/** Closes connections to the S3 server in the middle of a part upload, `CUTS` times after each call of `arm`. */
 class ConnectionCutter {
   cuts = 0;
   #remainingCuts = 0;
@@ -94,7 +94,7 @@ class ConnectionCutter {
   }
 }
 
-/** The world of one run: a cluster, a store behind a proxy, and the operator's commands on both. */
+/** The components of one run: a cluster, and a backup store behind a proxy. */
 interface Fixture {
   readonly cluster: Cluster;
   readonly gateway: S3Gateway;
@@ -106,7 +106,7 @@ function keyOf(backup: string): string {
   return snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "uid-x", backup });
 }
 
-/** A store that differs from the usual one. */
+/** Overrides for the default store settings. */
 interface StoreOverrides {
   readonly keyFile?: string;
   readonly bucket?: string;
@@ -187,7 +187,9 @@ function checkFailure(
   );
 }
 
-/** Large values first, which make the size; they differ, so that nothing can be compressed or shared. */
+/**
+ * Writes the large values that make up most of the data. They all differ, so that nothing can be compressed or shared.
+ */
 async function fill(client: EtcdClient, targetMebibytes: number): Promise<void> {
   const startMs = performance.now();
   const count = Math.ceil((targetMebibytes * MEBIBYTE) / VALUE_BYTES);
@@ -218,7 +220,9 @@ function largeValue(n: number): Uint8Array {
   return new Uint8Array(value.buffer);
 }
 
-/** Small keys of several versions with deletions and a compaction in between; leases if wanted. */
+/**
+ * Writes several versions of small keys, with deletions and a compaction in between. Optionally adds leases with keys.
+ */
 async function writeHistory(client: EtcdClient, withLeases: boolean): Promise<void> {
   for (let round = 0; round < 2; round++) {
     for (let from = 0; from < SMALL_KEYS; from += KEYS_PER_TXN) {
@@ -245,7 +249,7 @@ async function writeHistory(client: EtcdClient, withLeases: boolean): Promise<vo
   }
 }
 
-/** All that a client can see of a cluster, to be compared. */
+/** Reads the client-visible state of a cluster, for comparison with another cluster. */
 async function readState(client: EtcdClient, revision: bigint) {
   const status = await client.status(10_000);
   const { hash, compactRevision } = await client.hashKv(revision, 120_000);
@@ -272,7 +276,7 @@ async function readState(client: EtcdClient, revision: bigint) {
 
 type VisibleState = Awaited<ReturnType<typeof readState>>;
 
-/** What differs is printed. */
+/** Compares two states and prints the fields that differ. */
 function isSameState(a: VisibleState, b: VisibleState): boolean {
   const different = (["hash", "compactRevision", "count", "pairs", "leases"] as const).filter(
     (name) => inspect(a[name], INSPECT_FULLY) !== inspect(b[name], INSPECT_FULLY),
@@ -281,7 +285,7 @@ function isSameState(a: VisibleState, b: VisibleState): boolean {
   return different.length === 0;
 }
 
-/** Starts one member on a data dir that is there. */
+/** Starts one member on an existing data directory. */
 async function startMember(server: ServerBinary, dataDir: string): Promise<ClusterMember> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const clientUrl = `http://127.0.0.1:${String(clientPort)}`;
@@ -323,7 +327,7 @@ function etcdutl(...args: readonly string[]): string {
   return execFileSync(join(etcdBinaries(), "etcdutl"), args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
 
-/** Everything below a folder, with sizes: nothing was touched if it is the same after. */
+/** Lists all paths below a folder, so that a test can check that no file was added or removed. */
 function listPaths(path: string): string {
   return JSON.stringify(
     readdirSync(path, { recursive: true, withFileTypes: true })
@@ -332,7 +336,10 @@ function listPaths(path: string): string {
   );
 }
 
-/** The first backup: much data, no leases, for etcdutl's hashkv cannot read those; cuts, and writes that go on. */
+/**
+ * Takes the first backup, of a large data set, while writes continue and connections are cut. The data has no leases,
+ * because `etcdutl hashkv` cannot read them.
+ */
 async function backupUnderWrites(fixture: Fixture): Promise<StoredBackup> {
   const { cluster, gateway, cutter } = fixture;
   const leader = await cluster.leader();
@@ -386,7 +393,7 @@ function memoryText({ rssMax, anonymousMax }: OperatorToolResult): string {
   return `its RSS was at most ${mebibytes(rssMax)}, of which ${mebibytes(anonymousMax)} anonymous`;
 }
 
-/** What real etcdutl says of the stored file. */
+/** Checks the stored file with the real etcdutl. */
 function checkSnapshotFile(file: string, backup: StoredBackup): void {
   const status = JSON.parse(etcdutl("snapshot", "status", file, "-w", "json")) as { hash: number; revision: number };
   verdicts.check(
@@ -405,7 +412,10 @@ function checkSnapshotFile(file: string, backup: StoredBackup): void {
   );
 }
 
-/** The second backup has leases; it is restored by Kvorum and by real etcdutl, and all three clusters look the same. */
+/**
+ * Takes a second backup, with leases, and restores it with Kvorum and with the real etcdutl. Both results must match
+ * the source cluster.
+ */
 async function checkRestores(fixture: Fixture): Promise<void> {
   const { cluster, gateway } = fixture;
   const leader = await cluster.leader();
@@ -440,7 +450,7 @@ async function checkRestores(fixture: Fixture): Promise<void> {
   );
 }
 
-/** A snapshot that real etcd made, put into the bucket by hand, without a manifest. */
+/** Restores a snapshot that real etcd saved directly into the bucket, without a manifest. */
 async function checkEtcdSnapshotRestore(fixture: Fixture): Promise<void> {
   const { gateway } = fixture;
   const etcd = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags: FLAGS });
@@ -472,7 +482,9 @@ async function checkEtcdSnapshotRestore(fixture: Fixture): Promise<void> {
   }
 }
 
-/** All that can be wrong with what is stored; each time with its sentence, and nothing in the volume. */
+/**
+ * Checks that a restore rejects each kind of invalid backup with the expected message, and leaves the volume untouched.
+ */
 async function checkInvalidBackups(fixture: Fixture, backup: StoredBackup): Promise<void> {
   const { gateway } = fixture;
   const file = gateway.file(`team-a/${backup.key}`);
@@ -548,14 +560,14 @@ async function checkInvalidBackups(fixture: Fixture, backup: StoredBackup): Prom
   );
 }
 
-/** Most of the large values go: what follows needs some parts and not all of them. */
+/** Deletes most of the large values. The remaining tests need several upload parts, but not the full data set. */
 async function shrink(client: EtcdClient): Promise<void> {
   const range = { key: bytes("large/001000"), rangeEnd: bytes("large0") };
   const { header } = await client.call(KV.method.deleteRange, range, 60_000);
   await client.call(KV.method.compact, { revision: header?.revision ?? 1n, physical: true }, 120_000);
 }
 
-/** A store that is down, refuses, or is not there. */
+/** Checks the errors for a store that is down, rejects the credentials, or does not exist. */
 async function checkStoreFailures(fixture: Fixture): Promise<void> {
   const { gateway } = fixture;
   const wrong = { keys: { secretAccessKey: "wrong" } };
@@ -616,7 +628,7 @@ async function checkStoreFailures(fixture: Fixture): Promise<void> {
   verdicts.check(opening === "age-encryption.org" && outcome.rssMax < RSS_MAX, "nothing of it is stored in the clear");
 }
 
-/** Killed at some line of its log, and run again. */
+/** Kills uploads at several lines of their log and runs them again. */
 async function checkKilledUploads(fixture: Fixture): Promise<void> {
   const killPoints = [/^taking a snapshot/, /^sending part 3 .*: done/, /^reading .* back/];
   for (const [n, killPoint] of killPoints.entries()) {

@@ -51,18 +51,18 @@ if (values.help) {
   process.exit(0);
 }
 
-/** The issue's limit. */
+/** The maximum growth of the leader's anonymous memory during the transfer. */
 const MEMORY_GROWTH_MAX = 64 * 1024 * 1024;
 const SAMPLE_MS = 100;
-/** The shortest time of writes alone. */
+/** The minimum duration of the baseline, in which only the writes run. */
 const BASELINE_MS = 5000;
-/** From one collection of the leader's whole heap to the next. */
+/** The time limit from one major garbage collection in the leader to the next. */
 const GC_CYCLE_TIMEOUT_MS = 300_000;
 const HEAP_POLL_MS = 2000;
 const CATCH_UP_TIMEOUT_MS = 600_000;
-/** A small log, so that a follower soon has missed its start, and room for all keys. */
+/** Keeps the log short, so that the entries a follower needs are soon compacted. The quota in `FLAGS` fits all keys. */
 const SNAPSHOT_COUNT = 1000;
-/** Entries after which the log's start is certainly gone. */
+/** The number of entries after which the start of the log has certainly been compacted. */
 const MISSED_ENTRIES = 3n * BigInt(SNAPSHOT_COUNT);
 const FLAGS = [
   `--snapshot-count=${String(SNAPSHOT_COUNT)}`,
@@ -72,11 +72,11 @@ const FLAGS = [
 
 const keys = Number(values.keys);
 const binary = serverBinary(values.server);
-/** Only Kvorum tells when its heap was collected: another server would be waited for in vain. */
+/** Only Kvorum reports its garbage collections. With another server, the wait for one would time out. */
 const rounds = binary.isKvorum ? Number(values.rounds) : 0;
 const verdicts = new Verdicts();
 
-/** Stands before the follower's peer port and cuts the first snapshot when half of it has passed. */
+/** A proxy in front of the peer ports that cuts the first snapshot transfer halfway through. */
 class SnapshotCutter {
   cuts = 0;
   #isArmed = false;
@@ -123,7 +123,10 @@ async function catchUp(): Promise<void> {
   }
 }
 
-/** Writes the keys that the follower misses. */
+/**
+ * Restarts the follower under write load and checks how it catches up. Returns whether all members end with the same
+ * HashKV.
+ */
 async function checkCatchUp(
   follower: ClusterMember,
   leader: ClusterMember,
@@ -136,7 +139,7 @@ async function checkCatchUp(
     perSecond: Number(values.rate),
     prefix: "going-on",
     valueBytes: 256,
-    // Keys of their own would make the index grow, which is not what is measured.
+    // A new key for each write would grow the index, which would distort the measurement.
     keySpace: 2000,
   });
   load.start();
@@ -175,7 +178,7 @@ async function checkCatchUp(
   return verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
 }
 
-/** The most memory that the leader uses while only writes go on. */
+/** Returns the leader's peak memory while only the writes run. */
 async function measureBaseline(leader: ClusterMember, memory: MemorySampler): Promise<number> {
   await sleep(BASELINE_MS);
   await waitUntil("the log's start is gone", async () => {
@@ -189,7 +192,7 @@ async function measureBaseline(leader: ClusterMember, memory: MemorySampler): Pr
   return memory.takeMax();
 }
 
-/** V8 has marked and swept the member's whole heap so often from now on. */
+/** Waits until V8 has run `times` more major garbage collections in the member. */
 async function waitForMajorCollections(member: ClusterMember, times: number): Promise<void> {
   const startMs = performance.now();
   const before = await heapCollections(member);
@@ -207,7 +210,7 @@ async function heapCollections(member: ClusterMember): Promise<number> {
   return seriesValue(text, 'nodejs_gc_duration_seconds_count{kind="major"}') ?? 0;
 }
 
-/** The follower has what the leader had a moment before. */
+/** Waits until the follower's applied index is close to the leader's. */
 async function waitForCatchUp(follower: ClusterMember, leader: ClusterMember): Promise<void> {
   await waitUntil(
     "the follower has caught up",
@@ -220,12 +223,12 @@ async function waitForCatchUp(follower: ClusterMember, leader: ClusterMember): P
   );
 }
 
-/** As the follower logs it; etcd and Kvorum use the same words. */
+/** Checks the follower's log. etcd and Kvorum log the same message. */
 function hasAppliedSnapshot(follower: ClusterMember): boolean {
   return follower.lastLog(100_000).includes("applied snapshot");
 }
 
-/** The most that a process used, sampled from the kernel. */
+/** Tracks a process's peak anonymous memory by sampling the kernel's statistics. */
 class MemorySampler {
   #max = 0;
   readonly #timer: NodeJS.Timeout;
@@ -238,7 +241,7 @@ class MemorySampler {
     this.#timer = setInterval(sample, SAMPLE_MS);
   }
 
-  /** Of the time since the last call. */
+  /** Returns the peak since the last call and resets it. */
   takeMax(): number {
     const max = this.#max;
     this.#max = 0;

@@ -57,7 +57,9 @@ async function upgradeFrom(server: BareApiServer, chart: string, commit: string,
   );
 }
 
-/** An update would skip the validation of unchanged fields. */
+/**
+ * Renames the objects so that they can be created as new ones. An update would skip the validation of unchanged fields.
+ */
 function asNew(list: string): string {
   const { items } = JSON.parse(list) as { readonly items: readonly { readonly metadata: { readonly name: string } }[] };
   const renamed = items.map((item) => ({ ...item, metadata: { name: `${item.metadata.name}-new` } }));

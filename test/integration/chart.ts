@@ -9,17 +9,23 @@ import { withFirstValues, withVersion } from "./chart/changed-charts.ts";
 import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./chart/helm.ts";
 
 /**
- * `npm run suite -- chart`: the Helm chart. `helm lint` has nothing to say; what `helm template` prints is taken by a real API
- * server in a server-side dry run, for the default values and for each that changes what is printed; values that cannot
- * be meant are refused by name; every example is taken; the admission policies say what they should.
- * KVORUM_KUBERNETES chooses the version of the API server.
+ * `npm run suite -- chart` tests the Helm chart:
+ *
+ * - `helm lint` reports nothing.
+ * - A real API server accepts the output of `helm template` in a server-side dry run, for the default values and for
+ *   each value that changes the output.
+ * - Invalid values are rejected with an error that names them.
+ * - The API server accepts every example.
+ * - The admission policies return the expected messages.
+ *
+ * KVORUM_KUBERNETES selects the version of the API server.
  */
 const EXAMPLES = join(CHART, "examples");
 const WATCHED = ["team-a", "team-b"];
 const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
 const ALL_NAMESPACES = /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/;
 
-/** Values, and a line that must be in what they make. */
+/** Valid values, each with a pattern that the rendered manifests must match. */
 const VALID_VALUES: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
   ["the default values", [], /^(?![^]*kind: ClusterRoleBinding\n)[^]*--watch-namespaces=default\n/],
   ["all namespaces", ["watchAllNamespaces=true"], ALL_NAMESPACES],
@@ -74,7 +80,7 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ],
 ];
 
-/** Values that cannot be meant, and the name that the refusal has to say. */
+/** Invalid values, each with the name that the error must mention. */
 const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])[] = [
   ["replica=3", "replica"],
   ["replicas=-1", "replicas"],
@@ -88,7 +94,7 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["image.digest=latest", "digest"],
 ];
 
-/** As much of the Prometheus operator's definition as the chart uses. */
+/** Returns a minimal CRD for one of the Prometheus operator's kinds that the chart uses. */
 const monitoringKind = (kind: string, singular = kind.toLowerCase()): object => ({
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
@@ -128,7 +134,7 @@ await verdicts.conclude(async () => {
   try {
     await prepare(server);
     checkAccepted(server, "the definitions", template([]), /kind: CustomResourceDefinition\n/);
-    // The definitions are the same in every form, and most of the work for the API server.
+    // The CRDs are the same for all values and are most of the API server's work, so these runs omit them.
     for (const [title, values, expected] of VALID_VALUES)
       checkAccepted(server, title, template(["crds.install=false", ...values]), expected);
     checkChangedCharts(server);
@@ -142,7 +148,7 @@ await verdicts.conclude(async () => {
   }
 });
 
-/** The namespaces, the chart's own definitions, and two of the Prometheus operator's kinds, which some clusters have. */
+/** Creates the namespaces, the chart's CRDs, and two CRDs of the Prometheus operator, which some clusters have. */
 async function prepare(server: BareApiServer): Promise<void> {
   for (const namespace of [NAMESPACE, ...WATCHED]) server.kubectl(["create", "namespace", namespace]);
   for (const kind of ["PodMonitor", "PrometheusRule"])
@@ -182,7 +188,7 @@ function checkChangedCharts(server: BareApiServer): void {
   );
 }
 
-/** What users are told about namespaces that the operator looks after, and about the others. */
+/** Checks the messages that the admission policies return for watched and unwatched namespaces. */
 async function checkPolicies(server: BareApiServer): Promise<void> {
   const [watched = "", other = ""] = WATCHED;
   server.kubectl(

@@ -51,12 +51,12 @@ const { values, binary } = harnessArguments(HELP, {
 
 const MEMBERS = 3;
 /**
- * As kubeadm starts etcd. Without it a watch of a quiet resource resumes, when its member is killed, at its last event; once that
- * revision is compacted its cache has to be filled anew.
+ * The flag that kubeadm passes to etcd. Without it, a watch on a quiet resource resumes at its last event when its
+ * member is killed. If that revision has been compacted, the API server must refill its cache.
  */
 const STORE_FLAGS = ["--watch-progress-notify-interval=5s"];
 const MINUTE_MS = 60_000;
-/** A run of this many minutes sees Kubernetes' own interval several times. */
+/** A run of at least this length covers Kubernetes' default compaction interval several times. */
 const LONG_RUN_MINUTES = 15;
 const verdicts = new Verdicts();
 const minutes = Number(values.minutes);
@@ -114,12 +114,15 @@ async function testControlPlane(cluster: Cluster, plane: ControlPlane): Promise<
   await Promise.all(run.watchers.map((watcher) => watcher.stop()));
   plane.api.close();
   await plane.apiServer.stop();
-  // Nobody writes or compacts any more.
+  // The control plane has stopped, so there are no more writes or compactions.
   const agreement = await hashAgreement(cluster.members);
   verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
 }
 
-/** Spreads the rounds over the time; one that does not settle is told and ends them, and all the rest is still judged. */
+/**
+ * Spreads the scaling rounds over the run. A round that does not settle is reported and ends the scaling, but the
+ * remaining checks still run.
+ */
 async function scale({ scaling }: Run, startMs: number): Promise<void> {
   const tookMs: number[] = [];
   const rounds = options.rounds;

@@ -33,10 +33,13 @@ if (values.help) {
   process.exit(0);
 }
 
-/** What the neighbour may wait longer than beside etcd: another runtime's garbage, and a busy machine. */
+/**
+ * How much longer the other client may wait than with etcd. Allows for a different garbage collector and a busy
+ * machine.
+ */
 const MAX_EXTRA_WAIT_MS = 250;
 const DEFAULT_BASELINE_MS = 250;
-/** What a member may hold more a while after the last request than before the first. */
+/** How much a member's memory may have grown, measured a while after the last request. */
 const MAX_MEMORY_GROWTH_BYTES = 300 * 1024 * 1024;
 
 interface Measurement {

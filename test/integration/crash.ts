@@ -29,7 +29,7 @@ const { values, binary } = harnessArguments(HELP, {
 });
 
 const MEMBERS = 3;
-/** After this a cluster whose members all run must have acknowledged a write. */
+/** Once all members are running, the cluster must acknowledge a write within this time. */
 const RECOVERY_TIMEOUT_MS = 30_000;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
@@ -77,10 +77,10 @@ async function killAndRestart(cluster: Cluster, load: WriteLoad, kills: number, 
     const startMs = performance.now();
     for (const member of victims.members) {
       member.start();
-      // Sometimes one is well ahead of the other.
+      // Sometimes start one member well before the next.
       if (count > 1 && random.below(2) === 0) await sleep(random.below(300));
     }
-    // A member that is one of several may be killed again before it is ready; one alone has to come back.
+    // Every restarted member must become ready before the next round.
     await Promise.all(victims.members.map((member) => member.ready(RECOVERY_TIMEOUT_MS)));
     await load.progress(RECOVERY_TIMEOUT_MS);
     recoveriesMs.push(performance.now() - startMs);
@@ -96,7 +96,10 @@ async function killAndRestart(cluster: Cluster, load: WriteLoad, kills: number, 
   );
 }
 
-/** Of eight rounds one takes two and one takes all three; the first round of each kind comes early enough for short runs. */
+/**
+ * Returns how many members a round kills. Of every eight rounds, one kills two and one kills all three. Both come early
+ * enough for short runs.
+ */
 function victimCount(round: number): number {
   return round % 8 === 3 ? 2 : round % 8 === 6 ? 3 : 1;
 }
@@ -104,7 +107,7 @@ function victimCount(round: number): number {
 async function chooseVictims(cluster: Cluster, random: Random, count: number) {
   const leader = await cluster.leader(RECOVERY_TIMEOUT_MS);
   const members: ClusterMember[] = [];
-  // The leader twice as often as chance would have it.
+  // Pick the leader about twice as often as a uniform choice would.
   if (random.below(2) === 0) members.push(leader);
   while (members.length < count) {
     const member = cluster.member(random.below(MEMBERS));

@@ -9,13 +9,13 @@ import {
   type Manifest,
 } from "./crd-validation-manifests.ts";
 
-/** A change that has to be refused, and words of the sentence that says what to write instead. */
+/** An update that the API server must reject, with part of the expected error message. */
 export interface InvalidUpdateRow {
   readonly title: string;
   readonly before: Manifest;
-  /** What the operator has written before the change. */
+  /** The status that the operator has written before the update. */
   readonly status?: unknown;
-  /** As a JSON merge patch: null removes. */
+  /** A JSON merge patch, in which null removes a field. */
   readonly change: unknown;
   readonly expectedMessage: string;
 }
@@ -43,7 +43,7 @@ const BACKUP = "clusterRef, storeRef and member are immutable";
 const USER = "clusterRef and name are immutable";
 const MOVE = "a store cannot switch between s3, azure and persistentVolumeClaim";
 
-/** All changes that have to be refused. */
+/** All updates that the API server must reject. */
 export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
   row(
     "storage that shrinks",

@@ -9,7 +9,7 @@ const OPERATOR_MANAGED =
 const TLS = /(cert|tls|-ca-|key-file|crl)/;
 const TUNING = ["max-txn-ops", "max-request-bytes", "log-level", "metrics", "compaction-batch-limit", "cors"];
 
-/** Which of the server's flags the API server accepts in `spec.server.extraArgs`. */
+/** Checks which of the server's flags the API server accepts in `spec.server.extraArgs`. */
 export function checkExtraArgs(server: BareApiServer, verdicts: Verdicts): void {
   const reserved = NAMES.filter((name) => OPERATOR_MANAGED.test(name) || TLS.test(name));
   const items = [...reserved, ...TUNING].map((name, index) =>

@@ -1,6 +1,6 @@
 import { backup, cluster, restore, schedule, user, type Manifest } from "./crd-validation-manifests.ts";
 
-/** A manifest that has to be refused, and words of the sentence that says what to write instead. */
+/** A manifest that the API server must reject, with part of the expected error message. */
 export interface InvalidRow {
   readonly title: string;
   readonly manifest: Manifest;
@@ -358,5 +358,5 @@ const USERS: readonly InvalidRow[] = [
   row("the role of another user", user({ roles: ["kvorum.io/etcduser/a"] }), "this role belongs to an EtcdUser"),
 ];
 
-/** All that has to be refused at once. */
+/** Manifests that the API server must reject on creation. */
 export const INVALID: readonly InvalidRow[] = [...CLUSTERS, ...BACKUPS, ...SCHEDULES, ...RESTORES, ...USERS];

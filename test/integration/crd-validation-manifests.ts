@@ -13,14 +13,14 @@ const manifest = (kind: string, name: string, spec: unknown): Manifest => ({
   spec,
 });
 
-/** An EtcdCluster with that spec. */
+/** Returns an EtcdCluster with the given spec. */
 export const cluster = (spec: unknown, name = "x"): Manifest => manifest("EtcdCluster", name, spec);
 
-/** An EtcdBackup of x to s, with more in its spec. */
+/** Returns an EtcdBackup of cluster x to store s. `spec` adds or overrides fields. */
 export const backup = (spec: object = {}, name = "b"): Manifest =>
   manifest("EtcdBackup", name, { clusterRef: { name: "x" }, storeRef: { name: "s" }, ...spec });
 
-/** An EtcdBackupSchedule of x to s every hour, with more in its spec. */
+/** Returns an hourly EtcdBackupSchedule of cluster x to store s. `spec` adds or overrides fields. */
 export const schedule = (spec: object = {}, name = "h"): Manifest =>
   manifest("EtcdBackupSchedule", name, {
     clusterRef: { name: "x" },
@@ -29,25 +29,25 @@ export const schedule = (spec: object = {}, name = "h"): Manifest =>
     ...spec,
   });
 
-/** An EtcdBackupStore with that spec. */
+/** Returns an EtcdBackupStore with the given spec. */
 export const store = (spec: unknown, name = "s"): Manifest => manifest("EtcdBackupStore", name, spec);
 
-/** An EtcdBackupStore in a bucket, with more about it. */
+/** Returns an EtcdBackupStore in an S3 bucket. `s3` adds or overrides fields. */
 export const bucket = (s3: object = {}, name = "s"): Manifest =>
   store({ s3: { bucket: "backups", credentialsSecretRef: { name: "keys" }, ...s3 } }, name);
 
-/** An EtcdBackupStore in Azure, with more about it. */
+/** Returns an EtcdBackupStore in an Azure container. `azure` adds or overrides fields. */
 export const container = (azure: object = {}, name = "s"): Manifest =>
   store({ azure: { account: "acme", container: "backups", credentialsSecretRef: { name: "key" }, ...azure } }, name);
 
-/** An EtcdBackupStore on a volume, with more about it. */
+/** Returns an EtcdBackupStore on a volume. `claim` adds or overrides fields. */
 export const volume = (claim: object = {}, name = "s"): Manifest =>
   store({ persistentVolumeClaim: { claimName: "backups", ...claim } }, name);
 
-/** An EtcdRestore of b into y, with more in its spec. */
+/** Returns an EtcdRestore of backup b into cluster y. `spec` adds or overrides fields. */
 export const restore = (spec: object = {}, name = "r"): Manifest =>
   manifest("EtcdRestore", name, { source: { backupRef: { name: "b" } }, clusterName: "y", ...spec });
 
-/** An EtcdUser of x, with more in its spec. */
+/** Returns an EtcdUser of cluster x. `spec` adds or overrides fields. */
 export const user = (spec: object = {}, name = "u"): Manifest =>
   manifest("EtcdUser", name, { clusterRef: { name: "x" }, ...spec });

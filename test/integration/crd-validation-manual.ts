@@ -50,7 +50,7 @@ function deepMerge(base, overrides) {
   };
 }
 
-/** The chart's schema refuses unknown values. */
+/** Renders the chart with the given values. The chart's schema rejects unknown values. */
 function renderChart(values) {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-values-"));
   try {

@@ -59,7 +59,7 @@ const FULL_SPEC: EtcdClusterSpecInput = {
   disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" },
 };
 
-/** A bucket for a ServiceAccount, at a server with a certificate of its own. */
+/** A bucket that is accessed through a ServiceAccount, on a server with a private CA. */
 const SERVICE_ACCOUNT_STORE = etcdBackupStore({
   s3: {
     bucket: "backups",
@@ -70,7 +70,9 @@ const SERVICE_ACCOUNT_STORE = etcdBackupStore({
   },
 });
 
-/** Where the API server refuses pods that break the restricted profile of the Pod Security Standards. */
+/**
+ * A namespace in which the API server rejects pods that violate the restricted profile of the Pod Security Standards.
+ */
 const RESTRICTED_NAMESPACE = {
   apiVersion: "v1",
   kind: "Namespace",
@@ -78,8 +80,8 @@ const RESTRICTED_NAMESPACE = {
 };
 
 /**
- * Everything that the builders make, applied as the operator does it: server-side and strictly, twice, because the second
- * apply must be taken too and change nothing.
+ * Applies every object that the builders produce as the operator does: server-side and with strict validation. Each is
+ * applied twice, because the second apply must also succeed and must change nothing.
  */
 export function checkBuiltObjects(server: BareApiServer, verdicts: Verdicts): void {
   const apply = (object: object) =>
@@ -113,7 +115,7 @@ export function checkBuiltObjects(server: BareApiServer, verdicts: Verdicts): vo
   }
 }
 
-/** A claim template becomes a volume only in a StatefulSet's pods. */
+/** Adds a data volume, because a claim template becomes a volume only in a StatefulSet's pods. */
 function withVolume(template: PodTemplate): PodTemplate {
   const volumes = [...template.spec.volumes, { name: "data", emptyDir: {} }];
   return { ...template, spec: { ...template.spec, volumes } };
@@ -197,7 +199,10 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
   ];
 }
 
-/** What is made once and never applied again: it has a status from the beginning, which a second apply would take over. */
+/**
+ * Returns the objects that are created once and never applied again. They have an initial status, which a second apply
+ * would take over.
+ */
 function createdObjects(): readonly (readonly [title: string, object: object])[] {
   return [
     ["claim of a restore", memberClaim(etcdCluster(), 0)],

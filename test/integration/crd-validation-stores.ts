@@ -6,7 +6,7 @@ const USER = "s3 requires credentials: set exactly one of credentialsSecretRef a
 const ENDPOINT = "endpoint must be a URL without a path, such as https://s3.example.com:9000";
 const PREFIX = "prefix must be a path without a leading or trailing '/' and without '..'";
 
-/** The EtcdBackupStores that have to be refused. */
+/** The EtcdBackupStores that the API server must reject. */
 export const INVALID_STORES: readonly InvalidRow[] = [
   row("a store that is nowhere", store({}), "set exactly one of s3, azure and persistentVolumeClaim"),
   row(

@@ -90,7 +90,7 @@ const cron = (text: string, index: number): readonly [string, Manifest] => [
   schedule({ schedule: text }, `cron-${String(index)}`),
 ];
 
-/** What has to be taken. */
+/** Manifests that the API server must accept. */
 export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = [
   ...[0, 1, 2, 3, 4, 5, 6, 7].map(
     (replicas) => [`${String(replicas)} replicas`, cluster({ replicas }, `size-${String(replicas)}`)] as const,

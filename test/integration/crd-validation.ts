@@ -18,11 +18,18 @@ import { checkManual } from "./crd-validation-manual.ts";
 import { checkBuiltObjects } from "./crd-validation-objects.ts";
 
 /**
- * `npm run suite -- crd-validation`: the definitions below `crds/` against a real API server. What is invalid is refused with the
- * sentence that its row names and with no other complaint; what is valid is taken; every field explains itself; the scale
- * subresource works; and what the operator builds out of a cluster is taken too.
+ * `npm run suite -- crd-validation` tests the CRDs in `crds/` against a real API server:
+ *
+ * - An invalid object is rejected with the message in its row and with no other error.
+ * - A valid object is accepted.
+ * - Every field has a description.
+ * - The scale subresource works.
+ * - The objects that the operator builds for a cluster are accepted.
  */
-/** What the API server adds to a complaint: rules that it did not come to, the scale subresource's view, a quantity's pattern. */
+/**
+ * Lines that the API server adds to an error: skipped rules, the scale subresource's duplicate of the error, and the
+ * pattern of a quantity.
+ */
 const SECONDARY_ERRORS = [
   ": some validation rules were not checked",
   "* .spec.replicas: Invalid value",
@@ -67,7 +74,10 @@ async function install(server: BareApiServer): Promise<void> {
   );
 }
 
-/** Strict, and as a dry run: validation and admission are the same, and a row that is taken by mistake leaves nothing. */
+/**
+ * Creates an object with strict validation. Invalid rows pass the dry-run flag: validation and admission are the same,
+ * and a row that is accepted by mistake leaves nothing behind.
+ */
 function create(server: BareApiServer, manifest: Manifest, ...flags: readonly string[]): KubectlResult {
   return server.kubectl(["create", "--validate=strict", ...flags, "-f", "-"], JSON.stringify(manifest));
 }
@@ -82,7 +92,7 @@ function checkRejection(title: string, expectedMessage: string, { isDone, text }
   if (!isExpected) console.log(`       expected: ${expectedMessage}`);
 }
 
-/** How many complaints an answer holds; several stand on lines of their own. */
+/** Counts the validation errors in a response. Multiple errors are on separate lines. */
 function countErrors(text: string): number {
   const lines = text
     .split("\n")
@@ -116,7 +126,10 @@ function patchStatus(server: BareApiServer, name: string, status: unknown): Kube
   return server.kubectl(["patch", "etcd", name, "--subresource=status", "--type=merge", "-p", patch]);
 }
 
-/** A size that no volume has got yet may be taken back, and the status can be written whatever the spec says. */
+/**
+ * Checks that a size increase can be reverted until a volume has grown, and that the status can be written regardless
+ * of the spec.
+ */
 function checkSizeRevert(server: BareApiServer): void {
   const resize = (size: string): KubectlResult =>
     server.kubectl(["patch", "etcd", "resized", "--type=merge", "-p", JSON.stringify({ spec: { storage: { size } } })]);
@@ -159,7 +172,10 @@ function checkReservedName(server: BareApiServer): void {
   server.kubectl(["delete", "etcd", "default", "--wait=false"]);
 }
 
-/** The defaults that the operator fills in by itself, in a template or a simulated cluster, are the API server's. */
+/**
+ * Checks that the defaults that the operator fills in itself, in a template or a simulated cluster, match the API
+ * server's.
+ */
 function checkDefaults(server: BareApiServer): void {
   create(server, cluster({}, "unseen"));
   const unobserved = server.kubectl(["get", "etcd", "unseen", "--output=jsonpath={.status.observedGeneration}"]);
@@ -177,7 +193,7 @@ function checkDefaults(server: BareApiServer): void {
   }
 }
 
-/** Asks `kubectl explain` for every kind, and looks for fields without a description. */
+/** Runs `kubectl explain` for every kind and checks that no field lacks a description. */
 function checkDescriptions(server: BareApiServer): void {
   for (const kind of [
     "etcdcluster",
@@ -220,7 +236,10 @@ function checkScaleSubresource(server: BareApiServer): void {
   verdicts.check(replicas === "5", "spec.replicas is what kubectl scale said");
 }
 
-/** The status that the operator writes is taken, can be waited for, and keeps what must never change. */
+/**
+ * Checks that the operator's status is accepted, that `kubectl wait` works on it, and that `clusterID` can change only
+ * during a restore.
+ */
 function checkStatus(server: BareApiServer): void {
   const patch = (status: unknown): KubectlResult =>
     server.kubectl([
@@ -235,7 +254,7 @@ function checkStatus(server: BareApiServer): void {
   const conditions = setCondition(
     undefined,
     { type: "Available", status: "True", reason: "ClusterAvailable", message: "The cluster serves." },
-    // kubectl waits until the condition is about the generation of now: kubectl scale has made it 2.
+    // kubectl waits until the condition refers to the current generation, which `kubectl scale` has raised to 2.
     2,
     Date.now(),
   );

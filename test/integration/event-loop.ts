@@ -47,7 +47,7 @@ const READING_MS = 20_000;
 const STREAM_HEAP_BYTES = 16 * 1024 * 1024;
 const IDLE_MS = 5000;
 const LONG_CALL_MS = 600_000;
-/** Room for all keys twice. */
+/** A quota that is large enough to hold all keys twice. */
 const FLAGS = ["--quota-backend-bytes=8589934592"];
 
 const keys = Number(values.keys);
@@ -77,7 +77,7 @@ async function measure(member: ClusterMember, watch: EventLoopMonitor): Promise<
   const measureDuring = (name: string, work: () => Promise<unknown>): Promise<void> =>
     measureWork({ member, watch, name, work });
   await fillKeys(member.client, keys);
-  // Half of it a second time: something to compact.
+  // Write half of the keys again, so that there is history to compact.
   await fillKeys(member.client, keys / 2);
   const load = new WriteLoad({
     endpoints: () => [member.client],
@@ -159,7 +159,9 @@ async function readRanges(member: ClusterMember): Promise<void> {
   console.log(`     ${String(count)} ranges, ${mebibytes(received / Math.max(1, count))} each`);
 }
 
-/** Measures from the last reading of the metrics to the end of the work. */
+/**
+ * Runs a workload and checks the event-loop delay between the last reading of the metrics and the end of the workload.
+ */
 async function measureWork(options: {
   readonly member: ClusterMember;
   readonly watch: EventLoopMonitor;

@@ -40,7 +40,7 @@ const VALUE_BYTES = 16 * 1024;
 const PER_SECOND = 400;
 const FULL_TIMEOUT_MS = 120_000;
 const STEP_TIMEOUT_MS = 30_000;
-/** So that a follower that was away is sent the database. */
+/** Keeps the log short, so that a follower that was down needs a snapshot. */
 const SHORT_LOG = ["--snapshot-count=100", "--snapshot-catchup-entries=100"];
 
 const verdicts = new Verdicts();
@@ -59,7 +59,7 @@ await verdicts.conclude(async () => {
   for (const [name, run] of Object.entries(parts)) if ((values.only ?? name) === name) await run();
 });
 
-/** The last member of a cluster writes until its disk is full. */
+/** Writes until the disk of the cluster's last member is full, then checks that the member exits and recovers. */
 async function checkFullDisk(label: string, size: number): Promise<void> {
   await withCluster(size, [], async (cluster) => {
     const victim = cluster.member(size - 1);
@@ -79,7 +79,7 @@ async function checkFullDisk(label: string, size: number): Promise<void> {
   });
 }
 
-/** A follower comes back to a disk on which the state that it has missed has no room. */
+/** Restarts a follower whose disk is too small for the snapshot that it needs. */
 async function checkOversizedSnapshot(): Promise<void> {
   const label = "a snapshot that does not fit";
   await withCluster(3, SHORT_LOG, async (cluster) => {
@@ -101,7 +101,7 @@ async function checkOversizedSnapshot(): Promise<void> {
   });
 }
 
-/** One clear line at the end of the log, and exit code 1. */
+/** Checks that the member's last log line is a clear error and that its exit code is 1. */
 function checkExit(member: ClusterMember, label: string): void {
   const lastLine = member.lastLog(1);
   const { level, msg = "" } = parse(lastLine);
@@ -110,7 +110,10 @@ function checkExit(member: ClusterMember, label: string): void {
   verdicts.check(member.exit === 1, `${label}: exit code ${String(member.exit)}`);
 }
 
-/** Started again it ends again as long as the disk is full (unless it finds room by tidying up), and serves once there is room. */
+/**
+ * Checks that a restarted member exits again while the disk is full, unless its cleanup frees enough space, and that it
+ * serves once the disk has grown.
+ */
 async function checkRestartNeedsFreeSpace(member: ClusterMember, label: string): Promise<void> {
   member.start();
   if (await exitsWithin(member, STEP_TIMEOUT_MS)) checkExit(member, `${label}, started on the full disk`);
@@ -153,7 +156,7 @@ async function withCluster(
     await run(cluster);
   } finally {
     await Promise.all(cluster.members.map((member) => member.kill()));
-    // What is to be looked at is lost with the mount: the log is beside it.
+    // Unmounting discards the data directories. The members' log files are outside the mounts and remain.
     unmountAll();
     await cluster.destroy(values.keep);
   }

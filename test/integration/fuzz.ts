@@ -36,9 +36,9 @@ if (values.help) {
   process.exit(0);
 }
 
-/** Of all cases, so many hundredths go to each kind. */
+/** The percentage of all cases that each kind of input gets. */
 const SHARES = { grpc: 55, http2: 10, json: 25, peer: 10 } as const;
-/** Above what the member had before: buffers of requests, garbage that is not collected yet, a heap that has grown. */
+/** The allowed memory growth. It covers request buffers, uncollected garbage and a larger heap. */
 const MAX_MEMORY_GROWTH_BYTES = 192 * 1024 * 1024;
 
 const cases = Number(values.cases);
@@ -61,7 +61,7 @@ await verdicts.conclude(async () => {
 async function fuzz(cluster: Cluster): Promise<void> {
   const server = cluster.member(0);
   server.start();
-  // It says so only at a lower level.
+  // The member logs its readiness only at a lower log level, so `prepareMember` polls instead.
   const member = new GuardedMember(server.clientUrl);
   await prepareMember(member);
   const { pid } = server;

@@ -3,7 +3,8 @@ import { getPriority } from "node:os";
 import { expect, test } from "vitest";
 import { WorkerPasswordHasher } from "../../server/host/credentials/password-hasher.ts";
 
-// With a lower priority a login takes seconds on a busy host. test/integration/login-time.ts measures that beside etcd.
+// At a lower priority, a login takes seconds on a busy host. test/integration/login-time.ts compares the login time
+// with etcd's.
 test("passwords are hashed at the priority of the process", async () => {
   const hasher = new WorkerPasswordHasher(4);
   await hasher.hash("secret");

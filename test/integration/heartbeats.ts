@@ -33,9 +33,9 @@ const { values, binary } = harnessArguments(HELP, {
 });
 
 const HEARTBEAT_MS = 10;
-/** What a work has left behind is part of it. */
+/** How long the measurement continues after a workload, so that its aftereffects are included. */
 const SETTLE_MS = 1000;
-/** What may come of a work. One that timed out, or was refused for another reason, has shown nothing. */
+/** The valid outcomes of a workload. A workload that timed out, or was rejected for another reason, proves nothing. */
 const OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
 const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "heartbeats/collect-on-signal.mjs")}`;
 
@@ -61,7 +61,7 @@ await verdicts.conclude(async () => {
 
 async function measureAll(leader: ClusterMember): Promise<void> {
   const listener = await Listener.join(leader);
-  // In earnest it has a machine to itself.
+  // Raise the leader's priority, because in production it has a dedicated machine.
   raisePriority(leader.pid);
   const load = new WriteLoad({ endpoints: () => [leader.client], perSecond: 200, prefix: "going-on", valueBytes: 256 });
   const measure = async (workloads: readonly ExpensiveRequest[]): Promise<void> => {

@@ -9,18 +9,22 @@ import { waitUntil } from "../support/wait-until.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
-/** What the leader logs when it has entered or left. */
+/** The message that the leader logs when it has entered or left a joint configuration. */
 const APPLIED = "applied a configuration change through raft";
 
-/** Members that are frozen cannot be asked whether they take joint changes: they have to have been asked before. */
+/**
+ * The time for the leader to learn that all members support joint changes. It cannot query them once they are paused.
+ */
 const VERSION_DISCOVERY_MS = 5000;
-/** Asking the frozen ones takes its time. */
+/** A long timeout, because the leader's requests to the paused members are slow to fail. */
 const ENTER_TIMEOUT_MS = 20_000;
 
 /**
- * A leader dies in the middle of a joint change. Voters A (leader), B and C, and D to be promoted: C and D are frozen,
- * so that the majority {A, B} of the old voters can commit the enter entry, but no majority of the new voters
- * {A, B, C, D} the leave entry. Then A is killed, C and D are woken, and the next leader has to leave.
+ * Kills the leader in the middle of a joint change.
+ *
+ * The voters are A (the leader), B and C, and D is being promoted. C and D are paused, so the majority {A, B} of the
+ * old voters can commit the enter entry, but no majority of the new voters {A, B, C, D} can commit the leave entry.
+ * Then A is killed, C and D are resumed, and the next leader must leave the joint configuration.
  */
 export async function killBetweenEnterAndLeave(
   binary: ServerBinary,
@@ -47,7 +51,7 @@ export async function killBetweenEnterAndLeave(
       const learner = await driver.addLearner();
       allMembers.add(learner);
       await killOnce(cluster, driver, learner, load, verdicts, `kill ${String(kill)}`);
-      // Back to three voters for the next time.
+      // Return to three voters for the next round.
       await driver.remove(learner);
       await Promise.race([learner.ended(), sleep(60_000, undefined, { ref: false })]);
       await learner.kill();
@@ -92,7 +96,7 @@ async function killOnce(
       () => (configChangeCount(leader) > changesBefore ? true : undefined),
       { timeoutMs: ENTER_TIMEOUT_MS, everyMs: 2 },
     ).catch(() => undefined);
-    // The leave entry is on its way by now, and cannot be committed.
+    // By now the leader is proposing the leave entry, which cannot be committed.
     await sleep(20);
     await leader.kill();
   } finally {
@@ -116,13 +120,14 @@ async function killOnce(
   await leader.ready();
 }
 
-/** The learner has what the leader has, or nearly so. */
+/** Waits until the learner has nearly caught up with the leader. */
 async function waitUntilPromotable(leader: ClusterMember, learner: ClusterMember): Promise<void> {
   await waitUntil("the learner catches up", async () => {
     const [leaderStatus, learnerStatus] = [await leader.client.status(), await learner.client.status()];
     return learnerStatus.raftAppliedIndex >= leaderStatus.raftAppliedIndex - 100n ? true : undefined;
   });
-  // The leader knows it from the next answer on, and every few seconds it asks what everybody can do.
+  // The leader learns of the progress from the learner's next response, and polls all members' capabilities every few
+  // seconds.
   await sleep(VERSION_DISCOVERY_MS);
 }
 
@@ -137,7 +142,7 @@ function configChangeCount(member: ClusterMember): number {
   return configChangeLines(member).length;
 }
 
-/** Whether the last change that it applied has left it with outgoing voters. */
+/** Checks whether the last configuration change that the member applied has outgoing voters. */
 function isJoint(member: ClusterMember): boolean {
   const fields = JSON.parse(configChangeLines(member).at(-1) ?? "{}") as { "voters-outgoing"?: readonly string[] };
   return (fields["voters-outgoing"]?.length ?? 0) > 0;

@@ -27,7 +27,7 @@ const { values, binary } = harnessArguments(HELP, {
 });
 const PATH = "/api/v1/namespaces/default/configmaps";
 const WRITERS = 64;
-/** For the stores to finish what the writes have left to do. */
+/** The time for the stores to finish the background work that the writes caused. */
 const SETTLE_MS = 15_000;
 const objects = Number(values.objects);
 const verdicts = new Verdicts();
@@ -38,7 +38,7 @@ interface Backend {
   readonly pid: number;
   readonly log: () => string;
   readonly timesMs: number[];
-  /** Anonymous memory of the store while it is listed, in bytes. */
+  /** Samples of the store's anonymous memory during the list requests, in bytes. */
   readonly memory: number[];
   cpuSeconds: number;
 }
@@ -93,7 +93,7 @@ async function fill(api: KubeApi): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
     while (next++ < objects) {
-      // Names are not in the order of the writes, and values do not compress.
+      // Random names are not in write order, and random values do not compress.
       const body = { metadata: { name: randomUUID() }, data: { text: randomBytes(768).toString("base64") } };
       await api.text("POST", PATH, { body });
     }

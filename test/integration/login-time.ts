@@ -18,7 +18,7 @@ const ROOT = { name: "root", password: "secret" };
 
 const { binary } = harnessArguments(HELP, {});
 const clusters = [await startWithAuth(binary), await startWithAuth(serverBinary("etcd"))];
-// Each one also exits by itself, in case this process is killed.
+// Each busy process also exits by itself, in case this process is killed.
 const busy = Array.from({ length: BUSY_PER_CORE * availableParallelism() }, () =>
   spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
 );

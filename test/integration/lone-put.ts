@@ -7,21 +7,24 @@ import type { ServerBinary } from "../support/server-binary.ts";
 import { SYNC_CALLS, systemCalls, type SystemCall } from "../support/system-calls.ts";
 import type { Verdicts } from "../support/verdicts.ts";
 
-/** Where strace writes, in the member's folder. */
+/** The name of strace's output file in the member's folder. */
 const TRACE = "trace";
 const TRACED = `${SYNC_CALLS},write,writev,pwritev,pwritev2,sendto,sendmsg`;
-/** The first put comes after a pause, in which the commit index was written without a sync; the others follow it at once. */
+/**
+ * The first put follows a pause, in which the commit index was written without a sync. The other puts follow it
+ * immediately.
+ */
 const PUTS = 3;
 
-/** The bytes by which the write and the reply of a put are known. */
+/** The strings that identify a put's WAL write and its response in the trace. */
 interface PutMarkers {
   readonly written: string;
   readonly replied: string;
 }
 
 /**
- * A lone put under strace: its bytes go to a file of the log, that file is synced, and only then the reply leaves. The
- * put asks for the previous value, so that both the write and the reply have bytes to be known by.
+ * Checks with strace that a single put is written to a WAL file, and that the file is synced before the response is
+ * sent. The put requests the previous value, so that both the write and the response contain recognizable bytes.
  */
 export async function checkLonePut(binary: ServerBinary, verdicts: Verdicts): Promise<void> {
   const cluster = await Cluster.create({
@@ -78,7 +81,7 @@ function checkSyncOrder(calls: readonly SystemCall[], { written, replied }: PutM
   if (!isInOrder) console.log({ write, sync, reply });
 }
 
-/** A write with O_DSYNC brings only its own bytes to the disk. */
+/** Checks whether a sync makes a write durable. A write with O_DSYNC persists only its own bytes. */
 function covers(sync: SystemCall, write: SystemCall): boolean {
   return sync === write || !sync.text.startsWith("pwrite");
 }

@@ -3,20 +3,20 @@ import { join } from "node:path";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import type { Verdicts } from "../support/verdicts.ts";
 
-/** What the logs of all members together say about changes of the membership. */
+/** A summary of the membership changes in the combined logs of all members. */
 export interface MembershipLog {
   readonly entries: number;
   readonly joint: number;
   readonly simple: number;
-  /** Changes that were begun while another was under way, and leaves of what was not entered. */
+  /** Changes that began while another was in progress, and leave entries without a matching enter entry. */
   readonly overlaps: readonly string[];
-  /** An index that two members have different committed entries at. */
+  /** Pairs of different committed entries that two members have at the same index. */
   readonly conflicts: readonly string[];
   readonly isLeft: boolean;
   readonly lines: readonly string[];
 }
 
-/** Reads the dumped logs of members, removed ones too, and puts them together. */
+/** Dumps and merges the logs of the given members, including removed ones. */
 export function membershipLog(dataDirs: readonly string[]): MembershipLog {
   const entries = new Map<number, string>();
   const conflicts: string[] = [];
@@ -31,7 +31,7 @@ export function membershipLog(dataDirs: readonly string[]): MembershipLog {
   return { ...summarizeChanges(entries), conflicts, entries: entries.size };
 }
 
-/** The committed entries of one log, without the part that a snapshot stands for. */
+/** Returns the committed entries of one log, except those that a snapshot has replaced. */
 function dumpLog(dataDir: string): readonly string[] {
   const main = join(repositoryRoot, "server/cli/kvorum-main.ts");
   const args = ["--no-warnings", main, "dump-log", dataDir, "--format", "text"];
@@ -61,7 +61,7 @@ function summarizeChanges(entries: ReadonlyMap<number, string>) {
   return { overlaps, lines, joint, simple, isLeft: entered === undefined };
 }
 
-/** Judges a log; etcd's own never holds a joint change. */
+/** Checks a merged log. Joint changes are required only of Kvorum, because etcd's log never contains one. */
 export function checkMembershipLog(
   log: MembershipLog,
   isKvorum: boolean,

@@ -42,7 +42,7 @@ if (values.help) {
 /** How long a write may hang at one endpoint before the client tries the next. */
 const ATTEMPT_TIMEOUT_MS = 250;
 const WRITES_PER_SECOND = 200;
-/** After each step, so that what it causes later counts for it. */
+/** The wait after each step, so that delayed effects are attributed to that step. */
 const AFTER_STEP_MS = 1500;
 const REMOVED_EXIT_TIMEOUT_MS = 60_000;
 
@@ -91,7 +91,7 @@ async function checkData(cluster: Cluster, load: WriteLoad): Promise<boolean> {
   return verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`) && isLossless;
 }
 
-/** The way of the cluster, step by step. */
+/** Runs the sequence of membership changes and checks the write gap of each step. */
 class Steps {
   readonly #cluster: Cluster;
   readonly #load: WriteLoad;
@@ -106,7 +106,7 @@ class Steps {
     this.#driver = new MembershipDriver(cluster);
   }
 
-  /** All of them; says how many changes of voters were made. */
+  /** Runs all steps and returns the number of voter changes. */
   async runAll(): Promise<number> {
     await this.#load.progress(60_000);
     this.#load.takeLongestGapMs();
@@ -134,7 +134,10 @@ class Steps {
     await this.#step("one that died is replaced at the same URL", () => this.#replaceDead());
   }
 
-  /** As an operator does it with a pod that lost its disk: the successor has the peer URL of the dead. */
+  /**
+   * Replaces a member as an operator does when a pod has lost its disk. The new member reuses the dead member's peer
+   * URL.
+   */
   async #replaceDead(): Promise<void> {
     const dead = await this.#follower();
     await dead.kill();

@@ -97,7 +97,7 @@ async function restartNearTheLimit(member: ClusterMember): Promise<void> {
   await runMaintenance(member);
 }
 
-/** The work that needs the most memory beside the index. */
+/** Runs the operations that need the most memory in addition to the index. */
 async function runMaintenance(member: ClusterMember): Promise<void> {
   const { client } = member;
   for await (const _ of client.stream(Maintenance.method.snapshot, {}));
@@ -156,7 +156,7 @@ function checkStartWithTooLittleMemory(dataDir: string): Promise<void> {
   });
 }
 
-/** Keys sort by their number. The rest of a key shares nothing with its neighbors. */
+/** Returns a key that sorts by its number. The rest of the key shares nothing with its neighbors. */
 function keyOf(n: number): Uint8Array {
   return bytes(
     String(n)

@@ -35,10 +35,10 @@ if (values.help) {
   process.exit(0);
 }
 
-/** The newest release of etcd's root module that the Go module proxy has of this line: it holds the mixin. */
+/** The newest release of this series of etcd's root module on the Go module proxy. It contains the mixin. */
 const ETCD = "go.etcd.io/etcd/v3@v3.6.8";
 const PUT_EVERY_MS = 10;
-/** The part of the time in which one member is away, so that there are failures to count. */
+/** The fraction of the time for which one member is down, so that there are failures to count. */
 const DOWNTIME_FRACTION = 0.2;
 
 const verdicts = new Verdicts();
@@ -74,7 +74,7 @@ async function checkMixin(): Promise<void> {
   }
 }
 
-/** Puts, reads, a watch, and a member that is away and comes back. */
+/** Generates puts, reads and a watch, while one member is killed and later restarted. */
 async function generateTraffic(cluster: Cluster, durationMs: number): Promise<void> {
   const client = new Client({ endpoints: [cluster.member(0).clientUrl] });
   const watch = client.watch.watch();
@@ -91,7 +91,7 @@ async function generateTraffic(cluster: Cluster, durationMs: number): Promise<vo
   client.close();
 }
 
-/** Until it is cancelled, or its member goes away. */
+/** Reads the stream until it is canceled or its member goes down, and returns the number of responses. */
 async function readAll(stream: AsyncIterable<unknown>): Promise<number> {
   let count = 0;
   try {
@@ -105,7 +105,7 @@ async function readAll(stream: AsyncIterable<unknown>): Promise<number> {
 async function writeFor(client: Client, durationMs: number): Promise<void> {
   const deadlineMs = performance.now() + durationMs;
   for (let i = 0; performance.now() < deadlineMs; i++) {
-    // Who leads may be the one that went away.
+    // Requests may fail, because the killed member may have been the leader.
     await client.kv.put({ key: bytes("k"), value: bytes(String(i)) }).catch(() => undefined);
     if (i % 10 === 0) await client.kv.range({ key: bytes("k") }).catch(() => undefined);
     await sleep(PUT_EVERY_MS);

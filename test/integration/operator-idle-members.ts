@@ -9,7 +9,7 @@ import { Cluster, KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { RpcError } from "../../server/rpc/status.ts";
 import type { SimulatedMembers } from "../simulation/operator/controllers/simulated-members.ts";
 
-/** The methods that the operator calls, each with the part of a client that has it. */
+/** The methods that the operator calls, each with the name of the client's service that provides it. */
 const METHODS: readonly (readonly [service: string, method: DescMethod])[] = [
   ["kv", KV.method.range],
   ["maintenance", Maintenance.method.status],
@@ -23,7 +23,10 @@ const METHODS: readonly (readonly [service: string, method: DescMethod])[] = [
 
 type ClientServices = Readonly<Record<string, Readonly<Record<string, (request: unknown) => Promise<object>>>>>;
 
-/** Simulated members behind real sockets: each pod's address is one of this machine's own, with both ports of a member. */
+/**
+ * Serves simulated members on real sockets. Each pod has a local address of this machine, with a client port and a peer
+ * port.
+ */
 export class MemberEndpoints {
   readonly #members: SimulatedMembers;
   readonly #servers = new Map<string, Server>();
@@ -32,7 +35,7 @@ export class MemberEndpoints {
     this.#members = members;
   }
 
-  /** Listens at the addresses of pods that have come up; with TLS where their cluster has a Secret for its members. */
+  /** Listens on the addresses of newly started pods. Uses TLS if the pod's cluster has a Secret for its members. */
   async listen(findSecret: (cluster: string) => SecretData | undefined): Promise<void> {
     for (const { ip, cluster } of this.#members.processes.values()) {
       if (this.#servers.has(ip)) continue;
@@ -59,7 +62,10 @@ export class MemberEndpoints {
     for (const server of this.#servers.values()) server.forceShutdown();
   }
 
-  /** One for each pod: with TLS a call names the Service, not the address. */
+  /**
+   * Creates a gRPC server for one pod. Pods cannot share a server, because with TLS a call names the Service and not
+   * the address.
+   */
   #grpcServer(ip: string): Server {
     const server = new Server();
     for (const [service, method] of METHODS)

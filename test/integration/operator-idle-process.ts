@@ -3,9 +3,9 @@ import type { loadConfig as LoadConfig } from "../../operator/config/config.ts";
 import type { runOperator as RunOperator } from "../../operator/cli/run-operator.ts";
 
 /**
- * The process that `simulated-kubernetes.ts` starts: `kvorum-operator run` as in a pod, but for the way to its API server, which
- * is plain HTTP here. Loading a client library to read a kubeconfig would cost more than all the rest. Tells its parent how
- * much of its heap is alive.
+ * The process that `simulated-kubernetes.ts` starts. It runs `kvorum-operator run` as in a pod, except that it connects
+ * to the API server over plain HTTP. Loading a client library to read a kubeconfig would cost more than everything
+ * else. On request, it reports its live heap size to the parent process.
  */
 const [server = "", configFile = "", runFile = "", metricsPort = ""] = process.argv.slice(2);
 const load = (file: string): Promise<unknown> => import(pathToFileURL(file).href);

@@ -41,7 +41,7 @@ if (values.help) {
 const clusters = Number(values.clusters);
 const seconds = Number(values.seconds);
 const BOOTSTRAP_TIMEOUT_MS = 600_000;
-/** Events that come late, such as the ends of series, are over after this time. */
+/** The time after which late Events, such as the last update of an Event series, have been written. */
 const SETTLE_MS = 20_000;
 
 const verdicts = new Verdicts();
@@ -55,7 +55,7 @@ async function requestHeapBytes(child: ChildProcess): Promise<number> {
   });
 }
 
-/** How often each of these came, as times a minute. */
+/** Formats how often each name occurred per minute, most frequent first. */
 function formatRates(names: readonly string[]): readonly string[] {
   const counts = new Map<string, number>();
   for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
@@ -72,7 +72,7 @@ function perMinute(count: number): string {
   return ((count * 60) / seconds).toFixed(1);
 }
 
-/** The lease is renewed all the time: that is what it is for. */
+/** Checks whether a call is a write. Lease writes are excluded, because the operator renews its lease continuously. */
 function isChange(call: FakeCall): boolean {
   return kube.writes.includes(call) && !call.resource.endsWith("/leases");
 }

@@ -46,7 +46,7 @@ const SNAPSHOT = join(import.meta.dirname, "../conformance/golden/snapshots/keys
 
 const verdicts = new Verdicts();
 
-/** An EtcdCluster: its pods, its operator, its folder. */
+/** One EtcdCluster with its pods, its hand-driven operator and its folder. */
 class TestCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "kvorum-permits-"));
   readonly pods = new Map<string, Pod>();
@@ -67,7 +67,7 @@ class TestCluster {
     return this.put(await Pod.create(this.cluster, name, uid));
   }
 
-  /** The pod that has the name from now on. */
+  /** Registers a pod, replacing any earlier pod of the same name. */
   put(pod: Pod): Pod {
     this.pods.set(pod.name, pod);
     return pod;
@@ -93,7 +93,7 @@ async function withTestCluster(clusterUid: string, run: (testCluster: TestCluste
   }
 }
 
-/** Offers a permit that has to be refused with a status and a part of a sentence. */
+/** Offers a permit and checks that it is rejected with the given status and message fragment. */
 async function checkRejected(
   pod: Pod,
   description: string,
@@ -128,7 +128,7 @@ async function checkAgreement(testCluster: TestCluster, when: string): Promise<v
   verdicts.check(agreement.isEqual, `${when}: data are equal everywhere, ${hashText(agreement)}`);
 }
 
-// ---- a cluster's life
+// ---- Cluster lifecycle
 
 async function testLifecycle(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
@@ -165,7 +165,7 @@ async function checkWaitingPod(testCluster: TestCluster, seed: Pod): Promise<voi
   await checkHealthPort(seed, "200,503,503");
   const stream = await fetch(`${seed.server.listenPeerUrl}/raft/stream/message/1`);
   verdicts.check(stream.status === 503, "its peers are told that no member runs there");
-  // Otherwise its deadline would end the call.
+  // If the member kept the connection open, the call would fail with a deadline error instead.
   const call = await seed.server.client.status(30_000).then(
     () => "answered",
     (error: unknown) => String(error),
@@ -235,7 +235,7 @@ async function checkInvalidPermits(testCluster: TestCluster, seed: Pod): Promise
 async function checkBootstrap(testCluster: TestCluster, seed: Pod): Promise<void> {
   const { operator } = testCluster;
   const permit = operator.newPermit(seed);
-  // Which of the two arrives first is the network's affair.
+  // Either request may arrive first.
   const responses = await Promise.all([operator.offer(seed, permit), operator.offer(seed, permit)]);
   const isAcceptedOnce =
     responses.some(({ status }) => status === 200) &&
@@ -257,7 +257,7 @@ async function checkBootstrap(testCluster: TestCluster, seed: Pod): Promise<void
   await checkRejected(seed, "a second New permit", next, 409, "which needs no permit");
 }
 
-/** A pod that is recreated is the same member; its leader hands over before it ends. */
+/** Checks that a leader transfers leadership before it exits, and that its re-created pod is the same member. */
 async function checkRecreatedPod(testCluster: TestCluster): Promise<void> {
   const leader = await waitForLeader(testCluster);
   const before = await leader.identity();
@@ -299,7 +299,7 @@ async function checkQuorumLoss(testCluster: TestCluster): Promise<void> {
   await checkAgreement(testCluster, "with quorum again");
 }
 
-/** The disk of x-2 is empty: its old id must not come back, by no permit. */
+/** Wipes the disk of x-2 and checks that no permit can start it under its old ID. */
 async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
   const pod = mustPod(testCluster, "x-2");
@@ -346,12 +346,13 @@ async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
     running.memberId === hexId(id) && ids.includes(id) && !ids.includes(oldId) && ids.length === 3,
     `it has taken the place of ${hexId(oldId)} as ${hexId(id)}`,
   );
-  // It refuses the read until it has applied its own promotion; its first answer counts.
+  // The member rejects the read until it has applied its own promotion. Its first successful response is the one that
+  // is checked.
   verdicts.check(await waitUntil(`${third.name} answers a read`, () => hasKeys(third, "a")), "it has all the data");
   await checkAgreement(testCluster, "after the disk was replaced");
 }
 
-/** The log of x-1 is gone, and its owner file says that there was one. */
+/** Deletes the WAL of x-1, but keeps the owner file, which records that a WAL existed. */
 async function checkLostWal(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
   const { signer } = operator;
@@ -446,7 +447,7 @@ async function checkRemovedMember(testCluster: TestCluster): Promise<void> {
   await checkAgreement(testCluster, "without the removed member");
 }
 
-/** The EtcdCluster was deleted, its volumes stayed, and the same manifest is applied again. */
+/** Checks adoption: the EtcdCluster was deleted, its volumes were retained, and the same manifest is applied again. */
 async function checkAdoption(testCluster: TestCluster): Promise<void> {
   const { clusterUid: former } = testCluster.cluster;
   const operator = new ManualOperator("next-uid", () => testCluster.running);
@@ -505,7 +506,7 @@ async function checkAdoption(testCluster: TestCluster): Promise<void> {
   await formerPod.server.stop();
 }
 
-// ---- kill -9 between any two steps of a start
+// ---- kill -9 between any two startup steps
 
 async function testKills(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
@@ -522,7 +523,9 @@ async function testKills(testCluster: TestCluster): Promise<void> {
   verdicts.check((await operator.members()).length === 1, "and its members are those that were added");
 }
 
-/** A seed on a fresh volume that dies at a step; what starts afterwards is the member that it was to be. */
+/**
+ * Kills a seed on a fresh volume at the given step. After a restart, it must be the member that the permit describes.
+ */
 async function checkKilledSeed(testCluster: TestCluster, step: MemberStep): Promise<Pod> {
   const { operator } = testCluster;
   const before = testCluster.pods.get("x-0");
@@ -569,7 +572,10 @@ async function checkKilledJoin(testCluster: TestCluster, step: MemberStep): Prom
   testCluster.pods.delete(pod.name);
 }
 
-/** The pod is gone, with a permit in its volume that nobody has heard of: the next pod gets one of its own. */
+/**
+ * Replaces a pod whose volume holds a permit, before the cluster has seen its member. The next pod needs its own
+ * permit.
+ */
 async function checkReplacedGrantedPod(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
   const first = await testCluster.pod("x-9");
@@ -595,7 +601,7 @@ async function checkReplacedGrantedPod(testCluster: TestCluster): Promise<void> 
   testCluster.pods.delete(next.name);
 }
 
-// ---- restore
+// ---- Restore
 
 async function testRestore(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
@@ -626,7 +632,7 @@ async function testRestore(testCluster: TestCluster): Promise<void> {
   await checkOtherMembersWal(testCluster);
 }
 
-/** A restore that was made with another name: the log is not the member's that the permit means. */
+/** Restores data under another token, so that the WAL belongs to a different member than the permit describes. */
 async function checkOtherMembersWal(testCluster: TestCluster): Promise<void> {
   const pod = await testCluster.pod("x-4");
   restoreInto(pod, "some-other-token", "restore-uid");
@@ -640,7 +646,10 @@ async function checkOtherMembersWal(testCluster: TestCluster): Promise<void> {
   );
 }
 
-/** As the step before the member does it: beside first, then the marker, then the data by one rename. */
+/**
+ * Restores a snapshot like the step that runs before the member. It restores into a temporary folder, writes the
+ * marker, and moves the data into place with one rename. Returns the marker's path.
+ */
 function restoreInto(pod: Pod, token: string, clusterUid: string): string {
   const { dataDir, peerUrl } = pod.server;
   const stagingDir = join(dataDir, "restoring");
@@ -663,14 +672,14 @@ function restoreInto(pod: Pod, token: string, clusterUid: string): string {
   return marker;
 }
 
-// ---- small things
+// ---- Helpers
 
 function isAsPermitted(identity: IdentityResponse, permit: PermitFields, listed: bigint | undefined): boolean {
   const { selfId, clusterId } = permittedMember(permitFromJson(permit));
   return listed === selfId && identity.memberId === hexId(selfId) && identity.etcdClusterId === hexId(clusterId);
 }
 
-/** Whether the log of a pod that was told to stop shows another leader after that. */
+/** Checks whether a pod's log shows that another leader was elected after the pod received its stop signal. */
 function hasTransferredLeadership(pod: Pod, memberId: string | undefined): boolean {
   const lines = readFileSync(pod.server.logPath, "utf8").trimEnd().split("\n");
   const after = lines.slice(lines.findLastIndex((line) => line.includes("received signal")));
@@ -697,7 +706,7 @@ function waitForLeader(testCluster: TestCluster): Promise<Pod> {
 }
 
 async function waitForKeys(pod: Pod, prefix: string): Promise<boolean> {
-  // A learner serves its own state only.
+  // A learner serves only serializable reads.
   const request = { key: bytes(`${prefix}/`), rangeEnd: bytes(`${prefix}0`), countOnly: true, serializable: true };
   return waitUntil(`${pod.name} has the keys`, async () => {
     const { count } = await pod.server.client.range(request);

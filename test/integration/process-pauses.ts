@@ -65,7 +65,10 @@ async function testProcessPauses(seconds: number, seed: number): Promise<void> {
   }
 }
 
-/** One at a time, the leader more often than the others; now and then a second one joins it, and there is no quorum. */
+/**
+ * Pauses one member at a time, the leader more often than the others. Occasionally a second member is paused too, which
+ * breaks the quorum.
+ */
 async function pauseRandomMembers(cluster: Cluster, durationMs: number, random: Random): Promise<void> {
   const endMs = performance.now() + durationMs;
   let count = 0;
@@ -119,7 +122,7 @@ interface Watch {
   readonly end: () => Promise<void>;
 }
 
-/** All writes of the load, as one member tells of them. */
+/** Watches all writes of the load through one member. */
 function watchAll(endpoint: string): Watch {
   const client = new Client({ endpoints: [endpoint] });
   const abort = new AbortController();
@@ -138,13 +141,16 @@ function watchAll(endpoint: string): Watch {
   return { received, end };
 }
 
-/** They are complete when they agree with a watch that is made now and has nothing to miss. */
+/**
+ * Checks that each watch received the same events as a new watch, which starts after the pauses and so cannot have
+ * missed any.
+ */
 async function checkWatches(cluster: Cluster, watches: readonly Watch[]): Promise<void> {
   const reference = watchAll((await cluster.leader(RECOVERY_TIMEOUT_MS)).clientUrl);
   const { kvs } = await cluster
     .member(0)
     .client.range({ key: bytes(`${PREFIX}/`), rangeEnd: bytes(`${PREFIX}0`) }, 60_000);
-  // A write that was tried again is two events of one key: the newest one is the end, not a count of keys.
+  // A retried write produces two events for one key, so wait for the newest revision instead of counting keys.
   const lastRevision = kvs.reduce((newest, { modRevision }) => (modRevision > newest ? modRevision : newest), 0n);
   const deadlineMs = performance.now() + RECOVERY_TIMEOUT_MS;
   const all = [reference, ...watches];

@@ -28,10 +28,12 @@ const { values, binary } = harnessArguments(HELP, {
 });
 
 const MEMBERS = 3;
-/** The suite's own pause. */
+/** The pause between kill and restart that etcd's robustness suite uses. */
 const DOWNTIME_MS = 20;
 const READY_TIMEOUT_MS = 20_000;
-/** What the suite's proxy bears before it takes no connection any more. */
+/**
+ * The number of failed connections that the robustness suite's proxy tolerates before it stops accepting connections.
+ */
 const MAX_FAILURES = 16;
 const REPORT_MS = 3000;
 const FLAGS = [
@@ -58,7 +60,7 @@ async function restartLoop(kills: number, perSecond: number, seed: number): Prom
       return proxy.port;
     },
   });
-  // A member that hangs tells with SIGUSR2 where.
+  // SIGUSR2 makes a hung member write a diagnostic report.
   if (binary.isKvorum) process.env["NODE_OPTIONS"] = `--report-on-signal --report-directory=${cluster.folder}`;
   let hasPassed = false;
   try {
@@ -83,7 +85,7 @@ async function restartLoop(kills: number, perSecond: number, seed: number): Prom
 
 interface Loop {
   readonly cluster: Cluster;
-  /** In the order of the members. */
+  /** One proxy per member, in the same order as the members. */
   readonly proxies: readonly HoldingProxy[];
   readonly load: WriteLoad;
   readonly kills: number;
@@ -123,7 +125,10 @@ async function killAndRestart({ cluster, proxies, load, kills, random }: Loop): 
   );
 }
 
-/** Waits until the member serves. One that hangs writes down where, for whoever reads the files that are kept. */
+/**
+ * Waits until the member serves. A hung member is signaled to write a diagnostic report, which is kept with the other
+ * files.
+ */
 async function waitUntilReady(member: ClusterMember): Promise<void> {
   try {
     await member.ready(READY_TIMEOUT_MS);
@@ -136,7 +141,7 @@ async function waitUntilReady(member: ClusterMember): Promise<void> {
   }
 }
 
-/** Otherwise each restart would read a longer history than the one before. */
+/** Compacts the history. Otherwise each restart would read a longer history than the previous one. */
 async function compact({ client }: ClusterMember): Promise<void> {
   const { header } = await client.status();
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n });

@@ -13,11 +13,14 @@ import { StoredObjects } from "../simulation/operator/controllers/stored-objects
 import { FakeKube } from "../support/fake-kube/fake-kube.ts";
 import { MemberEndpoints } from "./operator-idle-members.ts";
 
-/** What a kubelet and the controllers write about a pod beside its spec is about so long. */
+/** The approximate size of what the kubelet and the controllers write to a pod in addition to its spec. */
 const POD_BYTES = 6_000;
-/** kube-apiserver sends bookmarks about so often. */
+/** The approximate interval at which kube-apiserver sends bookmarks. */
 const BOOKMARK_MS = 60_000;
-/** How often nature goes on, and how much happens then at most. */
+/**
+ * The interval at which the simulated kubelets and controllers run. Each run takes at most `MAX_STEPS_PER_INTERVAL`
+ * steps.
+ */
 const STEP_INTERVAL_MS = 5;
 const MAX_STEPS_PER_INTERVAL = 20;
 
@@ -28,7 +31,9 @@ export interface OperatorOptions {
   readonly metricsPort?: number;
 }
 
-/** A real operator process on an API server in memory. The pods and members are simulated behind real sockets. */
+/**
+ * Runs a real operator process against an in-memory API server. The pods and members are simulated behind real sockets.
+ */
 export class SimulatedKubernetes implements AsyncDisposable {
   readonly kube = new FakeKube();
   readonly objects = new StoredObjects(this.kube.store);

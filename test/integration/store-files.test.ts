@@ -5,7 +5,7 @@ import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts
 import { openFilesIn } from "../support/open-files.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
-// Files are held only on a disk with room to spare, which the one that runs this need not be.
+// The store holds its files open only if the disk has enough free space, which the test machine may not have.
 vi.mock("../../server/host/disk/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
 
 const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
@@ -23,7 +23,7 @@ test("a store holds none of its files while it reopens after a full disk, and ho
   const store = await openLeveldownStore(folder, { reservedSpace: reservedSpace as never, onUnreadable: () => {} });
   const row = { key: Buffer.from("a"), value: Buffer.from("1") };
   await store.write([row], { sync: true });
-  // LevelDB maps its tables and closes them: one that is open is held.
+  // LevelDB maps its tables and then closes them, so an open table file is one that the store holds.
   const heldTables = () => openFilesIn(folder).filter((name) => name.endsWith(".ldb"));
   await store.compact({ from: new Uint8Array(), to: undefined });
   expect(heldTables()).not.toEqual([]);

@@ -27,7 +27,10 @@ function run(root: string, program: string, ...args: readonly string[]): string 
   return execFileSync(join(root, "dist/bin", program), args, { encoding: "utf8", stdio: "pipe" });
 }
 
-/** Starts a member on the folder, expects the contents, and shows that it takes writes. Returns the new contents. */
+/**
+ * Starts a member on the folder, and checks that it has the expected contents and accepts writes. Returns the new
+ * contents.
+ */
 async function expectOpens(root: string, folder: string, expected: unknown, ...flags: string[]): Promise<unknown> {
   const member = await runningMember(root, folder, ...FLAGS, ...flags);
   expect(await readContents(member.client)).toEqual(expected);
@@ -47,7 +50,7 @@ async function startMemberWithSample(
   return [member, await readContents(member.client)];
 }
 
-/** The tests that one build's data open in another. */
+/** Defines the tests that check that one build can open the data of another. */
 function defineDataCompatibilityTests(writer: () => string, reader: () => string, isReversible: boolean): void {
   test.each([
     ["after a clean stop", "stop", false],

@@ -24,7 +24,7 @@ function accessToken(): string {
   return parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
 }
 
-/** A mock of Entra ID that gives an access token for the assertion "of-the-pod". */
+/** Starts a mock of Entra ID that issues an access token for the assertion "of-the-pod". */
 async function startEntra({ certFile, keyFile }: CertificateFiles) {
   const forms: Record<string, string>[] = [];
   const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, (request, response) => {

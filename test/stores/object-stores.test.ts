@@ -59,7 +59,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     rmSync(folder, { recursive: true });
   });
 
-  /** Opens a store under a prefix of its own, behind a proxy that can cut connections. */
+  /** Opens a store under its own prefix, behind a proxy that can close connections. */
   async function open({
     path = `backups/${randomUUID()}`,
     otherKeys = {},

@@ -20,11 +20,11 @@ import { atEnd } from "./lifetime.ts";
 import { tempFolder } from "./temp-folder.ts";
 import { waitUntil } from "./wait-until.ts";
 
-/** A folder with an archive tier, as buckets have. */
+/** A store in a folder that simulates the archive storage tier of a bucket. */
 class TieredStore extends VolumeStore {
   /** Keys that are listed as archived. */
   archived = new Set();
-  /** Those of them that can be read again, as in S3 after a restore. */
+  /** The archived keys that are readable again, as in S3 after a restore. */
   thawed = new Set();
   listings = 0;
 
@@ -65,7 +65,7 @@ export class ArchivedCluster {
     return archivedCluster;
   }
 
-  /** Returns when the archive has a segment. */
+  /** Starts an archiver and waits until the archive has a segment. */
   async startArchiver(options = {}) {
     const feed = changeFeed({ endpoints: this.cluster.endpoints }, this.timeline.clusterId);
     const put = (key, source) =>
@@ -133,7 +133,7 @@ export class ArchivedCluster {
     });
   }
 
-  /** The live keys and the leases of a stored snapshot, which is left in `path`. */
+  /** Downloads a stored snapshot to `path`, and returns its live keys and its leases. The file stays in place. */
   async contentOf({ key, sizeBytes }, path = join(this.folder, "read.db")) {
     const { store, keyFile, world: dependencies } = this;
     await fetchStoredSnapshot({
@@ -157,7 +157,7 @@ export class ArchivedCluster {
 
 const text = (bytes) => Buffer.from(bytes).toString();
 
-/** Keys in a form that compares well. */
+/** Formats key-value pairs as sorted lines that are easy to compare. */
 export function keyLines(kvs) {
   return kvs
     .map((kv) => [text(kv.key), text(kv.value), kv.createRevision, kv.modRevision, kv.version, kv.lease].join(" "))

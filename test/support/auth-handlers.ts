@@ -7,7 +7,9 @@ import { RpcError } from "../../server/rpc/status.ts";
 type Calls = Client["auth"];
 type AuthHandlers = { readonly [Name in keyof Calls]?: (request: never) => unknown };
 
-/** What a member answers to calls about users and roles: those are kept as in our own members. */
+/**
+ * Returns a fake member's handlers for the user and role RPCs. They use the same `AuthStore` class as a real member.
+ */
 export function authHandlers(store: AuthStore): AuthHandlers {
   const handlers: AuthHandlers = {
     authStatus: () => ({ enabled: store.isEnabled }),

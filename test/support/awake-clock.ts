@@ -1,11 +1,12 @@
-/** How often it is looked whether this process runs. */
+/** How often the clock checks whether this process is running. */
 const POLL_INTERVAL_MS = 10;
-/** Who is late by less is merely busy. */
+/** A shorter delay means that the process is busy, not paused. */
 const MIN_PAUSE_MS = 100;
 
 /**
- * A clock that stands while this process does: when its machine is paused by a host, or when something else blocks it. A
- * harness that measures how long a cluster did not answer measures with this one, for neither asks nor hears while it stands.
+ * A clock that excludes the time during which this process is paused, for example because the host suspends its machine
+ * or something blocks it. A harness uses it to measure how long a cluster was unavailable, because a paused harness
+ * neither sends requests nor receives responses.
  */
 export class AwakeClock {
   readonly #now: () => number;
@@ -18,7 +19,7 @@ export class AwakeClock {
     this.#lastMs = now();
   }
 
-  /** Looks from now on; until then nothing is known of standstills. */
+  /** Starts polling. Pauses are detected only after this call. */
   start(): void {
     this.#lastMs = this.#now();
     this.#pollTimer = setInterval(() => this.nowMs(), POLL_INTERVAL_MS).unref();
@@ -29,7 +30,7 @@ export class AwakeClock {
     this.#pollTimer = undefined;
   }
 
-  /** Milliseconds, to be compared with its own only. */
+  /** Returns the time in milliseconds. The value is comparable only with other values from this clock. */
   nowMs(): number {
     const nowMs = this.#now();
     const lateMs = nowMs - this.#lastMs - POLL_INTERVAL_MS;

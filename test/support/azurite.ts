@@ -19,7 +19,10 @@ export interface Azurite {
   stop(): Promise<void>;
 }
 
-/** With `tls`, it also accepts access tokens. It checks their issuer, audience and lifetime, but not their signature. */
+/**
+ * Starts Azurite. With `tls`, it also accepts access tokens. It checks their issuer, audience and lifetime, but not
+ * their signature.
+ */
 export async function startAzurite(
   folder: string,
   { host = "127.0.0.1", tls }: { readonly host?: string; readonly tls?: CertificateFiles & { caFile: string } } = {},

@@ -11,16 +11,17 @@ import { waitUntil } from "./wait-until.ts";
 const TOKEN = "the-only-user-of-this-server";
 const START_TIMEOUT_MS = 180_000;
 
-/** What kubectl said. */
+/** The result of a kubectl command. */
 export interface KubectlResult {
   readonly isDone: boolean;
-  /** What it printed, both streams. */
+  /** Standard output, followed by standard error. */
   readonly text: string;
 }
 
 /**
- * A real kube-apiserver over a real etcd and nothing else: no controllers, no nodes. It refuses and converts as every
- * Kubernetes does, and nothing runs. One user, who may do everything; all of it is gone when it stops.
+ * A real kube-apiserver backed by a real etcd, without controllers or nodes. It validates and converts objects as any
+ * Kubernetes cluster does, but runs no workloads. It has a single user with full permissions. All data is deleted when
+ * it stops.
  */
 export class BareApiServer {
   readonly #folder: string;
@@ -64,12 +65,12 @@ export class BareApiServer {
     return server;
   }
 
-  /** Path of the one user's kubeconfig. */
+  /** The path of the admin user's kubeconfig. */
   get kubeconfig(): string {
     return join(this.#folder, "kubeconfig");
   }
 
-  /** Runs kubectl as the one user. */
+  /** Runs kubectl as the admin user. */
   kubectl(args: readonly string[], input?: string): KubectlResult {
     const { status, stdout, stderr } = spawnSync(
       this.#kubectl,

@@ -18,23 +18,23 @@ export interface CertificateWithKey {
   readonly keys: webcrypto.CryptoKeyPair;
 }
 
-/** Its key in PEM. */
+/** Returns the certificate's private key in PEM. */
 export async function privateKeyPem({ keys }: CertificateWithKey): Promise<string> {
   return x509.PemConverter.encode(await crypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
 }
 
 interface CertificateOptions {
-  /** Who signs; itself, if nobody is named. */
+  /** The certificate that signs this one. Without it, the certificate is self-signed. */
   readonly signer?: CertificateWithKey;
-  /** Whom it says that it is from, if that is not who signs. */
+  /** The issuer name to put in the certificate, if it differs from the signer's subject. */
   readonly issuer?: string;
   readonly subject?: string;
-  /** Undefined: it does not say whether it is an authority. */
+  /** If undefined, the certificate has no basic constraints extension. */
   readonly isCA?: boolean | undefined;
   readonly pathLength?: number;
   readonly usage?: number;
   readonly purposes?: readonly string[];
-  /** Hours from now. */
+  /** The start of the validity period, in hours from now. `to` is its end. */
   readonly from?: number;
   readonly to?: number;
   readonly hosts?: readonly string[];
@@ -87,7 +87,9 @@ const createLeaf = (
 ): Promise<CertificateWithKey> =>
   createCertificate({ ...(signer && { signer }), hosts: ["localhost", "127.0.0.1"], ...options });
 
-/** One chain: the certificate that is shown, those that are sent with it, and those that the other side trusts. */
+/**
+ * A chain: the presented certificate, the certificates sent with it, and the certificates that the other side trusts.
+ */
 export interface Chain {
   readonly own: CertificateWithKey;
   readonly sent: readonly CertificateWithKey[];
@@ -96,14 +98,14 @@ export interface Chain {
 
 export interface CertificateCase {
   readonly name: string;
-  /** Whether Go, and so every member of etcd, lets in a client that shows it. */
+  /** Whether Go, and therefore etcd, accepts a client that presents the chain. */
   readonly asClient: boolean;
-  /** Whether Go goes on with a server that shows it. */
+  /** Whether Go accepts a server that presents the chain. */
   readonly asServer: boolean;
   readonly make: () => Promise<Chain>;
 }
 
-/** An authority, perhaps one between, and what it vouches for. */
+/** Creates a root CA and a leaf certificate that it signs directly. */
 async function directChain(root: CertificateOptions, leaf: CertificateOptions = {}): Promise<Chain> {
   const rootCA = await createCA(root);
   return { own: await createLeaf(rootCA, leaf), sent: [], trusted: [rootCA] };
@@ -121,14 +123,14 @@ async function chainWithIntermediate(
 const unknownExtension = (isCritical: boolean): x509.Extension =>
   new x509.Extension("1.2.3.4.5", isCritical, Uint8Array.of(5, 0).buffer);
 
-/** `keyid` that nobody has. */
+/** An authority key identifier that matches no key. */
 const foreignKeyId = new x509.AuthorityKeyIdentifierExtension("00112233445566778899aabbccddeeff00112233");
 
 function der(tag: number, content: Buffer): Buffer {
   return Buffer.concat([Buffer.from([tag, content.length]), content]);
 }
 
-/** Constraints for hosts, as DER: permitted or excluded subtrees with one name each. */
+/** Builds a name constraints extension in DER, with one permitted or excluded subtree for each name. */
 function constraints(kind: "permitted" | "excluded", ...names: readonly (readonly [tag: number, bytes: Buffer])[]) {
   const subtrees = Buffer.concat(names.map(([tag, bytes]) => der(0x30, der(tag, bytes))));
   const value = der(0x30, der(kind === "permitted" ? 0xa0 : 0xa1, subtrees));
@@ -146,7 +148,7 @@ const caseForBothRoles = (name: string, isAccepted: boolean, make: () => Promise
   make,
 });
 
-/** Chains as installations and attackers have them, each with an authority of its own. */
+/** Chains that real installations or attackers may present. Each case creates its own CA. */
 export const CERTIFICATE_CASES: readonly CertificateCase[] = [
   caseForBothRoles("an authority and what it vouches for", true, () => directChain({})),
   caseForBothRoles("a key for encipherment alone", true, () =>

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import * as x509 from "@peculiar/x509";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-/** For whoever needs a key that can also encrypt. */
+/** The key algorithm for tests that need a key that can also encrypt. */
 export const RSA = {
   name: "RSASSA-PKCS1-v1_5",
   hash: "SHA-256",
@@ -15,13 +15,13 @@ export const RSA = {
   publicExponent: new Uint8Array([1, 0, 1]),
 };
 
-/** Where a certificate and its key were written. */
+/** The paths of a certificate and its key. */
 export interface CertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** An authority made for one test, which signs certificates and writes them to a folder. */
+/** A CA for a single test. It signs certificates and writes them to a folder. */
 export class TestCA {
   readonly caFile: string;
   readonly #folder: string;
@@ -54,7 +54,7 @@ export class TestCA {
     return new TestCA(folder, name, keys, certificate);
   }
 
-  /** Writes a list (DER) that revokes these certificates of the authority. */
+  /** Writes a certificate revocation list, in DER, that revokes the given certificates of this CA. */
   async revoke(file: string, revoked: readonly CertificateFiles[]): Promise<void> {
     const entries = revoked.map(({ certFile }) => ({
       serialNumber: new x509.X509Certificate(readFileSync(certFile, "utf8")).serialNumber,
@@ -64,7 +64,10 @@ export class TestCA {
     writeFileSync(file, Buffer.from(list.rawData));
   }
 
-  /** A certificate for these hosts, good for both sides of a connection. With an empty common name it names nobody. */
+  /**
+   * Issues a certificate for the hosts that is valid for both clients and servers. An empty common name gives it an
+   * empty subject.
+   */
   async issue(
     file: string,
     hosts: readonly string[],

@@ -12,7 +12,10 @@ interface Rule {
 
 const HELPERS = readFileSync(join(repositoryRoot, "charts/kvorum/templates/_helpers.tpl"), "utf8");
 
-/** What the chart's Role allows in a watched namespace, each as `patch kvorum.io/etcdclusters/status`. */
+/**
+ * The permissions that the chart's Role grants in a watched namespace, each in the format `patch
+ * kvorum.io/etcdclusters/status`.
+ */
 export const CHART_ROLE = grantsAfter('define "kvorum.rules"');
 const WITH_CERT_MANAGER = new Set([...CHART_ROLE, ...grantsAfter("certManager")]);
 
@@ -23,14 +26,16 @@ export function requireChartRole(calls: Iterable<string>): void {
     throw new Error(`the chart's Role does not allow ${denied.join(", ")}: add it to kvorum.rules in _helpers.tpl`);
 }
 
-/** A request to the fake API server, in the words of the Role. */
+/** Returns the permission that a request to the fake API server needs, in the format of `CHART_ROLE`. */
 export function permissionFor({ verb, resource, subresource }: FakeCall): string {
   const parts = resource.split("/");
   const path = [parts.length > 2 ? parts[0] : "core", parts.at(-1), subresource].filter((part) => part !== undefined);
   return `${verb === "apply" ? "patch" : verb} ${path.join("/")}`;
 }
 
-/** The rules between the first template action that holds `marker` and the next action. */
+/**
+ * Returns the permissions of the rules between the first template action that contains `marker` and the next action.
+ */
 function grantsAfter(marker: string): readonly string[] {
   const start = HELPERS.indexOf("\n", HELPERS.indexOf(marker));
   const rules = parse(HELPERS.slice(start, HELPERS.indexOf("{{", start))) as readonly Rule[];

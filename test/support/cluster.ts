@@ -17,13 +17,13 @@ import { freePorts } from "./free-ports.ts";
 import type { ServerBinary } from "./server-binary.ts";
 import { waitUntil } from "./wait-until.ts";
 
-/** What a member logs when an exception has ended a request, a stream or a connection. */
+/** The message that a member logs when an exception aborts a request, a stream or a connection. */
 const BUG_LOG_MESSAGE = "internal error while serving a client";
-/** What a server logs when clients may come; etcd's words. */
+/** The message that a server logs when it is ready for clients. The text is etcd's. */
 const READY_LOG_MESSAGE = "ready to serve client requests";
 const READY_TIMEOUT_MS = 120_000;
 
-/** Every server that was started and has not ended: none outlives the harness. */
+/** The server processes that are still running. They are killed when the harness exits. */
 const running = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
@@ -33,29 +33,29 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => 
 export interface ClusterOptions {
   readonly binary: ServerBinary;
   readonly size: number;
-  /** For every member, after the flags that the cluster itself gives. */
+  /** Extra flags for every member. They follow the flags that the cluster sets. */
   readonly flags?: readonly string[];
-  /** Certificates that the members make themselves, for clients and for peers. */
+  /** Whether the members generate their own certificates for clients and peers. */
   readonly isTls?: boolean;
   /**
-   * A given certificate instead, for both sides of every connection: clients and peers without one of this authority are
-   * turned away.
+   * A certificate to use instead of generated ones, on both sides of every connection. Members reject clients and peers
+   * that have no certificate from its CA.
    */
   readonly tls?: ClientTls;
-  /** Put before the server's own command, as a tracer; it may use the member's name for its files. */
+  /** Returns a prefix for the server's command, such as a tracer. It can use the member's name for its files. */
   readonly wrapper?: (member: { readonly name: string; readonly folder: string }) => readonly string[];
-  /** Where the other members reach a member: a proxy that stands before its peer port. */
+  /** Returns the port at which other members reach a member, so that a proxy can sit in front of its peer port. */
   readonly advertisedPeerPort?: (index: number, peerPort: number) => Promise<number> | number;
 }
 
-/** One server process, its ports and its files. They stay the same over restarts. */
+/** One server process with its ports and files, which stay the same across restarts. */
 export class ClusterMember {
   readonly name: string;
   readonly folder: string;
   readonly clientUrl: string;
-  /** Where the others reach it. */
+  /** The URL at which other members reach this one. */
   readonly peerUrl: string;
-  /** Where it listens for them; another URL if there is a proxy between. */
+  /** The URL on which the member listens for peers. It differs from `peerUrl` if a proxy sits in between. */
   readonly listenPeerUrl: string;
   readonly client: EtcdClient;
   #command: readonly string[];
@@ -95,19 +95,22 @@ export class ClusterMember {
     return this.#child !== undefined;
   }
 
-  /** The status or the signal that the last process ended with. */
+  /** The exit code or signal of the last process that exited. */
   get exit(): number | NodeJS.Signals | undefined {
     return this.#exit;
   }
 
-  /** The server's process id; only while it runs. */
+  /** The server's process ID. Throws if the server is not running. */
   get pid(): number {
     const pid = this.#child?.pid;
     if (pid === undefined) throw new Error(`${this.name} is not running`);
     return pid;
   }
 
-  /** Starts the process, this time with more flags; `ready` says when it serves. What it prints is appended to its log. */
+  /**
+   * Starts the process with extra flags for this run, and appends its output to the log file. Use `ready` to wait until
+   * it serves clients.
+   */
   start(...flags: readonly string[]): void {
     if (this.#child) throw new Error(`${this.name} runs already`);
     const log = openSync(this.logPath, "a");
@@ -131,19 +134,19 @@ export class ClusterMember {
     });
   }
 
-  /** Waits until clients may come. */
+  /** Waits until the member is ready to serve clients. */
   async ready(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     await this.logged(READY_LOG_MESSAGE, timeoutMs);
   }
 
-  /** Waits until the process that runs now has logged a text; fails at once if it ends. */
+  /** Waits until the current process has logged the text. Fails immediately if the process exits. */
   async logged(text: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     const needle = Buffer.from(text);
     let position = this.#logStartOffset;
     const found = await waitUntil(
       `${this.name} logs "${text}"`,
       () => {
-        // Read before the check: an end that follows the text is no failure.
+        // Read the log before checking the process, because an exit after the text was logged is not a failure.
         const newOutput = readFrom(this.logPath, position);
         if (newOutput.includes(needle)) return "found";
         position += Math.max(0, newOutput.length - needle.length);
@@ -154,7 +157,7 @@ export class ClusterMember {
     if (found === "ended") throw new Error(`${this.name} ended:\n${this.lastLog()}`);
   }
 
-  /** The first line of its log that has a text. */
+  /** Returns the first log line that contains the text. */
   lineWith(text: string): string | undefined {
     const log = existsSync(this.logPath) ? readFileSync(this.logPath) : Buffer.alloc(0);
     const index = log.indexOf(text);
@@ -163,18 +166,18 @@ export class ClusterMember {
     return log.toString("utf8", log.lastIndexOf("\n", index) + 1, end < 0 ? log.length : end);
   }
 
-  /** The last lines of its log, for error messages. */
+  /** Returns the last lines of the log, for error messages. */
   lastLog(lines = 15): string {
     return readFileSync(this.logPath, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
   }
 
-  /** The end of the world for this process: nothing of it runs any more when this resolves. */
+  /** Kills the process with SIGKILL and waits until it has exited. */
   async kill(): Promise<void> {
     this.#child?.kill("SIGKILL");
     await this.#exited;
   }
 
-  /** Lets it shut down. */
+  /** Shuts the process down gracefully, and kills it if that takes longer than the timeout. */
   async stop(timeoutMs = 60_000): Promise<void> {
     const child = this.#child;
     child?.kill("SIGTERM");
@@ -183,7 +186,7 @@ export class ClusterMember {
     clearTimeout(timer);
   }
 
-  /** Resolves when the process has ended by itself. */
+  /** Waits until the process exits on its own. */
   async ended(): Promise<void> {
     await this.#exited;
   }
@@ -193,7 +196,7 @@ export class ClusterMember {
   }
 }
 
-/** Members of one binary on loopback, in a folder that is removed with the cluster. */
+/** A cluster whose members run one binary on loopback. Their files are in a folder that is removed with the cluster. */
 export class Cluster {
   readonly folder: string;
   readonly #options: ClusterOptions;
@@ -205,7 +208,7 @@ export class Cluster {
     this.folder = mkdtempSync(join(tmpdir(), `kvorum-${options.binary.name.replaceAll("/", "-")}-`));
   }
 
-  /** Lays out a cluster; `start` runs it. */
+  /** Configures a cluster without starting it. Call `start` to run it. */
   static async create(options: ClusterOptions): Promise<Cluster> {
     const cluster = new Cluster(options);
     const allAddresses = [];
@@ -216,7 +219,7 @@ export class Cluster {
     return cluster;
   }
 
-  /** Those that have not been removed. */
+  /** The members that have not been removed. */
   get members(): readonly ClusterMember[] {
     return this.#members;
   }
@@ -225,7 +228,7 @@ export class Cluster {
     return this.#members.map((member) => member.clientUrl);
   }
 
-  /** As etcd's command line tools take them. */
+  /** The endpoints in the format of etcd's command-line tools. */
   get endpointsFlag(): string {
     return this.endpoints.map((url) => url.replace(/^https?:\/\//, "")).join(",");
   }
@@ -236,15 +239,16 @@ export class Cluster {
     return member;
   }
 
-  /** Starts all that do not run, and waits until they serve. */
+  /** Starts the members that are not running, and waits until all members are ready. */
   async start(): Promise<void> {
     for (const member of this.#members) if (!member.isRunning) member.start();
     await Promise.all(this.#members.map((member) => member.ready()));
   }
 
   /**
-   * Lays out a member for a running cluster. `joinCluster` is called with its peer URL and adds it to the cluster; the
-   * member starts with the URLs of all that the cluster then has. It may take the place of one that is dead, or run another binary.
+   * Configures a new member for a running cluster. `joinCluster` receives its peer URL, adds it to the cluster and
+   * returns the other members, whose URLs go into `--initial-cluster`. The new member can reuse the peer URL of a dead
+   * member, or run a different binary.
    */
   async add(
     joinCluster: (peerUrl: string) => Promise<readonly { readonly name: string; readonly peerUrl: string }[]>,
@@ -259,12 +263,12 @@ export class Cluster {
     return member;
   }
 
-  /** Forgets a member that the cluster has removed. Its files stay. */
+  /** Stops tracking a member that was removed from the cluster. Its files stay. */
   forget(member: ClusterMember): void {
     this.#members.splice(this.#members.indexOf(member), 1);
   }
 
-  /** The member that leads, as itself says. */
+  /** Waits for a member that reports itself as the leader, and returns it. */
   leader(timeoutMs = 60_000): Promise<ClusterMember> {
     return waitUntil(
       "there is a leader",
@@ -279,7 +283,10 @@ export class Cluster {
     );
   }
 
-  /** Kills what runs and removes every file, unless the harness keeps them to be looked at. Rejects if a member has logged a bug: its clients may have tried again. */
+  /**
+   * Kills all members and removes their files, unless `keepFiles` keeps them for inspection. Rejects if a member has
+   * logged a bug, because client retries may have hidden it.
+   */
   async destroy(keepFiles = false): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
     for (const member of this.#members) member.client.close();
@@ -329,7 +336,9 @@ function tlsFlags({ caFile, certFile, keyFile }: ClientTls): readonly string[] {
   return [...flags, ...flags.map((flag) => flag.replace(/^--/, "--peer-"))];
 }
 
-/** Without settings of the harness's own environment that servers would take for theirs. */
+/**
+ * Returns the harness's environment without the `ETCD_` variables, which a server would read as its own configuration.
+ */
 function serverEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
   return { UV_THREADPOOL_SIZE: "8", ...Object.fromEntries(inherited) };

@@ -2,13 +2,16 @@ import type { Client } from "../../server/client/client.ts";
 import { RpcError } from "../../server/rpc/status.ts";
 import type { RecordedCall } from "./random-operations.ts";
 
-/** What a cluster answered, in a form that can be compared with another cluster's answer. */
+/** A cluster's response, normalized so that it can be compared with another cluster's. */
 export interface ComparableResponse {
   readonly revision: number | undefined;
   readonly text: string;
 }
 
-/** Makes a call. Of the header only the revision counts: ids and terms belong to each cluster. */
+/**
+ * Makes a call and normalizes its response. It keeps only the revision of the header, because IDs and terms differ
+ * between clusters.
+ */
 export async function comparableResponse(call: RecordedCall, client: Client): Promise<ComparableResponse> {
   try {
     const response = await call.make(client);
@@ -24,14 +27,16 @@ export async function comparableResponse(call: RecordedCall, client: Client): Pr
 }
 
 function comparableReplacer(this: unknown, key: string, json: unknown): unknown {
-  // A Buffer has turned itself into a list by now.
+  // Read the original value, because `toJSON` has already converted a Buffer to a list of numbers.
   const value = (this as Readonly<Record<string, unknown>>)[key] ?? json;
   if (key === "$typeName" || (key === "header" && typeof value === "object")) return undefined;
   if (typeof value === "bigint") return `${value}n`;
   return value instanceof Uint8Array ? Buffer.from(value).toString("latin1") : value;
 }
 
-/** All that a cluster holds: keys with their records, leases with their keys, revision, HashKV. */
+/**
+ * Returns a cluster's contents: its keys with their records, its leases with their keys, its revision and its HashKV.
+ */
 export async function contentsOf(client: Client): Promise<unknown> {
   const all = await client.kv.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
   const { leases } = await client.lease.leaseLeases({});

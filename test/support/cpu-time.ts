@@ -1,4 +1,7 @@
-/** How long this thread computes for a work, in ms. Unlike the wall clock's, this time does not grow on a busy machine. */
+/**
+ * Returns the CPU time that this thread spends on `work`, in milliseconds. Unlike wall-clock time, it does not grow on
+ * a busy machine.
+ */
 export function cpuMsOf(work: () => void): number {
   const start = process.threadCpuUsage();
   work();

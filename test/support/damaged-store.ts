@@ -5,7 +5,10 @@ import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts
 
 const SLICE_BYTES = 1 << 20;
 
-/** Changes the last byte of the last key that is stored in the data dir of a member that does not run: silent corruption. */
+/**
+ * Simulates silent corruption in the data directory of a stopped member. It flips a bit in the last byte of the last
+ * record in the first slice of the key bucket.
+ */
 export async function damageStore(dataDir: string): Promise<void> {
   const member = join(dataDir, "member");
   const newest = readdirSync(member)

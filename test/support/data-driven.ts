@@ -16,8 +16,9 @@ export interface Directive {
 const SEPARATOR = "----";
 
 /**
- * Reads a data-driven test script: comments begin with `#`, a directive's input ends at a line `----`, its
- * expected output at a blank line or, where it contains blank lines, at two more separators.
+ * Parses a data-driven test script. Comments begin with `#`. A directive's input ends at a `----` line, and its
+ * expected output ends at a blank line. Output that contains blank lines starts with a second separator and ends at two
+ * more.
  */
 export function parseDataDriven(text: string): Directive[] {
   const lines = text.split("\n");
@@ -53,7 +54,7 @@ function parseDirective(line: string): Pick<Directive, "command" | "args"> {
   return { command: command!, args };
 }
 
-/** The values of an argument, empty if it is not given. */
+/** Returns the values of an argument, or an empty list if the directive does not have it. */
 export function argumentValues(directive: Directive, key: string): readonly string[] {
   return directive.args.find((arg) => arg.key === key)?.values ?? [];
 }

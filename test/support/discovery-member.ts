@@ -3,15 +3,18 @@ import { Cluster, type ClusterMember } from "./cluster.ts";
 import { serverBinary } from "./server-binary.ts";
 
 export interface DiscoveryMemberOptions {
-  /** As `serverBinary` knows it. */
+  /** A server name that `serverBinary` accepts. */
   readonly server: string;
   readonly name: string;
   readonly flags: readonly string[];
-  /** Put before the server's own command. */
+  /** A prefix for the server's command. */
   readonly wrapper?: readonly string[];
 }
 
-/** A member of ours or of etcd's whose flags alone say who founds the cluster with it, or whom to ask. Not started yet. */
+/**
+ * Creates a Kvorum or etcd member without starting it. Only the given flags determine its initial cluster or its
+ * discovery service.
+ */
 export async function createDiscoveryMember({
   server,
   name,
@@ -21,7 +24,7 @@ export async function createDiscoveryMember({
   const cluster = await Cluster.create({
     binary: serverBinary(server),
     size: 1,
-    // What is given later wins.
+    // Later flags override earlier ones.
     flags: ["--initial-cluster=", `--name=${name}`, ...flags],
     wrapper: () => wrapper,
   });

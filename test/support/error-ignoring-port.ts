@@ -4,7 +4,10 @@ import { onTestFinished } from "vitest";
 import { ServerTls, type TlsFiles } from "../../server/host/tls/tls-files.ts";
 import { silentLogger } from "./peer-member.ts";
 
-/** A TLS port whose owner ignores errors. `ends` holds the first error of each connection that was closed. */
+/**
+ * Opens a TLS port whose server takes no action on socket errors. `closeErrors` holds the first error of each
+ * connection that was closed.
+ */
 export async function errorIgnoringPort(
   files: TlsFiles,
 ): Promise<{ readonly port: number; readonly closeErrors: readonly string[] }> {

@@ -6,12 +6,14 @@ import { must } from "../../server/base/assert.ts";
 import { freePorts } from "./free-ports.ts";
 import { atEnd } from "./lifetime.ts";
 
-/** How much of a server's log is kept, so that a start that failed can be explained. */
+/** How much of a server's log is kept to explain a failed start. */
 const LOG_TAIL_LENGTH = 4000;
-/** Ends the wait for a start that hangs: how long one takes is a matter of the machine. */
+/** Only guards against a start that hangs. It is generous because startup time depends on the machine. */
 const START_TIMEOUT_MS = 120_000;
 
-/** A program of real etcd, from $KVORUM_ETCD_BIN or the cache; fails clearly when it is not there. */
+/**
+ * Returns the path of a real etcd binary, from $KVORUM_ETCD_BIN or the cache. Throws a clear error if it is missing.
+ */
 export function etcdBinary(name: "etcd" | "etcdctl" | "etcdutl"): string {
   const folder = process.env["KVORUM_ETCD_BIN"] ?? join(homedir(), ".cache/kvorum/bin");
   const path = join(folder, name);
@@ -25,30 +27,30 @@ export function etcdBinary(name: "etcd" | "etcdctl" | "etcdutl"): string {
   return path;
 }
 
-/** Runs a program to its end and returns what it printed; a failure shows its error output. */
+/** Runs a program to completion and returns its output. If it fails, the error includes its standard error. */
 export function run(program: string, args: readonly string[], options: { readonly input?: string } = {}): string {
   return execFileSync(program, args, { encoding: "utf8", maxBuffer: 1 << 28, stdio: "pipe", ...options });
 }
 
-/** A running etcd of one member. */
+/** A running single-member etcd. */
 export interface RunningEtcd {
   readonly endpoint: string;
   readonly peerUrl: string;
   readonly pid: number;
   etcdctl(...args: string[]): string;
-  /** SIGTERM, or another signal. */
+  /** Sends the signal, SIGTERM by default, and waits for the process to exit. */
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
 /**
- * Starts real etcd on free ports, its peer port with TLS if a flag is about that, and waits until it answers; it ends
- * with the test at the latest.
+ * Starts real etcd on free ports and waits until it is healthy. The peer port uses TLS if any flag starts with
+ * `--peer-`. The server is stopped at the end of the test at the latest.
  */
 export function startEtcd(dataDir: string, ...flags: string[]): Promise<RunningEtcd> {
   return startServer([etcdBinary("etcd")], dataDir, flags);
 }
 
-/** Starts a member of ours in the same way, from its source. */
+/** Like `startEtcd`, but runs Kvorum from source. */
 export function startKvorum(dataDir: string, ...flags: string[]): Promise<RunningEtcd> {
   return startServer(
     [
@@ -62,7 +64,7 @@ export function startKvorum(dataDir: string, ...flags: string[]): Promise<Runnin
   );
 }
 
-/** The same for any server. */
+/** Like `startEtcd`, but runs any server command. */
 export async function startServer(
   command: readonly string[],
   dataDir: string,

@@ -23,17 +23,17 @@ import {
 
 const encoder = new TextEncoder();
 
-/** The bytes of a text, as keys and values are. */
+/** Encodes a string as bytes, for use as a key or a value. */
 export function bytes(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** The text of a failed call as etcd words it, without the code before it. */
+/** Returns etcd's error message for a failed call, without the status code prefix. */
 export function details(error: unknown): string {
   return (error as Partial<ServiceError>).details ?? String(error);
 }
 
-/** The authority that signed the servers' certificates, and the certificate that the client shows them. */
+/** The CA that signed the servers' certificates, and the certificate that the client presents to them. */
 export interface ClientTls {
   readonly caFile: string;
   readonly certFile: string;
@@ -41,14 +41,16 @@ export interface ClientTls {
 }
 
 /**
- * One endpoint, with no retries of its own: a harness has to see every failure. It reconnects at once, so that a
- * member that is back is used again.
+ * A client for one endpoint. It never retries, because a harness must see every failure. It reconnects quickly, so that
+ * it uses a member again as soon as the member is back.
  */
 export class EtcdClient {
   readonly url: string;
   readonly #client: Client;
 
-  /** Without `tls` an https server is believed whatever its certificate says: it made it itself. */
+  /**
+   * Without `tls`, the client does not verify an https server's certificate, because that certificate is self-signed.
+   */
   constructor(url: string, tls?: ClientTls) {
     this.url = url;
     const { host, protocol } = new URL(url);
@@ -58,7 +60,7 @@ export class EtcdClient {
       "grpc.max_reconnect_backoff_ms": 100,
       "grpc.use_local_subchannel_pool": 1,
       "grpc.max_receive_message_length": -1,
-      // An address is no server name, and Node refuses it as one.
+      // Node rejects an IP address as a TLS server name.
       ...(protocol === "https:" && { "grpc.ssl_target_name_override": "localhost" }),
     });
   }
@@ -83,7 +85,7 @@ export class EtcdClient {
     });
   }
 
-  /** The messages of a stream, read one by one. */
+  /** Makes a server-streaming call and yields its messages one by one. */
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: DescMethodServerStreaming<I, O>,
     request: MessageInitShape<I>,

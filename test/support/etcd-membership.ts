@@ -7,10 +7,12 @@ import type { ServerBinary } from "./server-binary.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const CHANGE_TIMEOUT_MS = 60_000;
-/** A call that hangs is made again elsewhere. */
+/** After this timeout, a call is retried on another member. */
 const CALL_TIMEOUT_MS = 5000;
 
-/** Changes of who is in a running cluster, each asked for again until it is done, at one endpoint after the other. */
+/**
+ * Changes the membership of a running cluster. It retries each change on one endpoint after another until it succeeds.
+ */
 export class MembershipDriver {
   readonly #cluster: Cluster;
 
@@ -18,7 +20,7 @@ export class MembershipDriver {
     this.#cluster = cluster;
   }
 
-  /** The members after every change that has been answered. Needs a quorum. */
+  /** Lists the members with a linearizable read, which reflects every acknowledged change. Needs a quorum. */
   async list(): Promise<readonly Member[]> {
     const { members } = await this.#callAnyMember("the member list", (client) =>
       client.call(ClusterService.method.memberList, { linearizable: true }, CALL_TIMEOUT_MS),
@@ -26,7 +28,7 @@ export class MembershipDriver {
     return members;
   }
 
-  /** The members as one of them knows them, which may be behind or removed. */
+  /** Returns one member's local view of the member list. That member may be behind, or may have been removed. */
   #listSerializable(): Promise<readonly Member[]> {
     return this.#callAnyMember("the member list", async (client) => (await client.members(1000)).members);
   }
@@ -67,7 +69,10 @@ export class MembershipDriver {
     return member;
   }
 
-  /** Gives a learner its vote, as soon as it has caught up. Resolves when it knows so itself: until then it refuses most calls. */
+  /**
+   * Promotes a learner as soon as it has caught up. Resolves when the learner has applied its promotion, because it
+   * rejects most calls until then.
+   */
   async promote(learner: ClusterMember): Promise<void> {
     const id = await this.idOf(learner);
     await this.#callAnyMember(
@@ -82,7 +87,7 @@ export class MembershipDriver {
     );
   }
 
-  /** Removes a member, whose process ends by itself. */
+  /** Removes a member. Its process exits on its own. */
   async remove(member: ClusterMember): Promise<void> {
     const id = await this.idOf(member);
     await this.#callAnyMember(
@@ -93,7 +98,10 @@ export class MembershipDriver {
     this.#cluster.forget(member);
   }
 
-  /** Puts a new member in the place of a voter, on request at the same URLs: kvorum.v1.Membership. */
+  /**
+   * Replaces a voter with a new member through kvorum.v1.Membership. With `isSameUrl`, the new member reuses the
+   * voter's peer URL.
+   */
   async replace(member: ClusterMember, isSameUrl = false): Promise<ClusterMember> {
     const memberId = await this.idOf(member);
     const replace = (peerUrl: string) =>
@@ -114,7 +122,8 @@ export class MembershipDriver {
         const members = await this.#listSerializable();
         const isDone = !members.some(({ ID }) => ID === memberId);
         if (isDone) return true;
-        // The answer may be lost with the leader that is replaced: then the list tells, the next time round.
+        // The response may be lost if the replaced member is the leader. The member list then shows the result on the
+        // next attempt.
         const results = await Promise.allSettled(
           this.#cluster.members.map(({ client }) =>
             client.call(Membership.method.replace, { memberId, peerUrls: [successor.peerUrl] }, CALL_TIMEOUT_MS),
@@ -132,7 +141,10 @@ export class MembershipDriver {
     return successor;
   }
 
-  /** Waits until every voter that runs lists a new member: that one asks any of them once, and ends if it is not listed. */
+  /**
+   * Waits until every running voter lists the new member. The new member queries any one of them once, and exits if it
+   * is not listed.
+   */
   async #waitUntilListed(peerUrl: string): Promise<void> {
     for (const voter of this.#cluster.members) {
       await waitUntil(
@@ -147,7 +159,7 @@ export class MembershipDriver {
     }
   }
 
-  /** Names and URLs of all but one, as `--initial-cluster` takes them. */
+  /** Returns the names and peer URLs of all other members, for `--initial-cluster`. */
   async #otherMembers(peerUrl: string): Promise<readonly { readonly name: string; readonly peerUrl: string }[]> {
     const members = await this.#listSerializable();
     return members
@@ -170,7 +182,7 @@ export class MembershipDriver {
         try {
           return await request(member.client);
         } catch (error) {
-          // An attempt before this one was cut off from its answer.
+          // An earlier attempt succeeded, but its response was lost.
           if (alreadyDoneMessage !== undefined && attempt > 1 && details(error).includes(alreadyDoneMessage))
             return (await this.#listSerializable()) as T;
           throw error;

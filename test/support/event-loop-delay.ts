@@ -1,12 +1,12 @@
 import { seriesValue } from "../../operator/types/metrics-text.ts";
 
-/** How late the event loop of a server was, in milliseconds, since the last time that its metrics were read. */
+/** A server's event-loop delay, in milliseconds, since its metrics were last read. */
 export interface EventLoopDelay {
   readonly p999Ms: number;
   readonly maxMs: number;
 }
 
-/** Reads a server's event-loop delay from /metrics; undefined if it has none (as etcd). */
+/** Reads a server's event-loop delay from /metrics. Returns undefined if the server lacks that metric, as etcd does. */
 export async function eventLoopDelay(clientUrl: string): Promise<EventLoopDelay | undefined> {
   const text = await (await fetch(`${clientUrl}/metrics`)).text();
   const valueMs = (quantile: string): number | undefined => {

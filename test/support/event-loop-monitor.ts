@@ -5,20 +5,20 @@ import type { ClusterMember } from "./cluster.ts";
 import { eventLoopDelay, type EventLoopDelay } from "./event-loop-delay.ts";
 import { raisePriority } from "./raise-priority.ts";
 
-/** Design decision 12. */
+/** The limits on a member's event-loop delay, at the 99.9th percentile and at the maximum. */
 const P999_MAX_MS = 10;
 const MAX_MS = 50;
 
-/** What of it there is to say. */
+/** The result of a measurement: whether the delay was within the limits, and a description. */
 export interface DelayReport {
   readonly isInTime: boolean;
   readonly text: string;
 }
 
 /**
- * How late a member's event loop is, beside that of a process that does nothing. A virtual machine whose host takes its
- * cores or its memory away stands still as a whole, for hundreds of milliseconds at times; by as much as the idle process
- * is late meanwhile the member may be late, too. Both get computing time before everything else if that is wished for.
+ * Measures a member's event-loop delay against that of an idle process. When a host takes cores or memory from a
+ * virtual machine, the whole machine pauses, sometimes for hundreds of milliseconds. The member may therefore exceed
+ * the limits by the delay of the idle process. With `isPreferred`, both processes get the highest scheduling priority.
  */
 export class EventLoopMonitor {
   readonly #member: ClusterMember;
@@ -38,12 +38,12 @@ export class EventLoopMonitor {
     return monitor;
   }
 
-  /** What was before does not count. */
+  /** Starts a measurement, and discards all earlier delays. */
   async begin(): Promise<void> {
     await Promise.all([eventLoopDelay(this.#member.clientUrl), this.#idleDelay()]);
   }
 
-  /** Since `begin`. */
+  /** Reports the delay since `begin`. */
   async end(): Promise<DelayReport> {
     const [delay, idle] = await Promise.all([eventLoopDelay(this.#member.clientUrl), this.#idleDelay()]);
     const isInTime =

@@ -33,7 +33,10 @@ type MethodHandler<M> = M extends {
   : never;
 type ServiceHandlers<S> = S extends GenService<infer M> ? { readonly [K in keyof M]?: MethodHandler<M[K]> } : never;
 
-/** What a fake member says, by method; what is not given is unimplemented. A thrown RpcError is its answer, too. */
+/**
+ * A fake member's handlers, by method. A method without a handler is unimplemented. If a handler throws an RpcError,
+ * the call fails with that status.
+ */
 export interface FakeHandlers {
   readonly kv?: ServiceHandlers<typeof KV>;
   readonly cluster?: ServiceHandlers<typeof Cluster>;
@@ -42,7 +45,7 @@ export interface FakeHandlers {
   readonly membership?: ServiceHandlers<typeof Membership>;
 }
 
-/** A member that says what the test wants, over the real wire. */
+/** A fake member that serves the test's responses over real gRPC. */
 export interface FakeEtcd {
   /** `127.0.0.1:port`. */
   readonly endpoint: string;
@@ -51,7 +54,7 @@ export interface FakeEtcd {
   readonly stop: () => void;
 }
 
-/** Starts one on a free port; it ends with the test. */
+/** Starts a fake member on a free port. It stops at the end of the test. */
 export async function fakeEtcd(
   handlers: FakeHandlers,
   options: { readonly tls?: { readonly cert: Buffer; readonly key: Buffer } } = {},

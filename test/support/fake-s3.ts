@@ -5,36 +5,36 @@ import { createServer as createTlsServer } from "node:https";
 import { onTestFinished } from "vitest";
 import type { CertificateFiles } from "./certificates.ts";
 
-/** One request as a test wants to judge it. */
+/** The details of a request that a test can inspect. */
 export interface S3Request {
   /** "UploadPart", "GetObject" and so on. */
   readonly operation: string;
   readonly key: string;
   readonly part: number;
   readonly ifNoneMatch: string | undefined;
-  /** By whose key it is signed. */
+  /** The access key that signed the request. */
   readonly accessKeyId: string | undefined;
-  /** How often this operation on this key and part has come, from 1. */
+  /** How many times this operation has been requested for this key and part, starting at 1. */
   readonly attempt: number;
 }
 
 /**
- * What becomes of a request: `cut` ends its connection before it has an effect, `cutAfter` after it had it, a pair is the
- * status and the code of a refusal.
+ * A fault to inject into a request. `cut` closes the connection before the request takes effect, and `cutAfter` closes
+ * it afterward. A pair is the HTTP status and the code of an error response.
  */
 export type S3Fault = "cut" | "cutAfter" | readonly [status: number, code: string] | undefined;
 
-/** As much of S3 as a test of a client needs, with failures where the test wants them. */
+/** The subset of S3 that client tests need, with fault injection. */
 export interface FakeS3 {
   readonly endpoint: string;
   readonly objects: Map<string, Buffer>;
   readonly uploads: Map<string, { readonly key: string; readonly parts: Map<number, Buffer> }>;
   readonly requests: readonly S3Request[];
-  /** The most requests with a body that were under way at one time. */
+  /** The highest number of part uploads that were in flight at the same time. */
   readonly uploadsAtOnceMax: number;
 }
 
-/** Starts one on a free port, with TLS if it has a certificate; it ends with the test. */
+/** Starts a fake S3 server on a free port, with TLS if a certificate is given. It stops at the end of the test. */
 export async function fakeS3(
   chooseFault: (request: S3Request) => S3Fault = () => undefined,
   tls?: CertificateFiles,
@@ -57,7 +57,7 @@ export async function fakeS3(
     requests.push(s3Request);
     state.max = Math.max(state.max, operation === "UploadPart" ? ++state.now : 0);
     const fault = chooseFault(s3Request);
-    // As Google Cloud Storage does for some operations.
+    // Reject the `x-id` parameter, as Google Cloud Storage does for some operations.
     if (url.searchParams.has("x-id")) return sendError(response, 400, "InvalidArgument");
     if (fault === "cut") {
       request.once("data", () => request.socket.destroy());
@@ -68,7 +68,7 @@ export async function fakeS3(
     void readBody(request).then((body) => {
       if (operation === "UploadPart") state.now--;
       if (fault !== undefined && fault !== "cutAfter") return sendError(response, ...fault);
-      // As a bucket with Object Lock does.
+      // Require a correct Content-MD5 header, as a bucket with Object Lock does.
       if (request.method === "PUT" && request.headers["content-md5"] !== hash("md5", body, "base64"))
         return sendError(response, 400, "InvalidRequest");
       const result = perform(s3Request, url.searchParams, request, body);
@@ -164,7 +164,7 @@ export async function fakeS3(
   };
 }
 
-/** Two keys a page, so that paging is seen. */
+/** Lists two keys per page, so that tests exercise pagination. */
 function listing(objects: ReadonlyMap<string, Buffer>, query: URLSearchParams): string {
   const from = query.get("continuation-token") ?? "";
   const keys = [...objects.keys()].filter((key) => key.startsWith(query.get("prefix") ?? "") && key > from).toSorted();

@@ -4,14 +4,14 @@ import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
 import type { CertificateFiles } from "./certificates.ts";
 
-/** As much of a Security Token Service as gives keys for tokens. */
+/** A minimal Security Token Service that exchanges tokens for access keys. */
 export interface FakeSts {
   readonly endpoint: string;
-  /** What was asked, and where. */
+  /** The path and the form of each request received. */
   readonly requests: readonly { readonly path: string; readonly form: URLSearchParams }[];
 }
 
-/** Starts one that gives a key id for every token; it ends with the test. */
+/** Starts a fake service that returns the given access key ID for any token. It stops at the end of the test. */
 export async function fakeSts(tls: CertificateFiles, accessKeyId: string): Promise<FakeSts> {
   const requests: { path: string; form: URLSearchParams }[] = [];
   const server = createServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) });

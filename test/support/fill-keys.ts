@@ -2,18 +2,18 @@ import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { bytes, type EtcdClient } from "./etcd-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
-/** Of each key that is filled in. */
+/** The size of each value that `fillKeys` writes. */
 export const FILLED_VALUE_BYTES = 1024;
 /** etcd's limit is 128. */
 const KEYS_PER_TXN = 100;
 const TXNS_IN_FLIGHT = 8;
 
-/** The key that `fillKeys` writes in this place; they sort by it. */
+/** Returns the nth key that `fillKeys` writes. The keys sort by `n`. */
 export function filledKey(n: number): Uint8Array {
   return bytes(`filled/${String(n).padStart(10, "0")}`);
 }
 
-/** Writes so many keys of 1 KiB, and says how long that took. */
+/** Writes `count` keys with 1 KiB values, and prints how long that took. */
 export async function fillKeys(client: EtcdClient, count: number): Promise<void> {
   const startMs = performance.now();
   const value = new Uint8Array(FILLED_VALUE_BYTES).fill(0x76);
@@ -25,7 +25,7 @@ export async function fillKeys(client: EtcdClient, count: number): Promise<void>
       const success = Array.from({ length: Math.min(next, count) - from }, (_, n) => ({
         request: { case: "requestPut" as const, value: { key: filledKey(from + n), value } },
       }));
-      // Again, if the leader has just changed.
+      // Retry, in case the leader has just changed.
       await waitUntil("keys are written", () => client.call(KV.method.txn, { success }, 30_000));
     }
   };

@@ -2,13 +2,16 @@ import type { Compatibility } from "../../server/base/compatibility.ts";
 
 type Rows<Row extends keyof Compatibility> = Row;
 
-/** The differences between releases that show in the flags. All others have to show in a member that runs. */
+/**
+ * The differences between etcd releases that are visible in the flags. All other differences must be tested on a
+ * running member.
+ */
 export type FlagRow = Rows<
   "removedFlags" | "refusesBothNames" | "bootstrapFlags" | "unknownGates" | "advertisesSockets"
 >;
 
-/** Those that show in the log. */
+/** The differences that are visible in the log. */
 export type LogRow = Rows<"localAddressField" | "logsV2Discovery" | "logsRestartSnapshot">;
 
-/** Those that show in spans: `tracing.test.ts` compares them with etcd's. */
+/** The differences that are visible in spans. `tracing.test.ts` compares the spans with etcd's. */
 export type SpanRow = Rows<"hasOperationSpans" | "hasOlderRpcAttributes">;

@@ -1,6 +1,6 @@
 import { checkPrimeSync, createECDH, generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 
-/** An element of DER; strings are hexadecimal. */
+/** Encodes a DER element. String parts are hexadecimal. */
 export function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const content = Buffer.concat(parts.map((part) => (typeof part === "string" ? Buffer.from(part, "hex") : part)));
   const { length } = content;
@@ -16,7 +16,7 @@ export const RELATIVE_CRL = der(0x30, der(6, "551d1f"), der(4, der(0x30, der(0x3
 export const BROKEN_PURPOSES = der(0x30, der(6, "551d25"), der(4, der(0x30, "0500")));
 
 export interface Party {
-  /** Common names, with commas between. */
+  /** Common names, separated by commas. */
   readonly name: string;
   readonly privateKey: KeyObject;
   readonly spki: Buffer;
@@ -27,7 +27,7 @@ export function party(name: string): Party {
   return { name, privateKey, spki: publicKey.export({ type: "spki", format: "der" }) };
 }
 
-/** A certificate in PEM, put together by hand: no library makes what a hostile caller shows. */
+/** Builds a PEM certificate by hand, because no library produces the certificates that a hostile client may present. */
 export function forge(subject: Party, issuer: Party, extensions: readonly Buffer[]): string {
   const dates = der(0x30, der(23, Buffer.from("200101000000Z")), der(23, Buffer.from("490101000000Z")));
   const extensionsField = der(0xa3, der(0x30, Buffer.concat(extensions)));
@@ -54,12 +54,14 @@ function distinguishedName({ name }: Party): Buffer {
   );
 }
 
-/** An extension that nobody knows, with a text in it. */
+/** Builds an unknown extension that contains the text. */
 export function extensionWithText(text: string): Buffer {
   return der(0x30, der(6, "2a0304"), der(4, Buffer.from(`${"\n".repeat(300)}${text}`)));
 }
 
-/** Compressed points over a prime for which square roots are slow. */
+/**
+ * Builds a public key on a custom curve. Its points are compressed, and its prime makes square roots slow to compute.
+ */
 export function customCurveKey(): Buffer {
   let prime = (257n << 644n) + 1n;
   while (!checkPrimeSync(prime)) prime += 2n << 644n;

@@ -1,18 +1,21 @@
 import { createServer } from "node:net";
 
 const PORTS_PER_WORKER = 5000;
-/** vitest's two workers each have ports of their own: one that is given out looks free while its server starts or is down. */
+/**
+ * Each of vitest's two workers has its own port range, because an allocated port looks free while its server is
+ * starting or down.
+ */
 const WORKER = Number(process.env["VITEST_POOL_ID"] ?? 0) % 2;
-/** Below the range that the kernel hands out by itself, above the ports that etcd's own suites use. */
+/** The range lies below the kernel's ephemeral ports and above the ports that etcd's own test suites use. */
 const FIRST_PORT = 21_000 + WORKER * PORTS_PER_WORKER;
 const LAST_PORT = FIRST_PORT + PORTS_PER_WORKER - 1;
 
 const claimed = new Set<number>();
 
-/** Ports of the loopback that nobody listens on and that this process has not been given before. */
+/** Returns loopback ports that are not in use and that this process has not allocated before. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const ports: number[] = [];
-  // Begun at random, so that two harnesses on one machine seldom look at the same port.
+  // Start at a random port, so that two harnesses on one machine rarely try the same one.
   let port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
   for (let tries = 0; ports.length < count; tries++) {
     if (tries > LAST_PORT - FIRST_PORT) throw new Error(`no ${String(count)} free ports`);

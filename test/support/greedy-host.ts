@@ -4,20 +4,20 @@ import { messagePrefix } from "../../server/grpc/message-reader.ts";
 import { MAX_FRAME_BYTES } from "../../server/http2/frame.ts";
 import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from "./http2-frames.ts";
 
-/** How a client of HTTP/2 begins. */
+/** The first bytes that an HTTP/2 client sends. */
 export const GREETING = Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, new Uint8Array())]);
-/** How a watch over a WebSocket begins. */
+/** The upgrade request that opens a watch over a WebSocket. */
 export const WEBSOCKET_REQUEST = Buffer.from(
   "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\nSec-WebSocket-Version: 13\r\n\r\n",
 );
 
-/** A gRPC call as it goes over the wire. */
+/** A gRPC call in its wire format. */
 export interface RawCall {
   readonly path: string;
   readonly body: Uint8Array;
 }
 
-/** A call with one request. */
+/** Encodes a call with one request message. */
 export function rawCall<I extends DescMessage>(
   method: DescMethod & { input: I },
   request: MessageInitShape<I>,
@@ -29,7 +29,7 @@ export function rawCall<I extends DescMessage>(
   };
 }
 
-/** Clients at an address of their own, which send and never read. */
+/** A host with its own IP address whose clients send requests and never read the responses. */
 export class GreedyHost {
   readonly url: URL;
   readonly #address: string;
@@ -40,7 +40,7 @@ export class GreedyHost {
     this.#address = address;
   }
 
-  /** Sends the same bytes over each of so many new connections. */
+  /** Opens the given number of connections and sends the same bytes on each. */
   send(connections: number, bytes: Uint8Array): void {
     for (let i = 0; i < connections; i++) {
       const socket = connect({ host: this.url.hostname, port: Number(this.url.port), localAddress: this.#address });
@@ -51,7 +51,7 @@ export class GreedyHost {
     }
   }
 
-  /** Makes the same call on so many streams of each connection. */
+  /** Opens the given number of connections and makes the same call on `streams` streams of each. */
   call(connections: number, streams: number, { path, body }: RawCall): void {
     const headers = callHeaders(path);
     const frames: Uint8Array[] = [GREETING];
@@ -63,7 +63,7 @@ export class GreedyHost {
     this.send(connections, Buffer.concat(frames));
   }
 
-  /** Posts to the gateway; `length` is what the body is said to have. */
+  /** Sends POST requests to the gateway. `length` is the declared Content-Length. */
   post(connections: number, path: string, body: string, length = body.length): void {
     const head = `POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${String(length)}\r\n\r\n`;
     this.send(connections, Buffer.from(head + body));

@@ -2,7 +2,7 @@ import { parseArgs, type ParseArgsOptionsConfig } from "node:util";
 import { serverBinary } from "./server-binary.ts";
 import { TEST_SEED } from "./test-seed.ts";
 
-/** What every harness that puts a server to the test by chance takes; its help text says these, too. */
+/** The options that all randomized harnesses share. Each harness also lists them in its help text. */
 const COMMON = {
   seed: { type: "string", default: String(TEST_SEED) },
   server: { type: "string", default: "kvorum" },
@@ -10,7 +10,9 @@ const COMMON = {
   help: { type: "boolean", default: false },
 } as const satisfies ParseArgsOptionsConfig;
 
-/** The arguments of a harness and the server that they name. For --help it prints the text, and the process ends. */
+/**
+ * Parses a harness's arguments and resolves the server that they name. With --help, it prints the help text and exits.
+ */
 export function harnessArguments<const Options extends ParseArgsOptionsConfig>(help: string, harnessOptions: Options) {
   const { values: common } = parseArgs({ options: COMMON, strict: false });
   if (common.help === true) {

@@ -2,14 +2,14 @@ import { bytes } from "./etcd-client.ts";
 import type { ClusterMember } from "./cluster.ts";
 import { waitUntil } from "./wait-until.ts";
 
-/** What HashKV said, member by member, at one revision. */
+/** Each member's HashKV result at one revision. */
 export interface HashAgreement {
   readonly revision: bigint;
   readonly hashes: ReadonlyMap<string, string>;
   readonly isEqual: boolean;
 }
 
-/** Compares HashKV of all members at the newest revision, once each of them has it. */
+/** Compares the HashKV of all members at the latest revision, once each member has reached it. */
 export async function hashAgreement(members: readonly ClusterMember[], timeoutMs = 60_000): Promise<HashAgreement> {
   const options = { timeoutMs, everyMs: 100 };
   const revision = await waitUntil(
@@ -35,7 +35,7 @@ export async function hashAgreement(members: readonly ClusterMember[], timeoutMs
   return { revision, hashes, isEqual: new Set(hashes.values()).size === 1 };
 }
 
-/** `m0 123@-1, m1 123@-1` */
+/** Formats the revision and each member's hash, as in `m0 123@-1, m1 123@-1`. */
 export function hashText({ revision, hashes }: HashAgreement): string {
   return `at revision ${String(revision)}: ${[...hashes].map(([name, hash]) => `${name} ${hash}`).join(", ")}`;
 }

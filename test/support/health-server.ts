@@ -9,20 +9,20 @@ import { Health, HealthCheckRequestSchema, HealthCheckResponseSchema } from "../
 import { bindService, type CallContext } from "../../server/rpc/service.ts";
 import { strictGuard } from "./strict-guard.ts";
 
-/** Longer than a test lasts: no connection is pinged. */
+/** Longer than any test, so that no connection is pinged. */
 const NO_PINGS_MS = 100_000;
 
 export interface HealthServerOptions {
   readonly tls?: ServerTls | undefined;
-  /** Whether connections without TLS are taken, too. */
+  /** Whether the server also accepts connections without TLS. */
   readonly alsoPlain?: boolean;
-  /** What came with a check. */
+  /** Called with the context of each health check. */
   readonly onCheck?: (call: CallContext) => void;
-  /** Answers what is no call, over HTTP/1 and HTTP/2. */
+  /** Handles requests that are not gRPC calls, over HTTP/1 and HTTP/2. */
   readonly onPlainRequest?: RequestListener;
 }
 
-/** Serves the health checks of gRPC on a port of its own until the test has finished; returns the port. */
+/** Serves gRPC health checks on a free port until the test finishes. Returns the port. */
 export async function serveHealth(options: HealthServerOptions): Promise<number> {
   const { tls, alsoPlain = false, onCheck, onPlainRequest } = options;
   const methods = bindService(Health, {
@@ -57,7 +57,7 @@ export async function serveHealth(options: HealthServerOptions): Promise<number>
   return listener.port();
 }
 
-/** One health check over a connection of its own; rejects if it fails. */
+/** Makes one health check over a new connection. Rejects if the check fails. */
 export async function checkHealth(port: number, channel: ChannelCredentials): Promise<void> {
   const client = new Client(`localhost:${String(port)}`, channel);
   try {

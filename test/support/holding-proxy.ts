@@ -1,14 +1,16 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { freePorts } from "./free-ports.ts";
 
-/** How often connections that lead nowhere are let go. */
+/** How often the proxy closes the connections that it could not forward. */
 const SWEEP_MS = 300;
 
 /**
- * A port before another port that behaves as the peer proxy of etcd's robustness suite: while nobody listens behind it, it takes
- * connections and holds them without a word, until a sweep closes what it holds (there: Go's garbage collector). The suite's
- * proxy notes each such failure in a queue of 16 that nobody reads, and then takes no connection any more, for ever;
- * this one only counts.
+ * A TCP proxy that behaves like the peer proxy of etcd's robustness suite. While the target port is closed, it accepts
+ * connections and holds them silently until a periodic sweep closes them. In etcd's proxy, Go's garbage collector
+ * closes them.
+ *
+ * etcd's proxy also puts each such failure in a queue of 16 that is never read, and stops accepting connections for
+ * good when the queue is full. This proxy only counts the failures.
  */
 export class HoldingProxy {
   readonly port: number;
@@ -38,7 +40,7 @@ export class HoldingProxy {
     return proxy;
   }
 
-  /** Connections that found nobody since the last call. */
+  /** Returns the number of connections that could not be forwarded since the last call. */
   takeFailures(): number {
     const failures = this.#failures;
     this.#failures = 0;

@@ -16,15 +16,17 @@ export const LIMITS: ConnectionLimits = {
   minPingIntervalMs: 0,
 };
 
-/** What a client says before its first request. */
+/** The bytes that a client sends before its first request. */
 export const GREETING = concatBytes([PREFACE, frame(FrameType.SETTINGS, 0, 0, new Uint8Array(0))]);
 
-/** A connection without a socket: frames go in, and lines come out that say what has happened. */
+/**
+ * An HTTP/2 server connection without a socket. A test feeds it frames and reads the resulting events as lines of text.
+ */
 export class ConnectionWithoutSocket implements RequestEvents<string> {
   readonly connection: Connection<string>;
   readonly streams = new Map<number, Stream<string>>();
   nowMs = 1000;
-  /** Requests and their ends as lines. */
+  /** One line for each request, data, reset or sent event. */
   events: string[] = [];
   /** Runs after each event, as a handler would. */
   onEvent: (stream: Stream<string>, line: string) => void = () => undefined;
@@ -33,7 +35,7 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
     this.connection = new Connection({ ...LIMITS, ...limits }, this);
   }
 
-  /** Hands over bytes in one chunk and handles all of them. */
+  /** Passes the bytes to the connection in one chunk and processes all of them. */
   receive(...bytes: readonly Uint8Array[]): this {
     this.connection.receive(concatBytes(bytes));
     while (this.connection.advance(this.nowMs, 10)) this.outputChunks.push(...this.connection.takeOutput());
@@ -42,7 +44,7 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
 
   readonly outputChunks: Uint8Array[] = [];
 
-  /** The frames that the server has sent since the last call, as `WINDOW_UPDATE 0 100`. */
+  /** Returns the frames that the server has sent since the last call, formatted like `WINDOW_UPDATE 0 100`. */
   sent(): string[] {
     while (this.connection.hasOutput) {
       const parts = this.connection.takeOutput();

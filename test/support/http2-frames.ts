@@ -1,8 +1,8 @@
 import { concatBytes } from "../../server/base/bytes.ts";
 
-/** What a client says first. */
+/** The connection preface, which a client sends first. */
 export const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-/** Kinds of frames. */
+/** Frame types. */
 export const FRAME = {
   data: 0,
   headers: 1,
@@ -17,7 +17,7 @@ export const FRAME = {
 export const END_STREAM = 1;
 export const END_HEADERS = 4;
 
-/** One frame. */
+/** Encodes one frame. */
 export function frame(type: number, flags: number, stream: number, payload: Uint8Array): Uint8Array {
   const header = Buffer.alloc(9);
   header.writeUIntBE(payload.length, 0, 3);
@@ -27,7 +27,10 @@ export function frame(type: number, flags: number, stream: number, payload: Uint
   return concatBytes([header, payload]);
 }
 
-/** The headers of a gRPC call, each as a literal that is not remembered: nothing needs a table or Huffman's code. */
+/**
+ * Encodes the headers of a gRPC call as literals without indexing, so that neither a table nor Huffman coding is
+ * needed.
+ */
 export function callHeaders(path: string): Uint8Array {
   const headers = [
     [":method", "POST"],

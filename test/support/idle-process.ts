@@ -1,8 +1,8 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
 /*
- * A process that does nothing but look how late its event loop is, in milliseconds, since it was last asked. It is to be
- * started by `fork`: every message is such a question.
+ * An idle process that only measures its event-loop delay. Start it with `fork`. It replies to each message with the
+ * delay, in milliseconds, since the previous message.
  */
 const RESOLUTION_MS = 5;
 const NANOSECONDS_PER_MS = 1e6;

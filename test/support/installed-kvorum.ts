@@ -8,7 +8,7 @@ import { repositoryRoot } from "../../tools/repository-root.ts";
 import { freePorts } from "./free-ports.ts";
 import { tempFolder } from "./temp-folder.ts";
 
-/** The environment of a user's shell: without npm's variables, and without the pinned Node on the PATH. */
+/** Returns the environment of a user's shell, without npm's variables and without the pinned Node on the PATH. */
 export function userEnvironment(...folders: readonly string[]): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) => !/^(npm_(?!config_(registry|cafile)$)|INIT_CWD$|NODE$)/.test(name),
@@ -17,19 +17,21 @@ export function userEnvironment(...folders: readonly string[]): NodeJS.ProcessEn
   return { ...Object.fromEntries(inherited), PATH: [...folders, ...path].join(delimiter) };
 }
 
-/** Runs a line in a user's shell. It rejects, with the output, if the line fails. */
+/** Runs a command line in a user's shell. Rejects with the output if the command fails. */
 export function runInShell(line: string, cwd: string, env = userEnvironment()) {
   return promisify(execFile)("sh", ["-ec", line], { cwd, env, maxBuffer: 1 << 26 });
 }
 
-/** The tarball of this checkout's build. */
+/** Packs this checkout's build and returns the path of the tarball. */
 export async function packKvorum(): Promise<string> {
   const folder = tempFolder();
   const { stdout } = await runInShell(`npm pack --ignore-scripts --pack-destination '${folder}'`, repositoryRoot);
   return join(folder, stdout.trim().split("\n").at(-1)!);
 }
 
-/** A new project outside the checkout, with Kvorum as its dependency. Also returns npm's warnings. */
+/**
+ * Creates a project outside the checkout and installs Kvorum as its dependency. Returns its folder and npm's warnings.
+ */
 export async function installInNewProject(source: string, flags = "") {
   const folder = tempFolder();
   writeFileSync(join(folder, "package.json"), JSON.stringify({ scripts: { which: "command -v node" } }));
@@ -37,7 +39,7 @@ export async function installInNewProject(source: string, flags = "") {
   return { folder, warnings: stderr };
 }
 
-/** Starts `kvorum dev` and waits for the lines that it suggests. */
+/** Starts `kvorum dev` and waits for the commands that it suggests. */
 export async function startDev(command: readonly string[], env = userEnvironment()) {
   const port = await freeFirstPort();
   const child = spawn(command[0]!, [...command.slice(1), "dev", `--port=${String(port)}`], { env });
@@ -59,7 +61,7 @@ export async function startDev(command: readonly string[], env = userEnvironment
   };
 }
 
-/** Runs the lines that `kvorum dev` suggests, from another folder, and checks their output. */
+/** Runs the commands that `kvorum dev` suggests, from another folder, and checks their output. */
 export async function expectDevToWork(command: readonly string[], env = userEnvironment()) {
   const dev = await startDev(command, env);
   const { stdout } = await runInShell(dev.lines, "/", env);

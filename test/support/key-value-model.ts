@@ -2,11 +2,11 @@
 interface Change {
   readonly revision: number;
   readonly key: string;
-  /** Undefined: deleted. */
+  /** Undefined for a deletion. */
   readonly value: string | undefined;
 }
 
-/** A key as a read of the model shows it. */
+/** A key as the model returns it from a read. */
 export interface ModelKey {
   readonly key: string;
   readonly value: string;
@@ -15,20 +15,20 @@ export interface ModelKey {
   readonly version: number;
 }
 
-/** A store that keeps its whole history as a list and reads by replaying it: obviously right, and slow. */
+/** A store that keeps its whole history in a list and replays it for each read. It is slow, but obviously correct. */
 export class KeyValueModel {
   readonly #history: Change[] = [];
   revision = 1;
   compactRevision = -1;
 
-  /** All changes of one transaction. */
+  /** Records all changes of one transaction. */
   write(changes: readonly { readonly key: string; readonly value: string | undefined }[]): void {
     if (changes.length === 0) return;
     this.revision++;
     for (const change of changes) this.#history.push({ revision: this.revision, ...change });
   }
 
-  /** Everything alive at a revision, by key. */
+  /** Returns the keys that exist at a revision, sorted by key. */
   at(revision: number): readonly ModelKey[] {
     const alive = new Map<string, ModelKey>();
     for (const change of this.#history) {
@@ -50,7 +50,7 @@ export class KeyValueModel {
     return [...alive.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  /** What a watcher of everything sees, one text an event. */
+  /** Returns the events that a watcher of all keys sees, one string per event. */
   events(fromRevision: number): readonly string[] {
     return this.#history
       .filter(({ revision }) => revision >= fromRevision)

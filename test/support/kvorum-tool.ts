@@ -1,16 +1,16 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
-/** How one of our tools ended. */
+/** The exit status and output of a Kvorum command-line tool. */
 export interface ToolResult {
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** Standard output as it is. */
+  /** Standard output as raw bytes. */
   readonly bytes: Buffer;
 }
 
-/** Runs one of our tools from its source. */
+/** Runs a Kvorum command-line tool from source. */
 export function kvorumTool(name: "etcdutl" | "kvorum", ...args: readonly string[]): ToolResult {
   const main = join(import.meta.dirname, `../../server/cli/${name}-main.ts`);
   const { status, stdout, stderr } = spawnSync(process.execPath, ["--no-warnings", main, ...args], {

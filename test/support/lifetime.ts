@@ -3,10 +3,13 @@ import { afterAll, beforeAll, onTestFinished } from "vitest";
 
 type Cleanup = () => unknown;
 
-/** What is undone at the end of whatever is under way here; none: at the end of the test. */
+/** The cleanups of the enclosing `forAll` call. Outside such a call, cleanups run at the end of the test. */
 const currentCleanups = new AsyncLocalStorage<Cleanup[]>();
 
-/** Undoes something at the end of the test, or of the file or group of tests that it was started for (`forAll`). */
+/**
+ * Registers a cleanup for the end of the test. Inside `forAll`, the cleanup runs at the end of the file or the
+ * `describe` block.
+ */
 export function atEnd(cleanup: Cleanup): void {
   const cleanups = currentCleanups.getStore();
   if (cleanups) cleanups.push(cleanup);
@@ -14,8 +17,8 @@ export function atEnd(cleanup: Cleanup): void {
 }
 
 /**
- * Starts something for all tests of the file, or of the group in which it is called; what it starts registers its end
- * by `atEnd`, and is ended in the opposite order after the last of them. Returns how a test gets it.
+ * Sets up a fixture for all tests of the file or of the enclosing `describe` block, and returns a getter for it. The
+ * cleanups that `start` registers with `atEnd` run in reverse order after the last test.
  */
 export function forAll<T>(start: () => Promise<T>): () => T {
   const cleanups: Cleanup[] = [];

@@ -6,7 +6,7 @@ interface PendingTimer {
   readonly run: () => void;
 }
 
-/** A clock that stands until the test moves it; turns of the event loop are real. */
+/** A clock that advances only when the test moves it. Event-loop iterations are real. */
 export class ManualClock implements Clock {
   nowMs = 1_000_000;
   readonly #pending = new Set<PendingTimer>();
@@ -35,7 +35,7 @@ export class ManualClock implements Clock {
     setImmediate(run);
   }
 
-  /** Lets time pass, running what becomes due in its order. */
+  /** Advances the clock and runs the timers that become due, in order. */
   advance(ms: number): void {
     const endMs = this.nowMs + ms;
     for (;;) {

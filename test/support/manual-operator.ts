@@ -9,11 +9,11 @@ import { waitUntil } from "./wait-until.ts";
 const CHANGE_TIMEOUT_MS = 60_000;
 const CALL_TIMEOUT_MS = 5000;
 
-/** What the operator does with pods and permits, done by hand: each step by itself, so that a test can get between. */
+/** Performs the operator's work on pods and permits one step at a time, so that a test can intervene between steps. */
 export class ManualOperator {
   readonly signer = new PermitSigner();
   readonly clusterUid: string;
-  /** The pods whose members are asked. */
+  /** Returns the pods whose members receive the requests. */
   readonly pods: () => readonly Pod[];
   #issued = 0;
 
@@ -22,7 +22,7 @@ export class ManualOperator {
     this.pods = pods;
   }
 
-  /** The permit that founds the cluster; `change` makes it another one. */
+  /** Builds the permit that bootstraps the cluster. `overrides` replaces any of its fields. */
   newPermit(pod: Pod, overrides: PermitFields = {}): PermitFields {
     return {
       clusterUid: this.clusterUid,
@@ -36,7 +36,7 @@ export class ManualOperator {
     };
   }
 
-  /** The permit for a learner that has been added. */
+  /** Builds the permit for a learner that has been added. */
   async joinPermit(pod: Pod, memberId: bigint, overrides: PermitFields = {}): Promise<PermitFields> {
     const { header, members } = await this.#list();
     const others = members
@@ -51,7 +51,7 @@ export class ManualOperator {
     });
   }
 
-  /** Signs and offers. */
+  /** Signs a permit and sends it to the pod. */
   offer(pod: Pod, permit: PermitFields): ReturnType<Pod["permit"]> {
     return pod.permit(this.signer.sign(permit));
   }
@@ -89,7 +89,7 @@ export class ManualOperator {
     );
   }
 
-  /** From an empty pod to a voter. */
+  /** Turns an empty pod into a voter. */
   async join(pod: Pod): Promise<bigint> {
     const memberId = await this.addLearner(pod);
     const { error } = await this.offer(pod, await this.joinPermit(pod, memberId));
@@ -99,14 +99,14 @@ export class ManualOperator {
     return memberId;
   }
 
-  /** First half of a replacement: the id of the learner that has the voter's peer URL. */
+  /** Starts a replacement. Returns the ID of the learner that has the voter's peer URL. */
   async startReplace(pod: Pod, replaced: bigint): Promise<bigint> {
     const { successor } = await this.#replace(pod, replaced);
     if (!successor) throw new Error("the answer names no successor");
     return successor.ID;
   }
 
-  /** Second half: the learner has the vote, the old member is gone. */
+  /** Completes a replacement. Afterward the learner is a voter and the old member is removed. */
   async finishReplace(pod: Pod, replaced: bigint): Promise<void> {
     await waitUntil(
       `${pod.name} takes the place of ${hexId(replaced)}`,
@@ -118,7 +118,7 @@ export class ManualOperator {
     );
   }
 
-  /** Asks one running pod after the other until one has the answer. */
+  /** Sends a request to one running pod after another until it succeeds. */
   async callAnyPod<T>(
     description: string,
     request: (client: EtcdClient) => Promise<T>,

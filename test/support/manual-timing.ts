@@ -5,7 +5,9 @@ interface Sleeper {
   readonly wake: () => void;
 }
 
-/** A client's time that stands until the test moves it; what follows a wake-up has run when `advance` resolves. */
+/**
+ * A client clock that advances only when the test moves it. When `advance` resolves, the code that it woke up has run.
+ */
 export class ManualTiming implements Timing {
   #nowMs = 0;
   readonly #sleepers = new Set<Sleeper>();
@@ -27,7 +29,7 @@ export class ManualTiming implements Timing {
     });
   }
 
-  /** Lets time pass, waking whoever is due, in order. */
+  /** Advances the clock and wakes the sleepers that become due, in order. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     await settled();
@@ -42,7 +44,7 @@ export class ManualTiming implements Timing {
   }
 }
 
-/** All that is ready to run has run. */
+/** Waits a few event-loop iterations, so that all pending callbacks run. */
 export async function settled(): Promise<void> {
   for (let iteration = 0; iteration < 5; iteration++) await new Promise((resolve) => setImmediate(resolve));
 }

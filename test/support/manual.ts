@@ -5,7 +5,7 @@ import GithubSlugger from "github-slugger";
 import { marked } from "marked";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 
-/** The repository's files that match the patterns, relative to its root. */
+/** Returns the repository's files that match the patterns, relative to its root. */
 export function repositoryFiles(...patterns) {
   return execFileSync("git", ["ls-files", "-co", "--exclude-standard", ...patterns], {
     cwd: repositoryRoot,
@@ -15,7 +15,7 @@ export function repositoryFiles(...patterns) {
     .filter((path) => path !== "" && existsSync(join(repositoryRoot, path)));
 }
 
-/** Every Markdown file, with its links, the anchors that GitHub gives its headings, and its code. */
+/** Returns every Markdown file with its links, its code, and the anchors that GitHub generates for its headings. */
 export function manualPages() {
   return repositoryFiles("*.md").map((path) => {
     const links: string[] = [];

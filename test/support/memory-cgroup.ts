@@ -29,7 +29,10 @@ export class MemoryCgroup implements Disposable {
     writeFileSync(join(this.#folder, "memory.swappiness"), "0");
   }
 
-  /** Put before a command to run it under the limit, as in `ClusterOptions.wrapper`. The command keeps the spawned process ID. */
+  /**
+   * A command prefix that runs a command under the limit, as in `ClusterOptions.wrapper`. The command keeps the spawned
+   * process ID.
+   */
   get wrapper(): readonly string[] {
     return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', join(this.#folder, "cgroup.procs")];
   }
@@ -53,7 +56,7 @@ export class MemoryCgroup implements Disposable {
   }
 }
 
-/** The folder of this process's memory cgroup. A container may have only a subtree of the hierarchy mounted. */
+/** Returns the folder of this process's memory cgroup. A container may have only a subtree of the hierarchy mounted. */
 function ownCgroup(): string {
   const [, path] = /^\d+:memory:(.*)$/m.exec(readProcSelf("cgroup")) ?? [];
   const mounts = readProcSelf("mountinfo").split("\n");

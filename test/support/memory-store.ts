@@ -2,7 +2,10 @@ import { byteString, bytesOf } from "../../server/base/byte-string.ts";
 import { SortedMap } from "../../server/base/sorted-map.ts";
 import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "../../server/backend/store.ts";
 
-/** The store in memory, for tests and simulation: what is written is there at once, a scan sees what was there when it was opened. */
+/**
+ * An in-memory store for tests and simulations. Writes are visible immediately. A scan sees the rows that existed when
+ * it was opened.
+ */
 export class MemoryStore implements Store {
   readonly #rows = new SortedMap<Uint8Array>();
 

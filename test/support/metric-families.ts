@@ -1,13 +1,13 @@
 import { parseSampleLine } from "../../operator/types/metrics-text.ts";
 
-/** One line of Prometheus' text. */
+/** One sample line of the Prometheus text format. */
 export interface MetricSample {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
-/** A metric as it is exposed: its type, and every sample under its name, those of buckets, sums and counts among them. */
+/** An exposed metric with its type and all its samples, including the `_bucket`, `_sum` and `_count` series. */
 export interface MetricFamily {
   readonly name: string;
   readonly type: string;
@@ -17,7 +17,7 @@ export interface MetricFamily {
 
 const SERIES_SUFFIXES = ["_bucket", "_sum", "_count"];
 
-/** Reads Prometheus' text. Families without a sample are left out, as every reader of it does. */
+/** Parses the Prometheus text format. Like other parsers, it omits families that have no samples. */
 export function metricFamilies(text: string): ReadonlyMap<string, MetricFamily> {
   const families = new Map<string, { name: string; type: string; help: string; samples: MetricSample[] }>();
   const family = (name: string) => {
@@ -46,7 +46,7 @@ function removeSuffix(name: string, suffix: string): string {
 
 function parseSample(line: string): MetricSample {
   const sample = parseSampleLine(line);
-  // Unlike the product's readers, this one accepts only a timestamp after the value.
+  // Unlike the product's parsers, this one accepts nothing but a timestamp after the value.
   if (!sample || !/^ \S+(?: -?\d+)?$/.test(line.slice(sample.series.length)))
     throw new Error(`no line of Prometheus' text: ${line}`);
   const { name, labels = "", value } = sample;

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { secretText, type SecretData } from "../../operator/certificates/secret-data.ts";
 import { tempFolder } from "./temp-folder.ts";
 
-/** A folder with the files that kubelet makes of a Secret; it goes with the test. */
+/** Writes a Secret's keys to a folder as files, as the kubelet does. The folder is removed at the end of the test. */
 export function mountedSecret(data: SecretData): string {
   const folder = tempFolder();
   for (const key of Object.keys(data)) writeFileSync(join(folder, key), secretText(data, key) ?? "", { mode: 0o600 });

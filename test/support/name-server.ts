@@ -4,27 +4,28 @@ import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { tempFolder } from "./temp-folder.ts";
 
-/** What a name server knows: the services of `_service._tcp.domain`, and the addresses of hosts. */
+/** The records of a name server: SRV records by `_service._tcp.domain`, and A records by host. */
 export interface NameRecords {
   readonly srv: Readonly<Record<string, readonly { readonly host: string; readonly port: number }[]>>;
   readonly a: Readonly<Record<string, string>>;
 }
 
-/** Types of records (RFC 1035, RFC 2782), and the class of all that is asked here. */
+/** The record types (RFC 1035, RFC 2782). All queries here use the Internet class. */
 const TYPE = { a: 1, srv: 33 } as const;
 const CLASS_INTERNET = 1;
-/** An answer of the server that knows best; with the code for a name that there is not. */
+/** The header flags of an authoritative response, followed by the response code for a name that does not exist. */
 const AUTHORITATIVE_RESPONSE = 0x8400;
 const NO_SUCH_NAME = 3;
 const HEADER_LENGTH = 12;
 const TTL_SECONDS = 1;
 
 /**
- * A name server on an address of loopback's own, and a command that makes it the machine's for one process: resolv.conf has
- * no port, so the server needs port 53, and the file is another one in a mount namespace only. Both take root.
+ * A DNS server on its own loopback address, with a command wrapper that makes one process use it. The server needs port
+ * 53, because resolv.conf cannot specify a port. The wrapper needs a mount namespace to replace that file. Both require
+ * root.
  */
 export class NameServer {
-  /** The names that were asked for, with their types. */
+  /** The type and name of each query received. */
   readonly questions: string[] = [];
   readonly #records: NameRecords;
 
@@ -32,7 +33,7 @@ export class NameServer {
     this.#records = records;
   }
 
-  /** Answers until the test ends. */
+  /** Starts a server that runs until the test ends. */
   static async start(
     records: NameRecords,
   ): Promise<{ readonly server: NameServer; readonly wrapper: readonly string[] }> {
@@ -77,7 +78,7 @@ export class NameServer {
   }
 }
 
-/** What stands before a command for which this is the machine's only name server. */
+/** Returns a command prefix that makes `address` the command's only name server. */
 function withNameServer(address: string): readonly string[] {
   const folder = tempFolder();
   const [resolver, nsswitch] = [join(folder, "resolv.conf"), join(folder, "nsswitch.conf")];
@@ -95,7 +96,7 @@ function randomOctet(): number {
   return 1 + Math.floor(Math.random() * 253);
 }
 
-/** The name of the first question, and where its type stands. */
+/** Returns the name in the first question, and the offset of the question's type field. */
 function readName(question: Buffer): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
   let offset = HEADER_LENGTH;
@@ -106,7 +107,7 @@ function readName(question: Buffer): { readonly name: string; readonly end: numb
   return { name: labels.join(".").toLowerCase(), end: offset + 1 };
 }
 
-/** A record of the name and type of the question. */
+/** Encodes a resource record with the name and type of the question. */
 function encodeRecord(question: Buffer, end: number, data: Buffer): Buffer {
   const rest = Buffer.alloc(10);
   question.copy(rest, 0, end, end + 2);

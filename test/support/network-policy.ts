@@ -2,7 +2,7 @@ import { BlockList, isIPv6 } from "node:net";
 import type { Labels, NetworkPolicy } from "../../operator/resources/kubernetes-objects.ts";
 import type { AccessPeer } from "../../operator/types/cluster-spec/access-schema.ts";
 
-/** Who opens a connection: a pod, or somebody outside of the Kubernetes cluster. */
+/** The source of a connection: a pod, or an address outside the Kubernetes cluster. */
 export type Caller =
   | { readonly namespace: string; readonly namespaceLabels?: Labels; readonly labels: Labels }
   | { readonly address: string };
@@ -10,14 +10,14 @@ export type Caller =
 type Selector = NonNullable<AccessPeer["podSelector"]>;
 
 /**
- * Whether a policy lets a caller through to a port, as the API's reference says it: what a network plugin does. Namespaces have their
- * name as a label.
+ * Checks whether a policy allows a caller to reach a port. It follows the API reference, as a network plugin does. Each
+ * namespace has its name as a label.
  */
 export function allowsIngress({ metadata, spec }: NetworkPolicy, caller: Caller, port: number): boolean {
   return spec.ingress.some(
     ({ from, ports }) =>
       ports.some((allowed) => allowed.port === port) &&
-      // Nobody in the list is everybody.
+      // A missing or empty list allows all sources.
       (from === undefined || from.length === 0 || from.some((peer) => matchesPeer(peer, caller, metadata.namespace))),
   );
 }

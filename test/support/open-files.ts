@@ -1,6 +1,9 @@
 import { readdirSync, readlinkSync } from "node:fs";
 
-/** What each descriptor of a process leads to: a path, to which Linux may append " (deleted)", or `socket:[INODE]`. */
+/**
+ * Returns the target of each file descriptor of a process: a path, to which Linux may append " (deleted)", or
+ * `socket:[INODE]`.
+ */
 export function openFiles(pid: number): readonly string[] {
   const folder = `/proc/${String(pid)}/fd`;
   return readdirSync(folder).flatMap((descriptor) => {
@@ -12,7 +15,7 @@ export function openFiles(pid: number): readonly string[] {
   });
 }
 
-/** The files of a folder that this process has open, a name for each descriptor, sorted. */
+/** Returns the sorted names of the files in a folder that this process has open, with one entry per descriptor. */
 export function openFilesIn(folder: string): readonly string[] {
   const paths = openFiles(process.pid).filter((path) => path.startsWith(`${folder}/`));
   return paths.map((path) => path.slice(folder.length + 1)).toSorted();

@@ -18,7 +18,7 @@ const UPLOAD: BackupTask = {
   clusterId: "c0de",
 };
 
-/** One Job of each kind that the operator makes. */
+/** Builds one Job of each kind that the operator creates. */
 export function everyJob(
   spec: EtcdBackupStoreSpecInput,
   clusterSpec: EtcdClusterSpecInput = {},

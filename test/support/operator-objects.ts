@@ -16,7 +16,7 @@ import { ETCD_USER_SPEC, type EtcdUser, type EtcdUserSpecInput } from "../../ope
 import { API_VERSION } from "../../operator/types/kind.ts";
 import { withDefaults } from "../../operator/types/schema/schema-defaults.ts";
 
-/** An EtcdCluster as the API server hands it out after somebody wrote that spec. */
+/** Builds an EtcdCluster with the given spec and its defaults, as the API server returns it. */
 export function etcdCluster(spec: EtcdClusterSpecInput = {}, name = "x"): EtcdCluster {
   return {
     apiVersion: API_VERSION,
@@ -26,10 +26,10 @@ export function etcdCluster(spec: EtcdClusterSpecInput = {}, name = "x"): EtcdCl
   };
 }
 
-/** For clusters whose certificates are beside the point: they take time to make. */
+/** Disables TLS, for tests in which certificates do not matter. Generating them is slow. */
 export const PLAIN = { tls: { mode: "Disabled" } } as const satisfies EtcdClusterSpecInput;
 
-/** An EtcdBackup of x to s. */
+/** Builds an EtcdBackup of cluster x to store s. */
 export function etcdBackup(spec: Partial<EtcdBackupSpecInput> = {}, name = "b"): EtcdBackup {
   return {
     apiVersion: API_VERSION,
@@ -39,7 +39,7 @@ export function etcdBackup(spec: Partial<EtcdBackupSpecInput> = {}, name = "b"):
   };
 }
 
-/** An EtcdBackupStore. */
+/** Builds an EtcdBackupStore. */
 export function etcdBackupStore(spec: EtcdBackupStoreSpecInput, name = "s"): EtcdBackupStore {
   return {
     apiVersion: API_VERSION,
@@ -55,7 +55,7 @@ export const BUCKET: EtcdBackupStoreSpecInput = {
 };
 export const VOLUME: EtcdBackupStoreSpecInput = { persistentVolumeClaim: { claimName: "backups", path: "etcd" } };
 
-/** An EtcdBackupSchedule of x to s, every hour. */
+/** Builds an EtcdBackupSchedule that backs up cluster x to store s every hour. */
 export function etcdBackupSchedule(spec: Partial<EtcdBackupScheduleSpecInput> = {}, name = "h"): EtcdBackupSchedule {
   return {
     apiVersion: API_VERSION,
@@ -70,7 +70,7 @@ export function etcdBackupSchedule(spec: Partial<EtcdBackupScheduleSpecInput> = 
   };
 }
 
-/** An EtcdUser of x. */
+/** Builds an EtcdUser of cluster x. */
 export function etcdUser(spec: Partial<EtcdUserSpecInput> = {}, name = "shop"): EtcdUser {
   return {
     apiVersion: API_VERSION,
@@ -80,7 +80,7 @@ export function etcdUser(spec: Partial<EtcdUserSpecInput> = {}, name = "shop"): 
   };
 }
 
-/** An EtcdRestore of b into y. */
+/** Builds an EtcdRestore of backup b into cluster y. */
 export function etcdRestore(spec: Partial<EtcdRestoreSpecInput> = {}, name = "r"): EtcdRestore {
   return {
     apiVersion: API_VERSION,

@@ -1,6 +1,6 @@
 import type { Platform } from "../../operator/resources/platform.ts";
 
-/** An operator that runs somewhere. */
+/** The platform settings of an example operator installation. */
 export const PLATFORM: Platform = {
   image: "localhost/kvorum:dev",
   version: "0.2.0",

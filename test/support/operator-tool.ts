@@ -9,22 +9,22 @@ process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
 });
 
-/** How one command of the operator's program ended. */
+/** The result of a `kvorum-operator` command. */
 export interface OperatorToolResult {
   readonly exitCode: number | null;
   readonly result: JobResult | undefined;
   readonly lines: readonly string[];
-  /** The most memory that it was seen to use, and how much of that was its own and not pages of files. */
+  /** The peak sampled resident memory. `anonymousMax` is the same without file-backed pages. */
   readonly rssMax: number;
   readonly anonymousMax: number;
 }
 
 export interface OperatorToolOptions {
-  /** Sees every line as it comes; may end the process, as a machine does that loses its power. */
+  /** Called for each output line as it arrives. It can kill the process to simulate a power failure. */
   readonly onLine?: (line: string, kill: () => void) => void;
 }
 
-/** Runs a command of `kvorum-operator` from its source, as a Job's pod does. */
+/** Runs a `kvorum-operator` command from source, as a Job's pod does. */
 export function operatorTool(args: readonly string[], options: OperatorToolOptions = {}): Promise<OperatorToolResult> {
   const main = join(import.meta.dirname, "../../operator/cli/main.ts");
   const child = spawn(process.execPath, ["--no-warnings", main, ...args], {
@@ -57,7 +57,7 @@ export function operatorTool(args: readonly string[], options: OperatorToolOptio
   });
 }
 
-/** Keys of this machine's own must not get into a test. */
+/** Removes the `AWS_` variables, so that this machine's credentials cannot leak into a test. */
 function withoutAwsVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith("AWS_")));
 }
@@ -66,7 +66,7 @@ function memoryOf(pid: number | undefined): ProcessMemory {
   try {
     if (pid !== undefined) return processMemory(pid);
   } catch {
-    // It has just ended.
+    // The process has just exited.
   }
   return { rss: 0, anonymous: 0 };
 }

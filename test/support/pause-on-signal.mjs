@@ -1,4 +1,4 @@
-/** Loaded before a server: on SIGUSR2 its first thread does nothing for two seconds, as in a long collection. */
+/** Preload for a server: SIGUSR2 blocks the main thread for two seconds, as a long garbage collection would. */
 import { existsSync, writeFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 

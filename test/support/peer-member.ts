@@ -22,17 +22,17 @@ export const N1 = 0x9ee4bcfe6709567fn;
 export const N2 = 0xc1dda8f7168399ban;
 export const N3 = 0x69aa302db9d76d0an;
 
-/** A message with nothing in it but what is given. */
+/** Builds a message from the given fields. By default it goes from N1 to N2. */
 export function message(fields: Partial<Message> & Pick<Message, "type">): Message {
   return makeMessage({ to: N2, from: N1, ...fields });
 }
 
-/** A heartbeat that can be told from others by its commit index. */
+/** Builds a heartbeat that a test can identify by its commit index. */
 export function heartbeat(commit: number, to = N2, from = N1): Message {
   return message({ type: MessageType.Heartbeat, term: 2, commit, to, from });
 }
 
-/** Logs nowhere. */
+/** A logger that discards everything. */
 export const silentLogger: Logger = {
   debug: () => undefined,
   info: () => undefined,
@@ -40,7 +40,7 @@ export const silentLogger: Logger = {
   error: () => undefined,
 };
 
-/** Has nothing, and minds nothing. */
+/** The log comparison of a member with an empty log. It never reports a conflict. */
 export const emptyLog: PeerHandlers["comparison"] = {
   end: () => ({ index: 0, term: 0, fingerprint: 0, appliedIndex: 0, appliedTerm: 0, voters: [] }),
   appliedIndexToReport: () => 0,
@@ -49,7 +49,7 @@ export const emptyLog: PeerHandlers["comparison"] = {
   onFirstContact: () => false,
 };
 
-/** Handlers that write down what they were told and know everybody. */
+/** Peer handlers that record their calls. They treat every peer as known unless it is in `unknownIds`. */
 export class RecordingHandlers implements PeerHandlers {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
@@ -121,13 +121,13 @@ export interface TestMemberOptions {
   readonly tls?: { readonly server: TlsServerOptions; readonly client: PeerTls };
 }
 
-/** A peer port with a network behind it, on real sockets; it ends with the test. */
+/** A peer port backed by a `PeerNetwork`, on real sockets. It stops at the end of the test. */
 export class TestMember {
   readonly id: NodeId;
   readonly handlers: RecordingHandlers;
   readonly server: Server;
   readonly sockets = new Set<Socket>();
-  /** Connections that a member has shown itself on. */
+  /** The connections on which a peer has identified itself as a member. */
   readonly members = new Set<Socket>();
   readonly url: string;
   network: PeerNetwork;
@@ -168,7 +168,7 @@ export class TestMember {
     onTestFinished(() => this.stop());
   }
 
-  /** The id may depend on the URL, which is known once the port is bound. */
+  /** Starts a member. Its ID may depend on its URL, which is known once the port is bound. */
   static async start(
     id: NodeId | ((url: string) => Promise<NodeId>),
     options: TestMemberOptions = {},
@@ -177,7 +177,7 @@ export class TestMember {
     const server = options.tls
       ? createTlsServer({ ...PEER_SERVER_OPTIONS, ...options.tls.server })
       : createServer(PEER_SERVER_OPTIONS);
-    // What comes before the id is known waits: etcd would never ask again.
+    // Queue the requests that arrive before the ID is known, because etcd would not retry them.
     const earlyRequests: EarlyRequest[] = [];
     server.on("request", (...exchange: EarlyRequest) => earlyRequests.push(exchange));
     await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
@@ -193,7 +193,7 @@ export class TestMember {
     return { id: this.id, peerUrls: [this.url] };
   }
 
-  /** Cuts all connections that came in; resolves when they are closed. */
+  /** Destroys all incoming connections and waits until they are closed. */
   async cut(): Promise<void> {
     const closed = [...this.sockets].map((socket) => new Promise((resolve) => socket.once("close", resolve)));
     for (const socket of this.sockets) socket.destroy();
@@ -211,7 +211,7 @@ function urlOf(server: Server, { tls }: TestMemberOptions): string {
   return `${tls ? "https" : "http"}://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Two members that know and hear each other. */
+/** Starts two members that are connected to each other. */
 export async function connectedPair(options: TestMemberOptions = {}): Promise<readonly [TestMember, TestMember]> {
   const first = await TestMember.start(N1, options);
   const second = await TestMember.start(N2, { ...options, peers: [first.address] });
@@ -220,7 +220,7 @@ export async function connectedPair(options: TestMemberOptions = {}): Promise<re
   return [first, second];
 }
 
-/** Waits until messages of both kinds go both ways over streams. */
+/** Waits until both kinds of stream are open in both directions. */
 export async function waitUntilConnected(first: TestMember, second: TestMember): Promise<void> {
   await vi.waitFor(
     () => {

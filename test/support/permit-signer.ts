@@ -1,12 +1,12 @@
 import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 
-/** A permit as the operator writes it; fields are left out or wrong where a test wants that. */
+/** The fields of a permit. The type is loose so that a test can omit fields or set wrong values. */
 export type PermitFields = Readonly<Record<string, unknown>>;
 
-/** The operator's hand: signs permits with a key of its own. */
+/** Signs permits as the operator does, with its own key. */
 export class PermitSigner {
   readonly #privateKey: KeyObject;
-  /** What `--permit-public-key` takes. */
+  /** The value for `--permit-public-key`. */
   readonly publicKey: string;
 
   constructor() {
@@ -15,7 +15,7 @@ export class PermitSigner {
     this.publicKey = Buffer.from(publicKey.export({ format: "jwk" }).x ?? "", "base64url").toString("base64");
   }
 
-  /** The body of POST /kvorum/v1/permit. */
+  /** Signs a permit and returns the body for POST /kvorum/v1/permit. */
   sign(permit: PermitFields): string {
     const payload = Buffer.from(JSON.stringify(permit));
     const signature = sign(null, payload, this.#privateKey);

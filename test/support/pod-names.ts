@@ -1,8 +1,8 @@
 import dns from "node:dns";
 
 /**
- * Loaded before a server (`node --import`): names of pods, which only a cluster's DNS knows, are this machine. So a test on
- * loopback has the URLs that pods have.
+ * Preload for a server (`node --import`) that resolves pod names to this machine. Only a cluster's DNS would resolve
+ * them otherwise. This lets a test on loopback use the same URLs as pods.
  */
 const SUFFIX = ".pods.test";
 

@@ -6,14 +6,14 @@ import { ClusterMember } from "./cluster.ts";
 import { freePorts } from "./free-ports.ts";
 import { waitUntil } from "./wait-until.ts";
 
-/** What all pods of one EtcdCluster share. */
+/** The settings that all pods of one EtcdCluster share. */
 export interface PodCluster {
   readonly clusterUid: string;
   readonly publicKey: string;
   readonly folder: string;
-  /** `kvorum`, as it is started. */
+  /** The command that starts `kvorum`. */
   readonly command: readonly string[];
-  /** For a release that has no ports for metrics and health. */
+  /** Set for a release that has no separate metrics and health ports. */
   readonly lacksProbePorts?: boolean;
 }
 
@@ -23,7 +23,7 @@ const PEER_HOST_SUFFIX = "x-peers.pods.test";
 const STEPS_MAIN = join(import.meta.dirname, "member-with-steps.ts");
 const POD_NAMES = join(import.meta.dirname, "pod-names.ts");
 
-/** A pod that runs `kvorum member`, as a process on loopback; its folder is the volume. */
+/** Simulates a pod that runs `kvorum member`, as a process on loopback. Its folder represents the volume. */
 export class Pod {
   readonly #cluster: PodCluster;
   readonly #ports: PodPorts;
@@ -72,13 +72,16 @@ export class Pod {
     });
   }
 
-  /** A pod on a volume of its own. */
+  /** Creates a pod with its own volume. */
   static async create(cluster: PodCluster, name: string, uid: string): Promise<Pod> {
     const [client = 0, peer = 0, health = 0] = await freePorts(3);
     return new Pod(cluster, name, uid, { client, peer, health }, join(cluster.folder, name), undefined);
   }
 
-  /** What takes this pod's place, with the same volume and the same addresses unless it is told otherwise. */
+  /**
+   * Returns a replacement for this pod with the same volume and ports. The other settings stay the same unless they are
+   * overridden.
+   */
   recreated(
     overrides: {
       readonly uid?: string;
@@ -91,7 +94,7 @@ export class Pod {
     return new Pod(cluster, name, uid, this.#ports, this.server.folder, overrides.killAt);
   }
 
-  /** Starts the process; resolves when it answers. */
+  /** Starts the process and waits until it responds. */
   async start(): Promise<this> {
     this.server.start();
     await waitUntil(`${this.name} answers`, () => this.identity().catch(() => undefined), { everyMs: 20 });
@@ -103,14 +106,14 @@ export class Pod {
     return (await response.json()) as IdentityResponse;
   }
 
-  /** Offers a permit; the error is what the pod answers. */
+  /** Sends a permit. Returns the HTTP status and the error message from the pod's response. */
   async permit(body: string): Promise<{ readonly status: number; readonly error: string }> {
     const response = await fetch(`${this.server.listenPeerUrl}/kvorum/v1/permit`, { method: "POST", body });
     const { error = "" } = (await response.json()) as { readonly error?: string };
     return { status: response.status, error };
   }
 
-  /** The status of a path on a port. */
+  /** Requests a path on one of the pod's ports, and returns the status and the body. */
   async probe(
     path: string,
     port: keyof PodPorts = "client",
@@ -119,7 +122,7 @@ export class Pod {
     return { status: response.status, text: await response.text() };
   }
 
-  /** Waits until the pod is in a phase. */
+  /** Waits until the pod reaches the given phase. */
   async reaches(phase: IdentityResponse["phase"], timeoutMs = 60_000): Promise<IdentityResponse> {
     let last: IdentityResponse | undefined;
     try {
@@ -137,7 +140,7 @@ export class Pod {
   }
 }
 
-/** How `kvorum` is started: built, or from its source. */
+/** Returns the command that starts `kvorum`, either from the build or from source. */
 export function kvorumCommand(name: string): readonly string[] {
   if (name === "kvorum") return [join(repositoryRoot, "dist/bin/kvorum")];
   if (name === "source") {

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 
-/** The kernel's unit of CPU time in /proc; 100 on every Linux that we know. */
+/** The kernel's unit of CPU time in /proc. It is 100 on every Linux that we know of. */
 const TICKS_PER_SECOND = 100;
 
-/** What the kernel says about a process's memory, in bytes. */
+/** A process's memory usage as the kernel reports it, in bytes. */
 export interface ProcessMemory {
   readonly rss: number;
-  /** Anonymous memory: heap and buffers, without pages of files. */
+  /** Anonymous memory: the heap and buffers, without file-backed pages. */
   readonly anonymous: number;
 }
 
@@ -18,15 +18,16 @@ export function processMemory(pid: number): ProcessMemory {
   return { rss: field("VmRSS"), anonymous: field("RssAnon") };
 }
 
-/** Seconds of CPU that a process has used since its start. */
+/** Returns the CPU time that a process has used since it started, in seconds. */
 export function processCpuSeconds(pid: number): number {
   const text = readFileSync(`/proc/${String(pid)}/stat`, "utf8");
-  // The name before may hold spaces; after its closing parenthesis come state (3) and the rest.
+  // The process name may contain spaces, so split after its closing parenthesis. The first field there is the state
+  // (field 3).
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
-/** Bytes as MiB with one digit. */
+/** Formats bytes as MiB with one decimal place. */
 export function mebibytes(bytes: number): string {
   return `${(bytes / 1024 / 1024).toFixed(1)} MiB`;
 }

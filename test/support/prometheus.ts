@@ -8,7 +8,7 @@ const SCRAPE_EVERY = "1s";
 /** How often rules are evaluated. */
 const EVALUATE_EVERY = "5s";
 
-/** One rule as Prometheus has last evaluated it. */
+/** The result of Prometheus' last evaluation of a rule. */
 export interface EvaluatedRule {
   readonly name: string;
   readonly health: string;
@@ -23,7 +23,7 @@ export class Prometheus {
   private constructor(child: ChildProcess, url: string) {
     this.#child = child;
     this.#url = url;
-    // Not even a harness that fails leaves it behind.
+    // Kill the process on exit, so that it does not outlive a harness that fails.
     process.on("exit", () => child.kill("SIGKILL"));
   }
 
@@ -60,7 +60,7 @@ export class Prometheus {
     return prometheus;
   }
 
-  /** How many series an expression gives now. */
+  /** Returns the number of series that an expression currently yields. */
   async count(expression: string): Promise<number> {
     const { result } = (await this.#callApi(`query?query=${encodeURIComponent(expression)}`)) as {
       readonly result: readonly unknown[];
@@ -90,19 +90,19 @@ export class Prometheus {
   }
 }
 
-/** Runs promtool; undefined if it is content, else what it says. */
+/** Runs promtool. Returns its output if it fails, and undefined if it succeeds. */
 export function promtoolError(binaries: string, args: readonly string[], cwd?: string): string | undefined {
   const { status, stdout, stderr } = spawnSync(join(binaries, "promtool"), args, { encoding: "utf8", cwd });
   return status === 0 ? undefined : `${stdout}${stderr}`;
 }
 
-/** The selectors of an expression, each once: without what is computed from them, and without any threshold. */
+/** Returns the distinct series selectors in an expression, without the functions and thresholds around them. */
 export function selectorsOf(expression: string): readonly string[] {
   const found = expression.matchAll(/\b[a-zA-Z_:][\w:]*\{[^{}]*\}|\bkvorum_\w+/g);
   return [...new Set(Array.from(found, ([text]) => text))];
 }
 
-/** Every `expr` of a JSON value, with Grafana's variables filled in. */
+/** Returns every `expr` in a JSON value, with Grafana's variables substituted. */
 export function expressionsIn(value: unknown, variables: Readonly<Record<string, string>>): readonly string[] {
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) =>

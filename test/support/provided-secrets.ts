@@ -15,7 +15,7 @@ export const PROVIDED_SECRETS = {
   connection: { name: "connection" },
 } as const;
 
-/** A company's root, and the intermediate that signs. */
+/** A company's root certificate, and the intermediate CA that signs its certificates. */
 export interface CompanyCA {
   readonly root: string;
   readonly signer: IssuedCertificate;
@@ -25,7 +25,7 @@ function validity(): Pick<CertificateRequest, "notBefore" | "notAfter"> {
   return { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + 90 * DAY_MS) };
 }
 
-/** Makes one. */
+/** Creates a root CA and an intermediate CA. */
 export async function createCompanyCA(name: string): Promise<CompanyCA> {
   const caRequest = { hosts: [], isCA: true, ...validity() };
   const issuer = await issueCertificate({ ...caRequest, subject: `CN=${name}` });
@@ -35,7 +35,7 @@ export async function createCompanyCA(name: string): Promise<CompanyCA> {
   };
 }
 
-/** A Secret as a user brings it for cluster x, with no more in it than the docs ask for. */
+/** Creates a user-provided TLS Secret for cluster x. It contains only what the docs require. */
 export async function providedTlsSecret(
   { name, namespace }: { readonly name: keyof typeof PROVIDED_SECRETS; readonly namespace: string },
   { root, signer }: CompanyCA,

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { type Entry, EntryType, type Message, MessageType } from "../../server/proto/raft-message.ts";
 
-/** Any value of raftpb that our types allow, for round trips. */
+/** Generators for any raftpb value that our types allow, for round-trip tests. */
 export const anyId = fc.oneof(fc.bigInt({ min: 0n, max: 300n }), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }));
 export const anyCounter = fc.oneof(fc.nat(300), fc.maxSafeNat());
 export const anyBytes = fc.uint8Array({ maxLength: 300 });

@@ -2,10 +2,11 @@ import { readdirSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 
 /**
- * Gives a process, with all its threads, nearly all the computing time that it wants. How late a member's event loop is then
- * tells of the member alone; otherwise it tells how the machine's cores are shared among the members, the proxy and the
- * clients of the test, which in earnest have machines of their own. Among its own threads nothing is preferred, as there.
- * Needs root; without it that is said and nothing done.
+ * Gives all threads of a process the highest scheduling priority. A member's event-loop delay then reflects only that
+ * member. Otherwise it reflects how the cores are shared among the test's members, proxy and clients, which would have
+ * their own machines in production. As in production, all threads of the process have equal priority.
+ *
+ * This needs root. Without it, the function only prints a notice.
  */
 export function raisePriority(pid: number): void {
   try {

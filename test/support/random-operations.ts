@@ -13,15 +13,16 @@ const MAX_LEASES = 12;
 const LEASE_TTL_SECONDS = 100_000n;
 const MAX_TXN_DEPTH = 2;
 
-/** One call, to be made on any number of clusters. */
+/** A call that can be replayed on any number of clusters. */
 export interface RecordedCall {
   readonly name: string;
   readonly make: (client: Client) => Promise<unknown>;
 }
 
 /**
- * A reproducible sequence of calls of every kind that changes or reads keys: also some that are refused. It is told
- * the revision after each call, because compactions and reads of the past choose theirs by it.
+ * Generates a reproducible sequence of calls of every kind that reads or writes keys, including some that the server
+ * rejects. The caller reports the revision after each call, because compactions and historical reads choose their
+ * revisions from it.
  */
 export class RandomOperations {
   readonly #random: Random;
@@ -42,7 +43,7 @@ export class RandomOperations {
     return this.#compacted;
   }
 
-  /** What the answer's header said. */
+  /** Records the revision from a response header. */
   observe(revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
   }
@@ -80,7 +81,7 @@ export class RandomOperations {
   }
 
   #grant(): RecordedCall {
-    // Now and then one that is there already.
+    // Occasionally reuse the ID of an existing lease.
     const existingId = this.#chance(10) ? this.#leases[0] : undefined;
     const ID = existingId ?? this.#nextLease++;
     if (existingId === undefined) this.#leases.push(ID);
@@ -104,7 +105,8 @@ export class RandomOperations {
 
   #compact(): RecordedCall {
     const span = this.#revision - this.#compacted;
-    // Not to 0: etcd accepts that once, and then takes the hash of nothing for the hash at the present revision.
+    // Never compact to revision 0. etcd accepts that once, and then returns the hash of an empty store as the hash at
+    // the current revision.
     const revision = Math.max(1, this.#compacted + this.#random.below(span + 2));
     if (revision <= this.#revision) this.#compacted = Math.max(this.#compacted, revision);
     const request = { revision: BigInt(revision), physical: true };
@@ -125,7 +127,7 @@ export class RandomOperations {
 
   #rangeRequest(): Range {
     const interval = this.#interval();
-    // Go's sort is stable for a few elements only: among many, keys that are equal by the target come in any order.
+    // Go's sort is stable only for short lists. In a long list, keys that tie on the sort target come in any order.
     const mayTie = interval.rangeEnd[0] !== 0;
     return {
       ...interval,
@@ -190,7 +192,7 @@ export class RandomOperations {
     return Buffer.from(`v${this.#random.below(50)}`.repeat(1 + this.#random.below(20)));
   }
 
-  /** Now and then one that is not there. */
+  /** Picks a lease ID. It occasionally returns 0, which is not an existing lease. */
   #lease(): bigint {
     return this.#leases[this.#random.below(this.#leases.length + (this.#chance(10) ? 1 : 0))] ?? 0n;
   }

@@ -1,28 +1,31 @@
 import { Metadata, type Client } from "@grpc/grpc-js";
 
 const TIMEOUT_MS = 60_000;
-/** A stream that was read as far as wanted is left: whatever it would have said at its end is not compared. */
+/**
+ * The status of a stream that was canceled after the requested number of responses. Its real final status is not
+ * compared.
+ */
 const ABANDONED_STATUS = { code: -1, details: "left" };
 
-/** A call whose messages are bytes: they need not be valid. */
+/** A call whose messages are raw bytes, which need not be valid. */
 export interface RawCall {
   /** `/package.Service/Method` */
   readonly path: string;
   readonly requests: readonly Uint8Array[];
-  /** Answers to read of a stream that does not end by itself. */
+  /** The number of responses to read from a stream that does not end on its own. */
   readonly responses?: number;
-  /** Whether the client says that it has no more requests; if not given, where every answer is read. */
+  /** Whether the client half-closes the stream after its requests. Defaults to true if `responses` is not set. */
   readonly isEnded?: boolean;
 }
 
-/** The status that a call has ended with, -1 if it was left, and what was answered before. */
+/** A call's final status and the messages received before it. The code is -1 if the client abandoned the stream. */
 export interface RawResult {
   readonly code: number;
   readonly details: string;
   readonly messages: readonly Uint8Array[];
 }
 
-/** Whatever kind of call it is, its bytes go as a stream does. */
+/** Makes a call of any kind as a bidirectional stream of raw bytes. */
 export function rawExchange(
   client: Client,
   { path, requests, responses, isEnded = responses === undefined }: RawCall,
@@ -39,7 +42,7 @@ export function rawExchange(
       resolve({ ...ABANDONED_STATUS, messages });
       stream.cancel();
     });
-    // The status tells it, too.
+    // The status event reports the same error.
     stream.on("error", () => undefined);
     stream.on("status", ({ code, details }) => {
       resolve({ code, details, messages });
@@ -49,7 +52,7 @@ export function rawExchange(
   });
 }
 
-/** Bytes are what is sent and what comes. */
+/** Serves as both serializer and deserializer, because the messages are already bytes. */
 function identity(bytes: Buffer): Buffer {
   return bytes;
 }

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 
-/** How a start ended. */
+/** The result of a server run that exited. */
 export interface ServerExit {
   readonly status: number | null;
   readonly stderr: string;
@@ -10,14 +10,14 @@ export interface ServerExit {
   readonly last: string;
 }
 
-/** Runs the server until it ends, which it has to by itself. */
+/** Runs the server until it exits. The server is expected to exit on its own. */
 export function runUntilExit(dataDir: string, ...flags: readonly string[]): ServerExit {
   const args = ["--no-warnings", "server/cli/etcd-main.ts", "--compatibility=3.6", "--data-dir", dataDir, ...flags];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
   return { status, stderr, last: stderr.trim().split("\n").at(-1) ?? "" };
 }
 
-/** Flags of a member alone on ports that are free. */
+/** Flags for a single-member cluster that listens on any free ports. */
 export const ANY_PORTS: readonly string[] = [
   "--listen-client-urls=http://127.0.0.1:0",
   "--advertise-client-urls=http://127.0.0.1:1",
@@ -26,7 +26,7 @@ export const ANY_PORTS: readonly string[] = [
   "--initial-cluster=default=http://127.0.0.1:1",
 ];
 
-/** Every file below a folder with its size and when it was last written to, but for those that a start may touch. */
+/** Lists every file under a folder with its size and modification time, except the files that a start may change. */
 export function folderContents(folder: string, mayChange: (name: string) => boolean = () => false): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .toSorted()

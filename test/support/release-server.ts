@@ -4,12 +4,18 @@ import type { AddressInfo } from "node:net";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { atEnd } from "./lifetime.ts";
 
-/** A body, a status, or a way to fail: the connection ends or stands still within the body, or nothing comes at all. */
+/**
+ * A body, a status code, or a failure. `cut` closes the connection in the middle of the body, `stall` stops sending
+ * there, and `silence` sends nothing.
+ */
 export type ScriptedResponse = Uint8Array | number | "cut" | "stall" | "silence";
-/** By `HOST/PATH`, the answers to one request after the other; the last one stays. */
+/** The responses to successive requests, by `HOST/PATH`. The last response repeats. */
 export type Site = Readonly<Record<string, readonly ScriptedResponse[]>>;
 
-/** A mirror of releases that redirects each request once, as the real hosts do. It has its own thread, since downloads block theirs. */
+/**
+ * Starts a release mirror that redirects each request once, as the real hosts do. It runs in a worker thread, because
+ * downloads block the calling thread.
+ */
 export async function releaseServer(
   site: Site,
 ): Promise<{ readonly url: string; requests(): Promise<readonly string[]> }> {

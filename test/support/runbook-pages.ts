@@ -4,12 +4,12 @@ import { repositoryRoot } from "../../tools/repository-root.ts";
 
 const FOLDER = join(repositoryRoot, "docs/runbooks");
 
-/** The text of each runbook, by the name of its file. */
+/** The text of each runbook, by file name. */
 export const RUNBOOK_PAGES: ReadonlyMap<string, string> = new Map(
   readdirSync(FOLDER).map((file) => [file, readFileSync(join(FOLDER, file), "utf8")]),
 );
 
-/** The commands of each section that has some, by its link, such as `no-space.md#free-space`. */
+/** The shell commands of each runbook section that has any, by the section's link, such as `no-space.md#free-space`. */
 export const RUNBOOK_COMMANDS: ReadonlyMap<string, string> = new Map(
   [...RUNBOOK_PAGES].flatMap(([file, text]) =>
     text.split(/^## /m).flatMap((section) => {

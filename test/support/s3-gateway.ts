@@ -11,7 +11,7 @@ process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
 });
 
-/** A real S3 server over a folder: every object is a file there, which a test can look at and damage. */
+/** A real S3 server backed by a folder. Each object is a file, which a test can inspect or corrupt. */
 export class S3Gateway {
   readonly bucket = "backups";
   readonly port: number;
@@ -24,7 +24,7 @@ export class S3Gateway {
     this.port = port;
   }
 
-  /** Starts one with one bucket. */
+  /** Starts a server with one bucket. */
   static async start(folder: string): Promise<S3Gateway> {
     const [port = 0] = await freePorts(1);
     const gateway = new S3Gateway(folder, port);
@@ -33,7 +33,7 @@ export class S3Gateway {
     return gateway;
   }
 
-  /** The file of an object. */
+  /** Returns the path of the file that stores an object. */
   file(key: string): string {
     return join(this.#folder, this.bucket, key);
   }
@@ -49,7 +49,7 @@ export class S3Gateway {
     await waitUntil("the S3 server listens", () => canConnect(this.port));
   }
 
-  /** As if its machine had lost its power. */
+  /** Kills the server, to simulate a power failure. */
   async stop(): Promise<void> {
     const child = this.#child;
     if (!child || child.exitCode !== null || child.signalCode !== null) return;

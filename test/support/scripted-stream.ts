@@ -1,6 +1,9 @@
 import type { DuplexStream } from "../../server/client/calls.ts";
 
-/** A duplex stream whose server is the test: what was sent can be looked at, answers and the end come when the test says so. */
+/**
+ * A duplex stream whose server side the test controls. The test can inspect the requests, and decides when responses
+ * arrive and when the stream ends.
+ */
 export class ScriptedStream<Request, Response> implements DuplexStream<Request, Response> {
   readonly sent: Request[] = [];
   isCancelled = false;
@@ -13,7 +16,7 @@ export class ScriptedStream<Request, Response> implements DuplexStream<Request, 
     this.#wake();
   }
 
-  /** The server's end, or the connection's. */
+  /** Ends the stream, as the server or a failed connection would. */
   finish(error?: Error): void {
     this.#ended ??= { error };
     this.#wake();

@@ -10,13 +10,15 @@ import { mountedSecret } from "./mounted-secret.ts";
 import { etcdCluster } from "./operator-objects.ts";
 import { serverBinary } from "./server-binary.ts";
 
-/** A member of ours, as a process, that takes clients by certificate alone. */
+/** A Kvorum member process that accepts only clients with a certificate. */
 export interface SecuredMember {
   readonly endpoint: string;
   readonly secrets: Readonly<Record<CertificatePurpose, SecretData>>;
 }
 
-/** Data of the Secrets that the operator makes for EtcdCluster x, with that authority or a new one. */
+/**
+ * Returns the data of the Secrets that the operator creates for EtcdCluster x. It uses the given CA, or creates one.
+ */
 export async function clusterSecrets(existingCA?: SecretData): Promise<SecuredMember["secrets"]> {
   const nowMs = Date.now();
   const secrets: Partial<Record<CertificatePurpose, SecretData>> = existingCA ? { Authority: existingCA } : {};
@@ -25,7 +27,7 @@ export async function clusterSecrets(existingCA?: SecretData): Promise<SecuredMe
   return secrets as SecuredMember["secrets"];
 }
 
-/** Starts one with the operator's certificates; it ends with the test. */
+/** Starts a member with the operator's certificates. It stops at the end of the test. */
 export async function securedMember(existingCA?: SecretData): Promise<SecuredMember> {
   const secrets = await clusterSecrets(existingCA);
   const folder = mountedSecret(secrets.Members);
@@ -37,7 +39,7 @@ export async function securedMember(existingCA?: SecretData): Promise<SecuredMem
   return { endpoint: cluster.member(0).clientUrl, secrets };
 }
 
-/** A client with the certificate of a Secret. */
+/** Creates a client that uses the certificate in a Secret. */
 export function clientWith(endpoint: string, secret: SecretData | undefined): Client {
   const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");
   const tls = { ca: pem("ca.crt"), cert: pem("tls.crt"), key: pem("tls.key") };

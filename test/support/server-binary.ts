@@ -3,19 +3,19 @@ import { join } from "node:path";
 import { etcd37, etcdBinaries } from "../../tools/etcd-binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 
-/** A server that a harness can start: the same code runs against ours and against real etcd. */
+/** A server that a harness can start. The same tests run against Kvorum and against real etcd. */
 export interface ServerBinary {
   readonly name: string;
   readonly command: readonly [program: string, ...args: string[]];
-  /** Whether it is Kvorum: what etcd has not (joint changes, Replace) can be asked of it. */
+  /** Whether the server is Kvorum, which supports features that etcd lacks (joint changes, Replace). */
   readonly isKvorum: boolean;
 }
 
-/** What `--server` takes, for the help texts. */
+/** The values that `--server` accepts, for help texts. */
 export const SERVER_HELP =
   "kvorum (dist/bin/etcd, the default), source (Kvorum unbuilt, as 3.6), etcd (real 3.6), source-3.7, etcd-3.7, or a path";
 
-/** The server that a command line names. */
+/** Returns the server with the given command-line name. */
 export function serverBinary(name: string): ServerBinary {
   switch (name) {
     case "kvorum": {
@@ -38,7 +38,7 @@ export function serverBinary(name: string): ServerBinary {
   }
 }
 
-/** Kvorum as the counterpart of etcd 3.6. */
+/** Returns the same Kvorum server in etcd 3.6 compatibility mode. */
 export function asEtcd36(server: ServerBinary): ServerBinary {
   return { ...server, command: [...server.command, "--compatibility=3.6"] };
 }

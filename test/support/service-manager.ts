@@ -2,7 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished } from "vitest";
 
-/** Listens as systemd does, and prints each message. */
+/** A Python script that listens on a notification socket as systemd does, and prints each message. */
 const PROGRAM = `
 import socket, sys
 place = sys.argv[1]
@@ -14,9 +14,12 @@ while True: print(listener.recv(4096).decode(), flush=True)
 
 const isInstalled = (program: string): boolean => spawnSync(program, ["--version"]).error === undefined;
 
-/** Plays systemd for one test, on a socket as NOTIFY_SOCKET names it; gives the next message. */
+/**
+ * Simulates systemd for one test. `address` has the format of NOTIFY_SOCKET. Returns a function that reads the next
+ * message.
+ */
 export async function serviceManager(address: string): Promise<() => Promise<string | undefined>> {
-  // Node has no datagram sockets in the file system.
+  // Node does not support Unix datagram sockets.
   const missing = ["systemd-notify", "python3"].filter((program) => !isInstalled(program));
   if (missing.length > 0)
     throw new Error(`this test needs ${missing.join(" and ")}: install Debian's systemd and python3`);

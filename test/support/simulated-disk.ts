@@ -3,10 +3,10 @@ import type { Random } from "../../server/base/prng.ts";
 import type { Disk, DiskFile, DiskLock } from "../../server/ports/disk.ts";
 import { DiskError } from "../../server/ports/disk-error.ts";
 
-/** The unit that a real disk writes whole or not at all. */
+/** The unit that a real disk writes atomically. */
 const SECTOR_BYTES = 512;
 
-/** What has happened to a file since its last sync, in order. */
+/** A change to a file since its last sync. A file keeps these in order. */
 type Change =
   | { readonly kind: "write"; readonly position: number; readonly bytes: Uint8Array }
   | { readonly kind: "size"; readonly size: number };
@@ -30,8 +30,8 @@ type Node = FileNode | FolderNode;
 export type DiskHook = (operation: string, path: string) => Promise<void> | void;
 
 /**
- * A disk in memory that knows what a power cut would leave: the content of a file as of its last datasync, the
- * names in a folder as of its last syncFolder. Between them anything may have reached the platter.
+ * An in-memory disk that models a power failure. A file's content is durable as of its last datasync, and a folder's
+ * entries as of its last syncFolder. Later changes may or may not survive.
  */
 export class SimulatedDisk implements Disk {
   readonly #root: FolderNode;
@@ -44,9 +44,11 @@ export class SimulatedDisk implements Disk {
   }
 
   /**
-   * Cuts the power and returns the disk as the next process finds it; this one rejects everything from now on.
-   * Without `random` everything unsynced is gone. With it each folder keeps its old or its new names, and each
-   * file some of its unsynced changes and any sectors of the next one.
+   * Simulates a power failure and returns the disk as the next process finds it. This instance then rejects every
+   * operation.
+   *
+   * Without `random`, all unsynced changes are lost. With it, each folder keeps either its old or its new entries. Each
+   * file keeps a prefix of its unsynced changes, and any sectors of the next change.
    */
   cutPower(random?: Random): SimulatedDisk {
     this.#isDead = true;
@@ -81,7 +83,7 @@ export class SimulatedDisk implements Disk {
         const change: Change = { kind: "write", position, bytes: bytes.slice() };
         apply(node, change);
         await guard("datasync");
-        // What was written elsewhere stays as uncertain as it was.
+        // Only this write becomes durable. Writes to other ranges stay unsynced.
         node.synced = contentAfter(node.synced, change);
         node.unsynced = node.unsynced.filter((other) => !isWithin(other, position, bytes.length));
       },
@@ -211,7 +213,10 @@ function restartFile(node: FileNode, random: Random | undefined): void {
   node.current = node.synced.slice();
 }
 
-/** Either the first sectors of a write, or any of them: disks may reorder within one write. */
+/**
+ * Applies part of a write: either its first sectors or a random subset, because disks may reorder sectors within one
+ * write.
+ */
 function tornWrite(content: Uint8Array, position: number, bytes: Uint8Array, random: Random): Uint8Array {
   const firstBoundary = SECTOR_BYTES - (position % SECTOR_BYTES);
   const boundaries = [0];
@@ -241,7 +246,7 @@ function apply(node: FileNode, change: Change): void {
   node.current = contentAfter(node.current, change);
 }
 
-/** The content after a change; in place where it fits. */
+/** Returns the content after a change. It modifies the buffer in place if the size stays the same. */
 function contentAfter(content: Uint8Array, change: Change): Uint8Array {
   const size = change.kind === "size" ? change.size : Math.max(content.length, change.position + change.bytes.length);
   let next = content;

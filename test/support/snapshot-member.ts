@@ -2,7 +2,9 @@ import { Code, RpcError } from "../../server/rpc/status.ts";
 import { fakeEtcd } from "./fake-etcd.ts";
 import { goldenFile } from "./golden.ts";
 
-/** A follower that gives a snapshot: this one, or as much of it as it likes. */
+/**
+ * Starts a fake follower that serves `bytes` as its snapshot. With `failsAtEnd`, the stream fails after those bytes.
+ */
 export async function snapshotMember(
   bytes = Buffer.from(goldenFile("snapshots/keys100.db")),
   failsAtEnd = false,

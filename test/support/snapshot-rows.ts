@@ -14,19 +14,19 @@ export const ETCD_BUCKETS: readonly string[] = [
   "meta",
 ];
 
-/** Rows as the writer wants them: in slices of a number of rows. */
+/** Yields the rows in slices of `count` rows, as the snapshot writer expects them. */
 export async function* slicesOf(rows: readonly SnapshotRow[], count = 100): AsyncGenerator<readonly SnapshotRow[]> {
   for (let from = 0; from < rows.length; from += count) yield rows.slice(from, from + count);
 }
 
-/** All that an asynchronous iteration of slices gives. */
+/** Collects all slices of an async iterable into one array. */
 export async function gather<T>(slices: AsyncIterable<readonly T[]>): Promise<T[]> {
   const rows: T[] = [];
   for await (const slice of slices) rows.push(...slice);
   return rows;
 }
 
-/** A row of bucket key: `user key` put at a revision, as etcd stores it. */
+/** Builds the row that etcd stores in the `key` bucket for a put at the given revision. */
 export function putRow(main: number, key: string, value: Uint8Array): SnapshotRow {
   const rowKey = new Uint8Array(17);
   new DataView(rowKey.buffer).setBigUint64(0, BigInt(main));
@@ -49,7 +49,7 @@ function varint(value: number): number[] {
   return [...bytes, rest];
 }
 
-/** The rows of bucket meta that a server finds its state by. */
+/** Builds the rows of the `meta` bucket from which a server reads its state. */
 export function metaRows(): SnapshotRow[] {
   const index = new Uint8Array(8);
   index[7] = 9;

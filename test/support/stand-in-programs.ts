@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { tempFolder } from "./temp-folder.ts";
 
-/** A PATH on which these programs are shell scripts. */
+/** Writes a shell script in place of each named program, and returns a PATH that finds the scripts first. */
 export function standInPrograms(scripts: Readonly<Record<string, string>>): string {
   const folder = tempFolder();
   for (const [name, script] of Object.entries(scripts))

@@ -1,6 +1,6 @@
 import type { LoopClock } from "../../server/ports/clock.ts";
 
-/** An event loop whose time and iterations advance only when the test says so. */
+/** An event loop whose time and iterations advance only under the test's control. */
 export class SteppedLoop implements LoopClock {
   nowMs = 0;
   readonly #due: (() => void)[] = [];

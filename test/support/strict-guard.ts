@@ -4,13 +4,13 @@ const rethrow = (error: unknown): never => {
   throw error;
 };
 
-/** Lets bugs through to the test runner. */
+/** A guard that rethrows bugs, so that the test runner sees them. */
 export const strictGuard: ClientGuard = {
   run: (_work, task) => void task()?.catch(rethrow),
   onBug: rethrow,
 };
 
-/** Keeps the bugs, and ends what they were met in. */
+/** Returns a guard that records each bug in `bugs` and fails the work in which it occurred. */
 export function recordingGuard(bugs: unknown[]): ClientGuard {
   const onBug = (error: unknown): void => void bugs.push(error);
   return {

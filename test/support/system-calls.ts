@@ -1,22 +1,25 @@
 import { readFileSync } from "node:fs";
 
-/** What strace has to trace, with `-f`, for syncs to be known. */
+/** The system calls that strace must trace, with `-f`, to detect syncs. */
 export const SYNC_CALLS = "fdatasync,fsync,openat,pwrite64";
 
-/** One call that has returned. */
+/** A system call that has returned. */
 export interface SystemCall {
   /** Name, arguments and result. */
   readonly text: string;
-  /** The lines on which it began and returned. */
+  /** The trace line on which the call started. `endLine` is the line on which it returned. */
   readonly startLine: number;
   readonly endLine: number;
-  /** It has brought something to the disk: fsync, fdatasync, or a write to a descriptor with O_DSYNC. */
+  /** Whether the call made data durable: an fsync, an fdatasync, or a write to a descriptor with O_DSYNC. */
   readonly isSync: boolean;
 }
 
 const UNFINISHED = " <unfinished ...>";
 
-/** The calls in strace's output, in the order in which they returned. One that another thread has interrupted stands on two lines. */
+/**
+ * Parses strace's output into calls, in the order in which they returned. A call that another thread interrupted spans
+ * two lines.
+ */
 export function systemCalls(trace: string): readonly SystemCall[] {
   const calls: SystemCall[] = [];
   const unfinished = new Map<string, { readonly text: string; readonly startLine: number }>();

@@ -1,16 +1,16 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { freePorts } from "./free-ports.ts";
 
-/** One connection through a proxy, seen from the side that opened it. */
+/** A connection through the proxy, seen from the client's side. */
 export interface ProxiedConnection {
-  /** The first bytes that came: they tell what it is for. */
+  /** The first chunk that the client sent. It identifies the purpose of the connection. */
   readonly opening: Buffer;
   /** Bytes forwarded to the server so far. */
   readonly sentBytes: number;
   cut(): void;
 }
 
-/** A port before another port, which sees every piece that clients send and can cut the connection. */
+/** A TCP proxy that lets a test observe every chunk that clients send, and close their connections. */
 export class TcpProxy {
   readonly port: number;
   readonly #server: Server;
@@ -21,7 +21,7 @@ export class TcpProxy {
     this.#server = server;
   }
 
-  /** `onSent` runs after each piece towards the server. */
+  /** Starts a proxy. `onSent` runs after each chunk that is forwarded to the server. */
   static async start(targetPort: number, onSent: (connection: ProxiedConnection) => void): Promise<TcpProxy> {
     const [port = 0] = await freePorts(1);
     const server = createServer();

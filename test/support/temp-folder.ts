@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atEnd } from "./lifetime.ts";
 
-/** A real folder that is gone once the test, or whatever it was made for, has finished. */
+/** Creates a temporary folder. It is removed at the end of the test, or of the shared fixture that created it. */
 export function tempFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-"));
   atEnd(() => rmSync(folder, { recursive: true, force: true }));

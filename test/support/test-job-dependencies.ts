@@ -2,7 +2,10 @@ import type { JobDependencies } from "../../operator/backup/job/job-dependencies
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 
-/** A world for the work of a Job: the real disk with endless room, a clock that goes a second a look, no waiting. */
+/**
+ * Returns a Job's dependencies for tests. They use the real disk but report unlimited free space. The clock advances
+ * one second per read, and pauses return immediately.
+ */
 export function testJobDependencies(
   overrides: Partial<JobDependencies> = {},
 ): JobDependencies & { readonly lines: readonly string[] } {

@@ -25,7 +25,7 @@ import type { RangeResponse } from "../../server/proto/gen/rpc_pb.js";
 /** A request as a plain object. */
 export type RequestInit = MessageInitShape<typeof InternalRaftRequestSchema>;
 
-/** Defaults that no test of the state machine has to repeat. */
+/** Default options for state machine tests. */
 export const MACHINE_OPTIONS: StateMachineOptions = {
   memberId: 1n,
   quotaBytes: 0,
@@ -35,24 +35,24 @@ export const MACHINE_OPTIONS: StateMachineOptions = {
   persistLeaseCheckpoints: false,
 };
 
-/** Text as bytes. */
+/** Encodes a string as bytes. */
 export function bytes(value: string): Uint8Array {
   return new TextEncoder().encode(value);
 }
 
-/** Bytes as text. */
+/** Decodes bytes as a string. */
 export function text(array: Uint8Array | undefined): string {
   return new TextDecoder().decode(array);
 }
 
-/** A state machine with a store in memory, driven synchronously: what the node does with promises. */
+/** A state machine with an in-memory store. It runs synchronously the steps that a real member runs with promises. */
 export class TestMachine {
   readonly machine: StateMachine;
   readonly store = new SortedMap<Uint8Array>();
   nowMs = 0;
   term = 2;
 
-  /** Over the rows of a store, in their order. */
+  /** Loads the machine from a store's rows, which must be in key order. */
   constructor(options: Partial<StateMachineOptions> = {}, rows: readonly StoreRow[] = []) {
     this.machine = new StateMachine({ ...MACHINE_OPTIONS, ...options });
     const loader = this.machine.loader();
@@ -63,7 +63,7 @@ export class TestMachine {
     runToCompletion(loader.finish());
   }
 
-  /** Applies one request the way it comes out of the log: encoded and decoded. */
+  /** Applies one request. It encodes and decodes the request first, as if it came from the log. */
   apply(init: RequestInit, isWaiting = true): Outcome {
     const outcome = this.run(this.begin(init, isWaiting));
     const { changes, revision } = outcome;
@@ -72,7 +72,7 @@ export class TestMachine {
     return outcome;
   }
 
-  /** The same step by step; watchers are not told. */
+  /** Like `apply`, but returns a generator that applies the request step by step. It does not notify watchers. */
   begin(init: RequestInit, isWaiting = true): Fetching<Outcome> {
     const request = fromBinary(
       InternalRaftRequestSchema,
@@ -82,14 +82,14 @@ export class TestMachine {
     return this.machine.apply(entry, request, { nowMs: this.nowMs, isWaiting });
   }
 
-  /** Applies a large write until its keys have begun to change leases. The result does the rest. */
+  /** Applies a large write until its keys have begun to change leases. Returns a function that applies the rest. */
   applyHalf(init: RequestInit): () => Outcome {
     const applying = this.begin(init);
     while (!this.machine.lessor.isChanging) if (applying.next().done) throw new Error("it was written in one piece");
     return () => this.run(applying);
   }
 
-  /** Applies and answers; a fault becomes an error. */
+  /** Applies a request and returns its response. Throws if the outcome is a fault. */
   answer<T extends Message>(schema: GenMessage<T>, init: RequestInit): T {
     const outcome = this.apply(init);
     if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no answer");
@@ -112,7 +112,7 @@ export class TestMachine {
   range(init: MessageInitShape<typeof RangeRequestSchema>): RangeResponse {
     const { mvcc } = this.machine;
     const response = this.run(readRange(mvcc, mvcc, create(RangeRequestSchema, init)));
-    // As a plain message, which can be compared with others.
+    // Return a plain message, so that tests can compare it with others.
     const { $typeName, header, kvs, more, count } = response;
     return { $typeName, header, kvs, more, count };
   }
@@ -121,7 +121,7 @@ export class TestMachine {
     return this.run(resolveDeferred(deferred));
   }
 
-  /** Does it without pauses; `onPause` is called where there would be one. */
+  /** Runs the work to completion without pausing. Calls `onPause` wherever the work would pause. */
   run<T>(work: Fetching<T>, onPause?: () => void): T {
     let step = work.next();
     while (!step.done) {
@@ -132,7 +132,7 @@ export class TestMachine {
     return step.value;
   }
 
-  /** From memory if it is there, else from the store. */
+  /** Returns a record from memory if it is there, and otherwise from the store. */
   fetch(revision: RevisionKey): Uint8Array {
     const record = this.machine.mvcc.record(revision) ?? this.store.get(byteString(rowKey(revision)));
     if (!record) throw new Error(`no record at ${revision.main}/${revision.sub}`);
@@ -169,7 +169,7 @@ export class TestMachine {
     }
   }
 
-  /** The store's rows, after a flush, in order. */
+  /** Flushes the buffer and returns the store's rows in order. */
   rows(): StoreRow[] {
     this.flush();
     const rows: StoreRow[] = [];
@@ -179,7 +179,7 @@ export class TestMachine {
     return rows;
   }
 
-  /** A new machine over what the store holds: a restart. */
+  /** Simulates a restart by loading a new machine from the store's rows. */
   restarted(options: Partial<StateMachineOptions> = {}): TestMachine {
     return new TestMachine(options, this.rows());
   }

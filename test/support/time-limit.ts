@@ -1,7 +1,13 @@
-/** Whether tests judge real time. `npm run verify` turns this on; CI shares its machine, so it does not. */
+/**
+ * Whether tests enforce limits on real time. `npm run verify` turns this on. CI does not, because it runs on a shared
+ * machine.
+ */
 export const enforcesTimeLimits = process.env["KVORUM_JUDGE_TIME"] === "1";
 
-/** An upper bound on real time, for a test that also checks other things. It applies only when time is judged. */
+/**
+ * Returns an upper bound on real time, for a test that also checks other things. The bound is infinite unless time
+ * limits are enforced.
+ */
 export function timeLimit(ms: number): number {
   return enforcesTimeLimits ? ms : Infinity;
 }

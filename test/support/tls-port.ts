@@ -9,7 +9,10 @@ import { strictGuard } from "./strict-guard.ts";
 
 const HELLO_RESPONSE = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello";
 
-/** A port of a member that answers every request with "hello"; `rejections` says whom it sent away and why. */
+/**
+ * Opens a member's TLS port that responds to every request with "hello". `rejections` collects the error message of
+ * each rejected connection.
+ */
 export async function listenTls(
   files: TlsFiles | ServerTls,
 ): Promise<{ readonly port: number; readonly rejections: string[] }> {
@@ -31,7 +34,10 @@ export async function listenTls(
   return { port: listener.port(), rejections };
 }
 
-/** The common name that was shown by whoever said "hello"; rejects if nobody did. */
+/**
+ * Sends a request and returns the common name in the server's certificate. Rejects unless the server responds with
+ * "hello".
+ */
 export function requestOverTls(port: number, connect: TlsConnect, servername?: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket: TLSSocket = connect({ port, host: "127.0.0.1", ...(servername !== undefined && { servername }) });
@@ -43,12 +49,12 @@ export function requestOverTls(port: number, connect: TlsConnect, servername?: s
     });
     socket.on("data", (chunk: Buffer) => (text += chunk.toString()));
     socket.on("error", reject);
-    // With TLS 1.3 a client learns after its handshake that the server did not take its certificate.
+    // With TLS 1.3, a client learns only after its handshake that the server rejected its certificate.
     socket.on("close", () => (text.endsWith("hello") ? resolve(commonName) : reject(new Error("hung up"))));
   });
 }
 
-/** For a server of Node's own that shows a certificate. */
+/** Returns the options with which a plain Node TLS server presents the certificate. */
 export function serverOptions({ certFile, keyFile }: CertificateFiles): TlsOptions {
   return { cert: readFileSync(certFile), key: readFileSync(keyFile) };
 }

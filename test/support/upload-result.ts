@@ -1,6 +1,6 @@
 import type { StoredBackup } from "../../operator/plan/backup/backup-status.ts";
 
-/** What differs from one upload to the other. */
+/** The fields that differ between uploads. */
 type UploadFields = Pick<
   StoredBackup,
   | "key"
@@ -16,7 +16,7 @@ type UploadFields = Pick<
   | "verifiedAt"
 >;
 
-/** What a Job says of an upload that went well. */
+/** Builds the result that a Job reports for a successful upload. */
 export function uploadResult(fields: UploadFields): StoredBackup {
   return {
     ok: true,

@@ -12,7 +12,7 @@ export class V2Registry {
     this.#keys = `${cluster.member(0).clientUrl}/v2/keys`;
   }
 
-  /** Runs until the test ends; `flags` come after its own. */
+  /** Starts a registry that runs until the test ends. `flags` follow the default flags. */
   static async start(...flags: string[]): Promise<V2Registry> {
     const binary = { name: "etcd-3.5", command: [etcdWithV2()] as const, isKvorum: false };
     const cluster = await Cluster.create({ binary, size: 1, flags: ["--enable-v2", ...flags] });
@@ -21,19 +21,19 @@ export class V2Registry {
     return new V2Registry(cluster);
   }
 
-  /** Lets a cluster of this size be found under a token; answers with what --discovery is told. */
+  /** Creates a discovery token for a cluster of the given size. Returns the URL to pass to --discovery. */
   async token(name: string, size: number | string): Promise<string> {
     const url = `${this.#keys}/discovery/${name}`;
     await this.#put(`${url}/_config/size`, String(size));
     return url;
   }
 
-  /** Writes a member down under a token. */
+  /** Registers a member under a token. */
   async write(url: string, id: string, peers: string): Promise<void> {
     await this.#put(`${url}/${id}`, peers);
   }
 
-  /** The members under a token as they wrote themselves down, the first to come first. */
+  /** Returns the members that are registered under a token, in order of registration. */
   async members(url: string): Promise<readonly { readonly key: string; readonly value: string }[]> {
     const response = (await (await fetch(url)).json()) as {
       readonly node: { readonly nodes?: readonly RegistryNode[] };
@@ -42,7 +42,7 @@ export class V2Registry {
     return nodes.map(({ key, value }) => ({ key: key.slice(key.lastIndexOf("/") + 1), value }));
   }
 
-  /** As if the service were gone. */
+  /** Kills the service, to simulate an outage. */
   stop(): Promise<void> {
     return this.#cluster.member(0).kill();
   }

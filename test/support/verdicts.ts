@@ -1,4 +1,4 @@
-/** The checks of one long run: each is printed when it is known, the last line counts them. */
+/** Collects the checks of a long run. It prints each result immediately, and the totals at the end. */
 export class Verdicts {
   #passed = 0;
   #failed = 0;
@@ -15,7 +15,9 @@ export class Verdicts {
     return isPassed;
   }
 
-  /** Runs a whole harness: whatever it throws is one failure more. Prints the count and sets the exit code. */
+  /**
+   * Runs a whole harness, prints the totals and exits with the matching code. An exception counts as one more failure.
+   */
   async conclude(run: () => Promise<void>): Promise<never> {
     try {
       await run();

@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Asks again and again until there is an answer; what was thrown last tells why there was none in time. */
+/**
+ * Polls until the callback returns a value other than undefined. On timeout it throws, with the callback's last error
+ * as the cause.
+ */
 export async function waitUntil<T>(
   description: string,
   poll: () => Promise<T | undefined> | T | undefined,

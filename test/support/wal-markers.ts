@@ -2,7 +2,10 @@ import type { Disk } from "../../server/ports/disk.ts";
 import type { WalSnapshot } from "../../server/wal/record.ts";
 import { readWal } from "../../server/wal/wal-contents.ts";
 
-/** The markers of all valid snapshots: those no newer than the commit index, oldest first. */
+/**
+ * Returns the markers of all valid snapshots, oldest first. A snapshot is valid if it is not newer than the commit
+ * index.
+ */
 export async function readSnapshotMarkers(disk: Disk, folder: string): Promise<readonly WalSnapshot[]> {
   const snapshots: WalSnapshot[] = [];
   let commit = 0;

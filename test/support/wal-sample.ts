@@ -3,7 +3,7 @@ import type { Disk } from "../../server/ports/disk.ts";
 import type { WalContents } from "../../server/wal/wal-contents.ts";
 import { Wal } from "../../server/wal/wal.ts";
 
-/** The same log that `wal-go write` makes with etcd's package: see test/conformance/wal-go/main.go. */
+/** Writes the same log that `wal-go write` creates with etcd's package. See test/conformance/wal-go/main.go. */
 export async function writeSampleLog(disk: Disk, folder: string, segmentBytes: number, count: number): Promise<void> {
   const wal = await Wal.create(disk, folder, { metadata: new TextEncoder().encode("some metadata"), segmentBytes });
   let [term, isOverwritten] = [1, false];
@@ -31,7 +31,7 @@ export async function writeSampleLog(disk: Disk, folder: string, segmentBytes: n
   await wal.close();
 }
 
-/** What `wal-go read` prints. */
+/** The output of `wal-go read`. */
 export interface GoContents {
   readonly metadata: string;
   readonly hardState: { readonly term: string; readonly vote: string; readonly commit: string };
@@ -43,7 +43,7 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** What a log says, in the form that `wal-go read` prints; markers are left out. */
+/** Converts a log's contents to the format that `wal-go read` prints, without the snapshot markers. */
 export function asGoContents({ metadata, hardState, entries }: WalContents): Omit<GoContents, "snapshots"> {
   return {
     metadata: hex(metadata),

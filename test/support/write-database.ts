@@ -4,7 +4,10 @@ import { reservedLayout } from "../../server/snapshot/reserved-layout.ts";
 import { gather, slicesOf } from "./snapshot-rows.ts";
 import { hashFilePrefix } from "../../server/snapshot/snapshot-file.ts";
 
-/** Streams a database into a new file, as it goes to a client; `slices` gives the same rows each time. */
+/**
+ * Writes a database to a new file, with the bytes that a client would receive. `slices` must return the same rows on
+ * each call.
+ */
 export async function writeDatabase(
   disk: Disk,
   path: string,
@@ -35,7 +38,7 @@ export const layOutByTotals: typeof layOutDatabase = async (buckets, slices) => 
   return reservedLayout(await layOutDatabase(buckets, slicesOf(others)), { rows: records.length, bytes });
 };
 
-/** Appends the SHA-256 that `etcdctl snapshot save` puts there. */
+/** Appends the SHA-256 trailer that `etcdctl snapshot save` writes. */
 export async function appendTrailer(disk: Disk, path: string): Promise<void> {
   const file = await disk.open(path, "existing");
   try {

@@ -3,24 +3,26 @@ import { AwakeClock } from "./awake-clock.ts";
 import { bytes, type EtcdClient } from "./etcd-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
-/** How often new writes are begun. */
+/** How often new writes are started. */
 const TICK_MS = 10;
-/** While a cluster is down no more than these are begun. */
+/** Limits the writes that pile up while a cluster is down. */
 const MAX_IN_FLIGHT = 500;
-/** Before an attempt at the next endpoint. */
+/** The delay before a retry on the next endpoint. */
 const RETRY_PAUSE_MS = 10;
 const PAGE_KEYS = 1000;
 
 export interface WriteLoadOptions {
-  /** Asked for every attempt, so that a cluster may change under the load. */
+  /** Called for every attempt, so that the membership can change under load. */
   readonly endpoints: () => readonly EtcdClient[];
   readonly perSecond: number;
   readonly prefix: string;
   readonly valueBytes: number;
   readonly attemptTimeoutMs?: number;
-  /** Writes under way at most; 1 makes it one client that writes one after the other. */
+  /** The maximum number of writes in flight. With 1, the load acts as a single sequential client. */
   readonly maxInFlight?: number;
-  /** Keys that are written over and over; without it every write has a key of its own, which no other write can hide. */
+  /**
+   * The number of keys to overwrite repeatedly. Without it, every write has its own key, so no write can hide another.
+   */
   readonly keySpace?: number;
 }
 
@@ -31,21 +33,22 @@ interface Acknowledged {
   readonly attempts: number;
 }
 
-/** What was found of the acknowledged writes. */
+/** The result of checking the acknowledged writes against the cluster. */
 export interface Verification {
   readonly acknowledged: number;
   readonly lost: readonly string[];
-  /** There, but with another value, or written at another revision than was answered. */
+  /** Keys that exist, but with a different value or revision than was acknowledged. */
   readonly wrong: readonly string[];
 }
 
 /**
- * Writes at a steady rate, every write its own key, each tried at one endpoint after the other until one
- * acknowledges it. The client's own log of what was acknowledged is the truth that a cluster is held against.
+ * Writes at a steady rate, by default to a new key each time. Each write is retried on one endpoint after another until
+ * one acknowledges it. The client's own log of acknowledged writes is the reference against which the cluster is
+ * verified.
  */
 export class WriteLoad {
   readonly #options: WriteLoadOptions;
-  /** By key. */
+  /** The newest acknowledged write, by key index. */
   readonly #newest = new Map<number, Acknowledged>();
   #acknowledged = 0;
   #newestWrite = -1;
@@ -53,7 +56,7 @@ export class WriteLoad {
   #startedWrites = 0;
   #failedAttempts = 0;
   #isStopped = false;
-  /** Gaps are the cluster's, not the machine's. */
+  /** Excludes pauses of this machine, so that the measured gaps reflect only the cluster. */
   readonly #clock = new AwakeClock();
   #lastAckMs = this.#clock.nowMs();
   #longestGapMs = 0;
@@ -73,7 +76,7 @@ export class WriteLoad {
     return this.#failedAttempts;
   }
 
-  /** Of the time since the last call, or since the start. */
+  /** Returns the longest gap between acknowledgments since the last call, or since the start. */
   takeLongestGapMs(): number {
     const gap = Math.max(this.#longestGapMs, this.#clock.nowMs() - this.#lastAckMs);
     this.#longestGapMs = 0;
@@ -92,7 +95,10 @@ export class WriteLoad {
     this.#pacing = this.#pace();
   }
 
-  /** Begins no more, and waits a while for those under way; what is not acknowledged then may or may not be there. */
+  /**
+   * Stops starting writes, and waits up to `graceMs` for those in flight. A write that is still unacknowledged may or
+   * may not have been applied.
+   */
   async stop(graceMs = 10_000): Promise<void> {
     this.#isStopped = true;
     this.#stoppedMs = performance.now();
@@ -101,7 +107,7 @@ export class WriteLoad {
     await Promise.race([Promise.all(this.#inFlight), sleep(graceMs)]);
   }
 
-  /** Resolves once a write that was begun after this call has been acknowledged. */
+  /** Resolves once a write that started after this call has been acknowledged. */
   async progress(timeoutMs: number): Promise<void> {
     const from = this.#startedWrites;
     const deadlineMs = performance.now() + timeoutMs;
@@ -120,7 +126,7 @@ export class WriteLoad {
     let from = bytes(`${this.#options.prefix}/`);
     for (;;) {
       const request = { key: from, rangeEnd: end, limit: BigInt(PAGE_KEYS) };
-      // Again, if the leader has just changed.
+      // Retry, in case the leader has just changed.
       const { kvs, more } = await waitUntil("a page of keys is read", () => client.range(request, 20_000));
       for (const kv of kvs) {
         const key = Buffer.from(kv.key).toString();
@@ -143,7 +149,10 @@ export class WriteLoad {
     };
   }
 
-  /** A later revision is right only if a write that was not acknowledged, or not at its first attempt, may have made it. */
+  /**
+   * Checks a key against its newest acknowledged write. A later revision is valid only if an unacknowledged write, or
+   * another attempt of a retried write, could have produced it.
+   */
   #isConsistent({ write, revision, attempts }: Acknowledged, foundRevision: bigint, value: string): boolean {
     if (foundRevision === revision) return value === this.#value(write);
     const mayBeLater = attempts > 1 || this.#options.keySpace !== undefined;
@@ -174,7 +183,7 @@ export class WriteLoad {
     const keyIndex = n % (this.#options.keySpace ?? Number.MAX_SAFE_INTEGER);
     const key = this.#key(keyIndex);
     const value = this.#value(n);
-    // Never given up while the load runs; afterwards, one attempt more.
+    // Retry for as long as the load runs. After it stops, make one more attempt.
     for (let attempts = 1; ; attempts++) {
       const wasStopped = this.#isStopped;
       const endpoints = this.#options.endpoints();

@@ -56,7 +56,7 @@ test("each file that SECURITY.md names as proof is there", () => {
 });
 
 test("keys and ids that clients choose are in no plain Map or Set of a member: they could be made to collide", () => {
-  // One request holds too few long keys to matter, and a proxy is no member.
+  // A single request holds too few long keys to matter, and a proxy is not a member.
   const exempt = /^server\/(?:proxy\/|client\/|api\/kv\/txn-overlaps)/;
   const found = sourceFiles.filter(
     (path) => !exempt.test(path) && /new (?:Map|Set)<(?:ByteString|LeaseId)\b/.test(readFileSync(path, "utf8")),

@@ -12,11 +12,11 @@ test("a long Fifo is emptied in linear time", () => {
   const elapsedMs = cpuMsOf(() => {
     while (queue.length > 0) queue.take();
   });
-  // An array's `shift` needs a minute.
+  // With an array's `shift`, this takes a minute.
   expect(elapsedMs).toBeLessThan(500);
 });
 
-/** CPU time to fill a map, in ms. */
+/** Returns the CPU time to fill a map, in milliseconds. */
 function cpuMsToFill<K>(map: { set(key: K, value: true): unknown }, keys: readonly K[]): number {
   return cpuMsOf(() => {
     for (const key of keys) map.set(key, true);

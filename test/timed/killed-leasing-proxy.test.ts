@@ -11,17 +11,17 @@ import type { Implementation, RunningProxy } from "../conformance/proxy/running-
 import { forAll } from "../support/lifetime.ts";
 import { bytes } from "../support/test-machine.ts";
 
-/** Whose proxy is killed while it owns a key, and through whose that is written then. */
+/** Pairs of proxy implementations. The first is killed while it owns a key, and the second then writes that key. */
 const PROXY_PAIRS: readonly (readonly [killed: Implementation, writing: Implementation])[] = [
   ["kvorum", "kvorum"],
   ["kvorum", "etcd"],
   ["etcd", "kvorum"],
 ];
 
-/** A writer who waits for the key of an owner that was killed. */
+/** A write that waits for a key whose owning proxy was killed. */
 interface BlockedWrite {
   readonly writer: RunningProxy;
-  /** How long after the owner's end he has written; undefined: his write has failed. */
+  /** The time from the owner's death until the write completed, or undefined if the write failed. */
   readonly seconds: Promise<number | undefined>;
 }
 
@@ -47,8 +47,8 @@ async function startBlockedWrite(
 }
 
 /**
- * A lease takes a minute to end: all of these wait for theirs at once. They
- * are before one member, each with a key and a prefix of its own.
+ * A lease takes a minute to expire, so all cases wait concurrently. Their proxies share one member, and each case has
+ * its own key and prefix.
  */
 const blockedWrites = forAll(async () => {
   const member = await startLeasedMember("kvorum");
@@ -64,7 +64,8 @@ test.each(PROXY_PAIRS.map(([killed, writing], index) => ({ killed, writing, inde
     const outcome = blockedWrites()[index]!;
     if (outcome.status === "rejected") throw outcome.reason;
     const { writer, seconds } = outcome.value;
-    // A lease of sixty seconds that was renewed at most twenty ago; the rest is for a machine that has much to do.
+    // The lease lasts 60 seconds and was renewed at most 20 seconds ago. The remaining margin allows for a busy
+    // machine.
     expect(await seconds).toBeGreaterThan(30);
     expect(await seconds).toBeLessThan(75);
     expect(await read(writer.client, `k${String(index)}`)).toBe("2");

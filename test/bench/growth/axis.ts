@@ -1,7 +1,7 @@
 import type { Contender } from "../production/contender.ts";
 import type { Trial } from "./trial.ts";
 
-/** One figure of one step: rows of the table, and a panel of the chart unless it is a detail. */
+/** One measurement of one step. It appears in the table, and also as a chart panel unless `isDetail` is set. */
 export interface Curve {
   readonly step: string;
   readonly figure: string;
@@ -9,28 +9,31 @@ export interface Curve {
   readonly isDetail?: boolean;
 }
 
-/** One quantity that grows, and what is measured at each of its points. */
+/** A quantity that the benchmark increases, and the measurements taken at each of its points. */
 export interface Axis {
   readonly name: string;
-  /** What a point counts. */
+  /** The unit of the points. */
   readonly unit: string;
-  /** The method, for the report. */
+  /** A description of the method, for the report. */
   readonly method: string;
   readonly defaultPoints: () => readonly number[];
-  /** If this is a fraction, points may be fractions too. */
+  /** The smallest allowed point. If it is a fraction, points may be fractions too. */
   readonly minPoint: number;
   readonly isLinear?: boolean;
   readonly isKvorumOnly?: boolean;
   readonly curves: readonly Curve[];
-  /** An estimate of the most disk space that a server uses up to a point. */
+  /** Estimates the peak disk space that a server uses up to a point. */
   readonly diskBytes: (point: number, server: Contender) => number;
-  /** Fetches other programs before the run. */
+  /** Fetches any additional programs before the run. */
   readonly prepare?: (server: Contender) => unknown;
-  /** Starts what the points share. Returns a function that grows it from the previous point, at first 0, and measures it. */
+  /**
+   * Sets up the state shared by all points. Returns a function that grows this state from the previous point (initially
+   * 0) and measures it.
+   */
   readonly start: (trial: Trial) => Promise<(point: number, previous: number) => Promise<void>>;
 }
 
-/** The rate, the CPU time and the tail latency of a step with many clients. */
+/** Returns the curves for the rate, CPU time and tail latency of a step with many clients. */
 export function loadCurves(step: string): readonly Curve[] {
   return [
     { step, figure: "warmPerSecond", title: "per second" },
@@ -39,7 +42,7 @@ export function loadCurves(step: string): readonly Curve[] {
   ];
 }
 
-/** The anonymous memory at the end of a step. */
+/** Returns the curve for the anonymous memory at the end of a step. */
 export function memoryCurve(step: string): Curve {
   return { step, figure: "anonymousMib", title: "memory, MiB" };
 }

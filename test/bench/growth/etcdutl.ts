@@ -14,7 +14,7 @@ const MODULE: GoModule = {
   builds: [{ name: NAME, path: "go.etcd.io/etcd/etcdutl/v3", seconds: 50 }],
 };
 
-/** The command of the etcdutl that belongs to a server. */
+/** Returns the command that runs the etcdutl matching this server. */
 export function etcdutl({ isKvorum, command: [program] }: ServerBinary): readonly string[] {
   if (!isKvorum) return [goBinary([MODULE], NAME)];
   if (program === process.execPath) return [program, join(repositoryRoot, "server/cli/etcdutl-main.ts")];

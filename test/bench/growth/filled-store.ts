@@ -11,7 +11,7 @@ export const GB = 1e9;
 const LARGE_VALUE_BYTES = 10 * 1024;
 const FILL_CLIENTS = 8;
 
-/** The figures of `growStore`. */
+/** The curves that `growStore` measures. */
 export const STORE_CURVES: readonly Curve[] = [
   { step: "fill", figure: "warmPerSecond", title: "transactions of 100 puts per second", isDetail: true },
   { step: "fill", figure: "diskMib", title: "disk, MiB", isDetail: true },
@@ -20,14 +20,14 @@ export const STORE_CURVES: readonly Curve[] = [
   memoryCurve("fill"),
 ];
 
-/** The figures of `snapshot`. */
+/** The curves that `snapshot` measures. */
 export const SNAPSHOT_CURVES: readonly Curve[] = [
   { step: "snapshot", figure: "seconds", title: "time, s" },
   { step: "snapshot", figure: "peakMib", title: "peak memory, MiB" },
   { step: "snapshot", figure: "longestWaitMs", title: "writer's longest wait, ms", isDetail: true },
 ];
 
-/** A store with that many GB of 10 KiB values. */
+/** Returns the parameters of a store that holds this many GB of 10 KiB values. */
 export function largeValues(gigabytes: number): Store {
   return { keys: Math.ceil((gigabytes * GB) / LARGE_VALUE_BYTES), valueBytes: LARGE_VALUE_BYTES };
 }
@@ -41,6 +41,6 @@ export function growStore(trial: Trial, member: ClusterMember, store: Store, exi
   });
 }
 
-/** Streams a snapshot beside a lone writer. */
+/** Streams a snapshot while a single client writes. */
 export const snapshot: Run = (member, driver) =>
   withPeakMemory({ peakMib: member.pid }, maintenance("snapshot")(member, driver));

@@ -22,7 +22,7 @@ export async function withPeakMemory(
   }
 }
 
-/** A process that has exited has no memory. */
+/** Returns a process's anonymous memory in MiB, or 0 if the process has exited. */
 export function anonymousMib(pid: number): number {
   try {
     return processMemory(pid).anonymous / 1024 ** 2;

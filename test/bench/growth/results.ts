@@ -1,7 +1,7 @@
 import type { Figures } from "../production/driver.ts";
 import type { Curve } from "./axis.ts";
 
-/** What one axis has measured, as its JSON file holds it. */
+/** The measurements of one axis, as stored in its JSON file. */
 export interface Results {
   readonly axis: string;
   readonly setup: Readonly<Record<string, string>>;
@@ -16,7 +16,7 @@ interface SampleKey {
   readonly point: number;
 }
 
-/** One value for each point, undefined where the server has none. */
+/** Returns one value for each point, or undefined where the server has no sample. */
 export function curveValues(
   { points, samples }: Results,
   curve: Curve,

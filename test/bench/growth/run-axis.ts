@@ -75,7 +75,7 @@ function describePoint({ unit }: Axis, { label }: Contender, point: number): str
   return `${label}, ${formatNumber(point)} ${unit}`;
 }
 
-/** One line of an error, without a member's log or a program's command line. */
+/** Returns one line of an error message, without the member's log or the program's command line. */
 function headline(message: string): string {
   return (
     message

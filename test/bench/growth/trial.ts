@@ -4,7 +4,7 @@ import { driverFor, type Driver, type DriverOptions, type Figures, type Workload
 import type { Run } from "../production/measurements.ts";
 import { supervise } from "../production/supervise.ts";
 
-/** The concurrent clients of a load. */
+/** The number of concurrent clients in a load step. */
 export const CLIENTS = 100;
 
 export interface TrialOptions {

@@ -12,7 +12,7 @@ export async function exitStatus(command: Promise<void>): Promise<number> {
   }
 }
 
-/** The messages of an error and its causes, outermost first. */
+/** Returns the messages of an error and its causes, outermost first. */
 export function errorMessages(error: unknown): readonly string[] {
   if (error instanceof SuppressedError) return [...errorMessages(error.suppressed), ...errorMessages(error.error)];
   if (!(error instanceof Error)) return [String(error)];
@@ -26,7 +26,10 @@ export function positiveInteger(flag: string, text: string): number {
   return value;
 }
 
-/** Marks the files of a run under a memory limit, so that they do not replace those of a run without one. */
+/**
+ * Returns a file name suffix for a run with a memory limit, so that its results do not overwrite those of a run without
+ * one.
+ */
 export function limitSuffix(memoryLimitMib: number | undefined): string {
   return memoryLimitMib === undefined ? "" : `-limit-${String(memoryLimitMib)}`;
 }

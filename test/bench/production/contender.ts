@@ -8,7 +8,7 @@ export interface Contender {
   readonly label: string;
   readonly binary: ServerBinary;
   readonly flags: readonly string[];
-  /** The limit of each of its processes. */
+  /** The memory limit for each of the server's processes. */
   readonly memoryLimitMib: number | undefined;
 }
 
@@ -18,7 +18,10 @@ process.on("exit", () => {
   for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 
-/** The name or path ends at the first flag, so a path may contain spaces. */
+/**
+ * Parses a server's name or path, followed by its flags. The name or path ends at the first flag, so a path may contain
+ * spaces.
+ */
 export function contender(label: string, text: string, memoryLimitMib?: number): Contender {
   const [name = ""] = text.trim().split(/ +(?=--)/);
   const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
@@ -46,7 +49,7 @@ export async function startCluster(
   return cluster;
 }
 
-/** The words that put one command under the server's memory limit, if it has one. */
+/** Returns the command prefix that applies the server's memory limit, if it has one. */
 export function limitWrapper({ memoryLimitMib }: Contender, cleanUp: DisposableStack): readonly string[] {
   return memoryLimitMib === undefined ? [] : cleanUp.use(new MemoryCgroup(memoryLimitMib)).wrapper;
 }

@@ -19,7 +19,10 @@ export function quotaBytes(workload: Workload): number {
   return Math.max(8 * GIB, 4 * storeBytes(workload));
 }
 
-/** Throws unless there is room for each member's store and log, and for the copy that one defragmentation makes. */
+/**
+ * Throws unless there is enough free space for each member's store and log, and for the copy that one defragmentation
+ * makes.
+ */
 export function requireFreeDisk(workload: Workload, members: number): void {
   const needed = (2 * members + 1) * storeBytes(workload) + members * FIXED_BYTES;
   const shortage = diskShortage(needed);
@@ -27,20 +30,20 @@ export function requireFreeDisk(workload: Workload, members: number): void {
   throw new Error(`the run ${shortage}. Use fewer --keys${members > 1 ? ", --apart" : ""} or another TMPDIR`);
 }
 
-/** The free space where the stores are kept. */
+/** Returns the free space on the file system that holds the stores. */
 export function freeBytes(): number {
   const { bavail, bsize } = statfsSync(tmpdir());
   return bavail * bsize;
 }
 
-/** Names the needed and the free space, or returns undefined if there is enough. */
+/** Returns a message with the needed and the free space, or undefined if there is enough. */
 export function diskShortage(neededBytes: number): string | undefined {
   const free = freeBytes();
   if (free >= neededBytes) return undefined;
   return `needs about ${(neededBytes / GIB).toFixed(1)} GiB of disk, but ${(free / GIB).toFixed(1)} GiB are free`;
 }
 
-/** The disk space of a folder. A running member may delete files meanwhile. */
+/** Returns the disk space that a folder uses. Tolerates files that a running member deletes during the scan. */
 export function usedBytes(folder: string): number {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((file) => statSync(join(folder, file), { throwIfNoEntry: false })?.blocks ?? 0)

@@ -22,9 +22,9 @@ export type Figures = Readonly<Record<string, number>>;
 /** Runs one step of `driver/main.go` against a client URL. Rejects if a request fails or returns a wrong result. */
 export type Driver = (endpoint: string, step: string, clients: number) => Promise<Figures>;
 
-/** What only some steps need. */
+/** Options that only some steps need. */
 export interface DriverOptions {
-  /** More flags of `driver/main.go`. */
+  /** Additional flags for `driver/main.go`. */
   readonly flags?: Readonly<Record<string, string | number>>;
   /** Called at the end of each phase of a step. */
   readonly onPhase?: (figures: Figures) => void;

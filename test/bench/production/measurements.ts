@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
 /** One measurement of a member. */
 export type Run = (member: ClusterMember, driver: Driver) => Promise<Figures>;
 
-/** Runs the parts in order, and merges their figures. */
+/** Runs the measurements in order, and merges their figures. */
 export function sequence(...runs: readonly Run[]): Run {
   return async (member, driver) => {
     const figures = {};
@@ -17,7 +17,7 @@ export function sequence(...runs: readonly Run[]): Run {
   };
 }
 
-/** A load of the driver, with the member's CPU time per operation. */
+/** Runs a load step of the driver, and adds the member's CPU time per operation. */
 export function load(step: string, clients: number): Run {
   return async (member, driver) => {
     const before = processCpuSeconds(member.pid);
@@ -26,12 +26,12 @@ export function load(step: string, clients: number): Run {
   };
 }
 
-/** The task and the lone writer have one connection each. */
+/** Runs a maintenance step with two connections: one for the task and one for a single concurrent writer. */
 export function maintenance(step: string): Run {
   return (member, driver) => driver(member.clientUrl, step, 2);
 }
 
-/** The time from a start after kill -9 to the first read. */
+/** Kills the member with SIGKILL, and measures the time from its restart to the first successful read. */
 export async function restart(member: ClusterMember, driver: Driver): Promise<Figures> {
   await member.kill();
   const startMs = Date.now();
@@ -45,12 +45,12 @@ export function countKeys(member: ClusterMember, driver: Driver): Promise<Figure
   return driver(member.clientUrl, "count", 1);
 }
 
-/** The member's current anonymous memory. */
+/** Measures the member's current anonymous memory. */
 export function memory(member: ClusterMember): Promise<Figures> {
   return Promise.resolve({ anonymousMib: processMemory(member.pid).anonymous / MIB });
 }
 
-/** The current size of the member's data directory. */
+/** Measures the current size of the member's data directory. */
 export function disk(member: ClusterMember): Promise<Figures> {
   return Promise.resolve({ diskMib: usedBytes(member.dataDir) / MIB });
 }

@@ -55,7 +55,7 @@ export interface Options extends Workload {
   readonly out: string | undefined;
 }
 
-/** Parses the arguments after "production". For --help it prints the text, and the process ends. */
+/** Parses the arguments after "production". For --help it prints the text, and the process exits. */
 export function parseOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options: OPTIONS });
   if (values.help) {

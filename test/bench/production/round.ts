@@ -44,7 +44,10 @@ async function startPaused(
   return cluster.member(0);
 }
 
-/** A member runs only during its own turns, so that its background work slows no other server. */
+/**
+ * Resumes the member only for the duration of one step, so that its background work does not slow down the other
+ * servers.
+ */
 async function resumeAndRunStep(server: string, member: ClusterMember, step: Step, driver: Driver): Promise<Figures> {
   member.signal("SIGCONT");
   try {

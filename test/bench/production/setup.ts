@@ -8,7 +8,7 @@ import type { Contender } from "./contender.ts";
 /** The conditions of a run. */
 export type Setup = readonly (readonly [name: string, value: string])[];
 
-/** The command, the versions and the hardware, as rows of a table. Throws if a server cannot be started. */
+/** Returns the command, the versions and the hardware as table rows. Throws if a server cannot be started. */
 export function describeSetup(args: readonly string[], contenders: readonly Contender[], workload: Setup): Setup {
   const memory = `${(totalmem() / 1024 ** 3).toFixed(0)} GiB of memory`;
   const commit = spawnSync("git", ["describe", "--always", "--dirty"], { cwd: repositoryRoot, encoding: "utf8" });

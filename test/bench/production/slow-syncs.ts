@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 
 /**
- * The strace command that delays each sync by 5 ms. Kvorum syncs its log by O_DSYNC writes, so its pwrite64 calls are delayed too.
- * With -D the server keeps the process ID that was spawned.
+ * Returns the strace command that delays each sync by 5 ms. Kvorum syncs its log with O_DSYNC writes, so its pwrite64
+ * calls are delayed too. With -D, the server keeps the process ID that was spawned.
  */
 export function slowSyncWrapper(isKvorum: boolean): readonly [string, ...string[]] {
   const calls = isKvorum ? "fsync,fdatasync,pwrite64" : "fsync,fdatasync";
@@ -10,7 +10,7 @@ export function slowSyncWrapper(isKvorum: boolean): readonly [string, ...string[
   return ["strace", "-D", "-f", "--seccomp-bpf", "-o", "/dev/null", ...delay];
 }
 
-/** Why syncs cannot be delayed on this machine, or undefined if they can. */
+/** Returns the reason why syncs cannot be delayed on this machine, or undefined if they can. */
 export function slowSyncProblem(): string | undefined {
   const [program, ...args] = slowSyncWrapper(true);
   // With -D, a failure of strace would not show in the exit status.

@@ -4,7 +4,7 @@ export interface Step {
   readonly name: string;
   /** The steps that must run before it. */
   readonly needs: readonly string[];
-  /** Whether it runs on an empty member of its own whose syncs are delayed. */
+  /** Whether the step runs on a separate, empty member whose syncs are delayed. */
   readonly hasSlowSyncs?: boolean;
   readonly run: Run;
 }

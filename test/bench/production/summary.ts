@@ -1,7 +1,7 @@
 import { median } from "../report.ts";
 import type { Figures } from "./driver.ts";
 
-/** What one server reached in one step of one round. */
+/** One server's results for one step of one round. */
 export interface Sample {
   readonly round: number;
   readonly server: string;

@@ -13,7 +13,7 @@ export async function supervise<T>(
   const progress = setInterval(() => {
     console.log(`  ${title}: running for ${((performance.now() - startMs) / 1000).toFixed(0)} s`);
   }, PROGRESS_EVERY_MS);
-  // A restart starts the new process before any timer runs.
+  // A deliberate restart does not trigger the watchdog, because it starts the new process before any timer runs.
   const { promise: exited, reject } = Promise.withResolvers<never>();
   const watchdog = setInterval(() => {
     const member = members.find(({ isRunning }) => !isRunning);

@@ -16,7 +16,7 @@ const FIGURES = Object.entries({
   diskMib: "disk afterwards, MiB",
 });
 
-/** One row for each figure of each step. The first server is the baseline of the ratios. */
+/** Renders one row for each figure of each step. The first server is the baseline for the ratios. */
 export function resultTable(samples: readonly Sample[], servers: readonly string[], workload: Workload): string {
   const [baseline = "", ...others] = servers;
   const rows = [...Map.groupBy(samples, ({ step }) => step)].flatMap(([step, stepSamples]) =>
@@ -36,7 +36,7 @@ export function resultTable(samples: readonly Sample[], servers: readonly string
   return markdownTable(["Step", "Figure", ...servers, ...ratios, "Target"], rows);
 }
 
-/** The main figure of a step, for a line of progress. */
+/** Formats the main figure of a step for a progress line. */
 export function mainFigure({ warmPerSecond, seconds = Number.NaN }: Figures): string {
   return warmPerSecond === undefined ? `${formatNumber(seconds)} s` : `${formatNumber(warmPerSecond)} per second`;
 }
@@ -46,7 +46,7 @@ function ratioCell(ratio: number | undefined, target: Target | undefined): strin
   return target && !isMet(target, ratio) ? `${ratio.toFixed(2)} **missed**` : ratio.toFixed(2);
 }
 
-/** Three significant digits, or a whole number from 100 on. */
+/** Formats a number with three significant digits, or as a whole number if it is 100 or more. */
 export function formatNumber(value: number): string {
   return value.toLocaleString("en-US", value < 100 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 });
 }

@@ -7,7 +7,7 @@ export interface Target {
   readonly ratio: number;
 }
 
-/** For 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
+/** The target ratios for 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
 type RatiosBySize = readonly [small: number, medium?: number, large?: number];
 
 const WARM_RATES: Readonly<Record<string, RatiosBySize>> = {
@@ -21,7 +21,7 @@ const WARM_RATES: Readonly<Record<string, RatiosBySize>> = {
 const SNAPSHOT_TIME: RatiosBySize = [1.2, 1];
 const NO_WORSE: RatiosBySize = [1, 1, 1];
 
-/** The target of one figure, if it has one at this size. */
+/** Returns the target for one figure, if it has one at this store size. */
 export function findTarget(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
   const column = sizeColumn(size);
   const ratio = column === undefined ? undefined : targetRatios(step, figure)?.[column];

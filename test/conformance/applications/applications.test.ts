@@ -11,7 +11,7 @@ import { clientWith, securedMember } from "../../support/secured-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { writeConfigFolder, runExample } from "./example-pod.ts";
 
-/** The answer's text; undefined while nobody listens. */
+/** Returns the response body, or undefined if the server is not listening yet. */
 function fetchText(url: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     get(url, { rejectUnauthorized: false }, (response) => {

@@ -13,22 +13,25 @@ interface ExampleObject {
   readonly spec?: { readonly containers: readonly [{ readonly command: readonly string[] }] };
 }
 
-/** What is another one here than in a pod. */
+/** The settings that differ between a local run and a pod. */
 export interface LocalOverrides {
   readonly endpoints: string;
-  /** The folder that stands for each that the pod mounts. */
+  /** The local folder that replaces each mount path of the pod. */
   readonly folders: Readonly<Record<string, string>>;
-  /** After the flags of the example. */
+  /** Flags to append to those of the example. */
   readonly flags: readonly string[];
 }
 
-/** The objects of an example of the chart. */
+/** Returns the objects in one of the chart's example manifests. */
 export function exampleObjects(name: string): readonly ExampleObject[] {
   const text = readFileSync(join(repositoryRoot, "charts/kvorum/examples", `${name}.yaml`), "utf8");
   return parseAllDocuments(text).map((document) => document.toJS() as ExampleObject);
 }
 
-/** Writes the files of the example's ConfigMap with the folders of here; returns where. */
+/**
+ * Writes the files of the example's ConfigMap, with mount paths replaced by local folders. Returns the folder that
+ * holds the files.
+ */
 export function writeConfigFolder(name: string, folders: LocalOverrides["folders"]): string {
   const folder = tempFolder();
   for (const { data = {} } of exampleObjects(name))
@@ -36,7 +39,7 @@ export function writeConfigFolder(name: string, folders: LocalOverrides["folders
   return folder;
 }
 
-/** Runs what the example's pod runs, from the real program; it ends with the test. */
+/** Runs the command of the example's pod with the real binary. The process is killed when the test finishes. */
 export function runExample(name: string, { endpoints, folders, flags }: LocalOverrides): void {
   const [program = "", ...args] = exampleObjects(name).flatMap(({ spec }) => spec?.containers[0].command ?? []);
   const localArgs = args.map((arg) => replaceMountPaths(arg.replace("$(ETCD_ENDPOINTS)", endpoints), folders));
@@ -51,7 +54,7 @@ export function runExample(name: string, { endpoints, folders, flags }: LocalOve
   });
 }
 
-/** All at once: where a folder stands here may begin as another one does there. */
+/** Replaces all mount paths in a single pass, because a local folder may itself begin with another mount path. */
 function replaceMountPaths(text: string, folders: LocalOverrides["folders"]): string {
   return text.replaceAll(
     new RegExp(Object.keys(folders).join("|"), "g"),

@@ -34,7 +34,7 @@ const fault = fc.record({
 
 const keyOf = (number) => Buffer.from(`k${number}`);
 
-/** Runs random steps. Each compaction notes what the cluster then has at its revision. */
+/** Runs random steps. Each compaction records the cluster's contents at the compacted revision. */
 class History {
   expected = [];
   leases = new Map();
@@ -59,7 +59,7 @@ class History {
     return this.client.kv.deleteRange({ key: keyOf(from), rangeEnd: keyOf(from + count) });
   }
 
-  /** The archiver cannot learn the time of a lease that is revoked before it asks. */
+  /** Waits for the archiver first, because it cannot read the TTL of a lease that has already been revoked. */
   async Revoke({ lease }) {
     await this.cluster.archived();
     if (this.leases.has(lease)) await this.client.lease.leaseRevoke({ ID: this.leases.get(lease) });
@@ -92,7 +92,7 @@ class History {
     return this.cluster.backUp();
   }
 
-  /** The two overlap, as in a rolling update. */
+  /** Starts the new archiver before it stops the old one, as a rolling update does. */
   async RestartArchiver({ periodMs }) {
     const previous = this.archiver;
     this.archiver = await this.cluster.startArchiver({ periodMs });
@@ -129,7 +129,7 @@ describe.each(["source", "etcd"])("an archive of %s", (server) => {
       const { revision, hashKV } = manifest;
       expect({ revision, hashKV, ...(await cluster.contentOf(manifest, path)) }).toEqual(expected);
     }
-    // Real etcd opens the last one, and hashes it itself.
+    // Real etcd opens the last rebuilt snapshot and computes its hash independently.
     const { hashKV, revision } = history.expected.at(-1);
     const dataDir = join(cluster.folder, "restored");
     run(join(etcdBinaries(), "etcdutl"), ["snapshot", "restore", path, `--data-dir=${dataDir}`]);

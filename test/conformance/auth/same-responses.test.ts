@@ -39,7 +39,10 @@ const grant =
   (name: string, permType: Type, key: string, rangeEnd = ""): Call =>
   (client, options) =>
     client.auth.roleGrantPermission({ name, perm: { permType, ...range(key, rangeEnd) } }, options);
-/** What is told differs between any two clusters; whether it is told must not. */
+/**
+ * Discards the response of a call. Its content differs between any two clusters, so only success or failure is
+ * compared.
+ */
 const ignoreResponse =
   (call: Call): Call =>
   async (client, options) => {
@@ -47,7 +50,10 @@ const ignoreResponse =
     return {};
   };
 
-/** alice may read and write `a…`, read `r`, write `w`; bob may do nothing; carol logs in by a certificate only. */
+/**
+ * Creates the users. alice may read and write keys with the prefix `a`, read `r` and write `w`. bob has no permissions.
+ * carol can authenticate only with a certificate.
+ */
 const SETUP: Readonly<Record<string, Call>> = {
   "auth on without root": (client, options) => client.auth.authEnable({}, options),
   root: user("root", "rootpw"),
@@ -83,7 +89,7 @@ const SETUP: Readonly<Record<string, Call>> = {
   "auth on": (client, options) => client.auth.authEnable({}, options),
 };
 
-/** Asked by each caller in turn, in this order. */
+/** The calls that each caller makes, in this order. */
 const CALLS: Readonly<Record<string, Call>> = {
   "get what is granted": get("a1"),
   "get a range that is granted": get("a", "b", true),
@@ -171,7 +177,7 @@ const LOGINS: readonly (readonly [name: string, password: string])[] = [
   ["", ""],
 ];
 
-/** Changes after which callers are asked again, as root. */
+/** Changes that root makes. After each one, all callers repeat their calls. */
 const CHANGES: Readonly<Record<string, Call>> = {
   "a permission less": (client, options) =>
     client.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, options),

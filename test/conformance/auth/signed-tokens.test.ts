@@ -14,7 +14,7 @@ const KEYS = {
   ed25519: () => generateKeyPairSync("ed25519"),
 };
 
-/** The flag, with keys in files. */
+/** Writes new keys to files and returns the `--auth-token` flag that refers to them. */
 function authTokenFlag(signMethod: string, kind: keyof typeof KEYS | "secret"): string {
   const folder = tempFolder();
   const [privateFile, publicFile] = [join(folder, "private"), join(folder, "public")];
@@ -28,7 +28,7 @@ function authTokenFlag(signMethod: string, kind: keyof typeof KEYS | "secret"): 
   return `--auth-token=jwt,pub-key=${publicFile},priv-key=${privateFile},sign-method=${signMethod},ttl=10m`;
 }
 
-/** What is read does not matter, that it is. */
+/** Reduces a successful response to "good", because its content does not matter. Returns an error text unchanged. */
 function classifyResponse(text: string): string {
   return text.startsWith("{") ? "good" : text;
 }

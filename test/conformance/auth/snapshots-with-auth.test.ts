@@ -14,7 +14,7 @@ const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-pe
 const START = ["--listen-peer-urls", PEER, ...RESTORE];
 const ROOT = ["--user", "root:rootpw"];
 
-/** Users, roles and permissions of every kind; auth is on afterwards. */
+/** Creates users, roles and permissions of every kind, and then enables auth. */
 function setUpAuth(etcd: RunningEtcd): void {
   for (const command of [
     "user add root:rootpw",
@@ -35,7 +35,7 @@ function setUpAuth(etcd: RunningEtcd): void {
   }
 }
 
-/** What somebody finds who logs in. */
+/** Logs in as root and as alice, and returns the responses to calls that depend on the auth state. */
 async function observeAuthState({ endpoint }: RunningEtcd): Promise<unknown> {
   const client = new Client({ endpoints: [endpoint] });
   const login = async (name: string, password: string) => {

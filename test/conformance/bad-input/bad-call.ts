@@ -1,26 +1,26 @@
 import { create, toBinary, type DescMessage, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
 
-/** One call of the table that is recorded from real etcd. */
+/** A call with bad input. Its expected result is recorded from real etcd. */
 export interface BadCall {
-  /** What is asked, in words that tell the calls apart. */
+  /** A description of the request that distinguishes it from the other calls. */
   readonly text: string;
   readonly path: string;
-  /** The messages that are sent, as they are: they need not be valid. */
+  /** The encoded request messages. They are sent unchanged and may be invalid. */
   readonly requests: readonly Uint8Array[];
-  /** How an answer is read; undefined: by nobody. */
+  /** The schema for decoding responses. If undefined, responses are ignored. */
   readonly output: DescMessage | undefined;
-  /** Answers to read of a stream that does not end by itself. */
+  /** The number of responses to read from a stream that stays open. */
   readonly responses?: number;
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Whose token goes with it. */
+  /** The user whose token is sent with the call. */
   readonly as?: "root" | "user";
-  /** The message is the decoder's own wording of what it cannot read: only the code is compared. */
+  /** Set if the wording of the error is specific to the decoder. Only the status code is then compared. */
   readonly isMessageIgnored?: true;
 }
 
 type BadCallOptions = Partial<Pick<BadCall, "responses" | "metadata" | "as" | "isMessageIgnored">>;
 
-/** A call of a method with a request that can be encoded. */
+/** Builds a call from a method and one or more requests that can be encoded. */
 export function bad<M extends DescMethod>(
   method: M,
   request: MessageInitShape<M["input"]> | readonly MessageInitShape<M["input"]>[],
@@ -36,7 +36,7 @@ export function bad<M extends DescMethod>(
   };
 }
 
-/** A call with bytes that need not be a message. */
+/** Builds a call from raw bytes, which need not be a valid message. */
 export function raw(path: string, hex: string, options: BadCallOptions = {}): BadCall {
   return {
     text: `${path} bytes ${hex === "" ? "none" : hex}${describeOptions(options)}`,
@@ -47,7 +47,7 @@ export function raw(path: string, hex: string, options: BadCallOptions = {}): Ba
   };
 }
 
-/** As gRPC names it. */
+/** Returns the gRPC path of a method. */
 export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;
 }
@@ -60,7 +60,7 @@ const MAX_DESCRIBED_LENGTH = 60;
 
 function describeRequest(request: unknown): string {
   return JSON.stringify(request, function (this: Readonly<Record<string, unknown>>, key, json: unknown) {
-    // A Buffer has turned itself into a list by now.
+    // Read the original value, because `toJSON` has already converted a Buffer in `json`.
     const value = this[key] ?? json;
     if (value instanceof Uint8Array) return abbreviate(Buffer.from(value).toString("latin1"));
     if (Array.isArray(value) && value.length > MAX_DESCRIBED_LENGTH)

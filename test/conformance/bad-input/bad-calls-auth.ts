@@ -153,7 +153,7 @@ const AS_ROOT: readonly BadCall[] = [
   bad(range, { key: a }, { metadata: { token: "none" } }),
 ];
 
-/** The Auth service, and all others while it is on. */
+/** Bad calls to the Auth service, and to the other services while auth is enabled. */
 export const BAD_AUTH_CALLS: readonly BadCall[] = [
   ...SETUP_CALLS,
   ...LOGINS,

@@ -4,7 +4,7 @@ import { bad, type BadCall } from "./bad-call.ts";
 const { memberAdd, memberRemove, memberUpdate, memberPromote } = Cluster.method;
 const { alarm, hashKV, moveLeader, downgrade } = Maintenance.method;
 const url = "http://127.0.0.1:9";
-/** A value that an enum does not have. */
+/** A value that is not defined in any of the enums. */
 const UNKNOWN = 9 as never;
 const [VALIDATE, ENABLE, CANCEL] = [0, 1, 2];
 
@@ -19,7 +19,7 @@ const MEMBERS: readonly BadCall[] = [
   bad(memberAdd, { peerURLs: [url, ":"] }),
   bad(memberAdd, { isLearner: true }),
   bad(memberAdd, { peerURLs: [url], isLearner: true }),
-  // With others beside it: of the same URLs in the same second etcd makes the same id.
+  // These calls add a second URL, because etcd derives the same ID from the same URLs within the same second.
   bad(memberAdd, { peerURLs: [url, "http://127.0.0.1:13"], isLearner: true }),
   bad(memberAdd, { peerURLs: [url, "http://127.0.0.1:14"] }),
   bad(memberAdd, { peerURLs: ["http://127.0.0.1:10"], isLearner: true }),
@@ -35,14 +35,14 @@ const MEMBERS: readonly BadCall[] = [
 ];
 
 const MAINTENANCE: readonly BadCall[] = [
-  // An action that there is not is left out: it ends real etcd's process.
+  // An unknown action is not tested here, because it crashes real etcd.
   bad(alarm, { action: 1 }),
   bad(alarm, { action: 2 }),
   bad(alarm, { action: 2, alarm: 1 }),
   bad(alarm, { action: 0, alarm: UNKNOWN }),
   bad(alarm, { action: 2, alarm: UNKNOWN, memberID: 7n }),
   bad(hashKV, { revision: 1_000_000n }),
-  // A negative revision is left out: etcd hashes nothing up to it, here it means now.
+  // A negative revision is not tested: etcd hashes an empty history for it, while Kvorum uses the current revision.
   bad(hashKV, { revision: 1n }),
   bad(moveLeader, {}),
   bad(moveLeader, { targetID: 99n }),
@@ -57,5 +57,5 @@ const MAINTENANCE: readonly BadCall[] = [
   bad(downgrade, { action: CANCEL, version: "x" }),
 ];
 
-/** The Cluster and the Maintenance service. */
+/** Bad calls to the Cluster and Maintenance services. */
 export const BAD_CLUSTER_CALLS: readonly BadCall[] = [...MEMBERS, ...MAINTENANCE];

@@ -21,9 +21,9 @@ const txnOp = (value: MessageInitShape<typeof txn.input>): Op => ({ request: { c
 const manyPuts = (count: number): Op[] =>
   Array.from({ length: count }, (_, i) => putOp({ key: bytes(`k${String(i)}`) }));
 const nested = (depth: number, inner: Op): Op => (depth === 0 ? inner : txnOp({ success: [nested(depth - 1, inner)] }));
-/** Values that an enum does not have. */
+/** Values that are not defined in any of the enums. */
 const [UNKNOWN, NEGATIVE] = [9 as never, -1 as never];
-/** etcd's limits: of a request, and of a message above it. */
+/** etcd's size limit for a request, followed by its larger limit for a gRPC message. */
 const REQUEST_BYTES = 1.5 * 1024 * 1024;
 const MESSAGE_BYTES = REQUEST_BYTES + 512 * 1024;
 
@@ -146,5 +146,5 @@ const COMPACTIONS: readonly BadCall[] = [
   bad(txn, { success: [putOp({ key: bytes("x") }), rangeOp({ key: a, revision: 1n })] }),
 ];
 
-/** The KV service. */
+/** Bad calls to the KV service. */
 export const BAD_KV_CALLS: readonly BadCall[] = [...PUTS, ...RANGES, ...DELETIONS, ...TXNS, ...COMPACTIONS];

@@ -4,10 +4,10 @@ import { bad, type BadCall } from "./bad-call.ts";
 const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseKeepAlive, leaseLeases } = Lease.method;
 const MIN = -9_223_372_036_854_775_808n;
 const MAX = 9_223_372_036_854_775_807n;
-/** etcd's longest. */
+/** The longest TTL that etcd accepts. */
 const MAX_TTL = 9_000_000_000n;
 
-/** The Lease service. */
+/** Bad calls to the Lease service. */
 export const BAD_LEASE_CALLS: readonly BadCall[] = [
   bad(leaseGrant, { ID: 7n }),
   bad(leaseGrant, { ID: 7n, TTL: 60n }),

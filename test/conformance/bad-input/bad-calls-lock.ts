@@ -9,7 +9,7 @@ const { campaign, proclaim, leader, resign } = Election.method;
 const { leaseGrant, leaseRevoke } = Lease.method;
 const [name, key] = [bytes("l"), bytes("l/7")];
 
-/** The Lock and the Election service. */
+/** Bad calls to the Lock and Election services. */
 export const BAD_LOCK_CALLS: readonly BadCall[] = [
   bad(lock, { name, lease: 99n }),
   bad(lock, { name, lease: -1n }),

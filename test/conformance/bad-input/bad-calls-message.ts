@@ -1,6 +1,6 @@
 import { raw, type BadCall } from "./bad-call.ts";
 
-/** Bytes that are no message of any method's, each wrong in its own way. */
+/** Byte sequences that are invalid for every message type, each for a different reason. */
 const MALFORMED_MESSAGES = {
   "a tag without a value": "0a",
   "a length beyond the end": "0a05ff",
@@ -15,12 +15,15 @@ const MALFORMED_MESSAGES = {
 const codeOnly = { isMessageIgnored: true } as const;
 const malformedRanges = Object.values(MALFORMED_MESSAGES).map((hex) => raw("/etcdserverpb.KV/Range", hex, codeOnly));
 
-/** What is wrong before a method is called. */
+/**
+ * Calls with malformed messages, unknown paths or special metadata, which the server handles before it calls a method.
+ */
 export const BAD_MESSAGE_CALLS: readonly BadCall[] = [
   ...malformedRanges,
   raw("/etcdserverpb.KV/Put", "0a05ff", codeOnly),
   raw("/etcdserverpb.KV/Put", "18ffffffffffffffffff7f", codeOnly),
-  // A known field with another wire type is left out where ours reads it (an enum as bytes): see the codec's runtime.
+  // A known field with the wrong wire type is not tested here if our decoder accepts it (an enum sent as bytes). See
+  // the codec's runtime.
   raw("/etcdserverpb.KV/Txn", "12020a05", codeOnly),
   raw("/etcdserverpb.Lease/LeaseGrant", "08", codeOnly),
   raw("/etcdserverpb.Lease/LeaseKeepAlive", "08", codeOnly),
@@ -30,13 +33,13 @@ export const BAD_MESSAGE_CALLS: readonly BadCall[] = [
   raw("/etcdserverpb.Auth/Authenticate", "0a05ff", codeOnly),
   raw("/v3lockpb.Lock/Lock", "0a05ff", codeOnly),
   raw("/v3electionpb.Election/Campaign", "0a05ff", codeOnly),
-  // Known fields with another wire type, and unknown fields.
+  // Known fields with the wrong wire type, and unknown fields.
   raw("/etcdserverpb.KV/Range", "0801", codeOnly),
   raw("/etcdserverpb.KV/Range", "1a0161", codeOnly),
   raw("/etcdserverpb.KV/Range", "f80701"),
   raw("/etcdserverpb.KV/Range", "0a016100", codeOnly),
   raw("/etcdserverpb.KV/Range", ""),
-  // A string that is no UTF-8 is left out: etcd makes a user of it, here it cannot be read.
+  // A string that is not valid UTF-8 is not tested: etcd creates a user with that name, while Kvorum cannot decode it.
   raw("/etcdserverpb.KV/Nope", ""),
   raw("/etcdserverpb.Nope/Range", ""),
   raw("/Range", ""),

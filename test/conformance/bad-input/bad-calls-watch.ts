@@ -12,11 +12,11 @@ const create = (value: MessageInitShape<typeof WatchCreateRequestSchema>): Reque
 });
 const cancel = (watchId: bigint): Request => ({ requestUnion: { case: "cancelRequest", value: { watchId } } });
 const progress: Request = { requestUnion: { case: "progressRequest", value: {} } };
-/** A value that an enum does not have. */
+/** A value that is not defined in the enum. */
 const UNKNOWN = 9 as never;
 const oneResponse = { responses: 1 } as const;
 
-/** The Watch service: what is refused is told on the stream, which goes on. */
+/** Bad calls to the Watch service. The server reports a rejected request on the stream, which stays open. */
 export const BAD_WATCH_CALLS: readonly BadCall[] = [
   bad(watch, [create({})], oneResponse),
   bad(watch, [create({ key: b, rangeEnd: a })], oneResponse),

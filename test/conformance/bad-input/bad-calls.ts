@@ -7,7 +7,10 @@ import { BAD_LOCK_CALLS } from "./bad-calls-lock.ts";
 import { BAD_MESSAGE_CALLS } from "./bad-calls-message.ts";
 import { BAD_WATCH_CALLS } from "./bad-calls-watch.ts";
 
-/** Calls in their order, on a server that is new: each may see what those before it have changed. */
+/**
+ * All bad calls. They run in this order against a new server, and each may depend on the changes that earlier calls
+ * made.
+ */
 export const BAD_CALLS: readonly BadCall[] = [
   ...BAD_KV_CALLS,
   ...BAD_LEASE_CALLS,

@@ -6,7 +6,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { runBadCalls, type BadCallResult } from "./run-bad-calls.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 
-/** Recorded from real etcd 3.6.16; RECORD=1 writes it anew. */
+/** Recorded from real etcd 3.6.16. Run with RECORD=1 to regenerate it. */
 const GOLDEN = join(import.meta.dirname, "../golden/bad-input/answers.json");
 
 function readGolden(): readonly BadCallResult[] {

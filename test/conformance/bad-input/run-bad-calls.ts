@@ -5,7 +5,7 @@ import { rawExchange } from "../../support/raw-exchange.ts";
 import { pathOf, type BadCall } from "./bad-call.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 
-/** What a server answered, without what is its own: ids, terms, sizes, hashes, tokens. */
+/** The result of a call, with server-specific values masked: IDs, terms, sizes, hashes and tokens. */
 export interface BadCallResult {
   readonly call: string;
   readonly code: number;
@@ -18,11 +18,11 @@ const SERVER_SPECIFIC_FIELDS = new Set(
     " ",
   ),
 );
-/** Answers to txns within txns are as deep. */
+/** The responses to nested transactions are nested as deeply as the requests. */
 const RECURSION_LIMIT = 1000;
 const PASSWORDS = { root: "r", user: "u" } as const;
 
-/** Makes calls, in their order, at a new server: those of the table unless others are given. */
+/** Makes the calls in order against a new server. `calls` defaults to `BAD_CALLS`. */
 export async function runBadCalls(endpoint: string, calls = BAD_CALLS): Promise<readonly BadCallResult[]> {
   const client = new Client(new URL(endpoint).host, credentials.createInsecure(), {
     "grpc.max_send_message_length": -1,
@@ -45,7 +45,10 @@ async function runCall(client: Client, call: BadCall): Promise<BadCallResult> {
   };
 }
 
-/** Sizes of what was refused are the client's; ids within texts are the server's. */
+/**
+ * Masks the IDs in an error message, because they are server-specific. Sizes are kept, because they come from the
+ * client's request.
+ */
 function maskIds(details: string): string {
   return details.replaceAll(/\b[0-9a-f]{15,16}\b/g, "ID");
 }
@@ -57,7 +60,7 @@ async function buildMetadata(client: Client, { metadata = {}, as }: BadCall): Pr
   return result;
 }
 
-/** A new one each time: a change of who may do what ends the old ones. */
+/** Returns a new token for each call, because a permission change invalidates earlier tokens. */
 async function logIn(client: Client, name: keyof typeof PASSWORDS): Promise<string> {
   const { authenticate } = Auth.method;
   const request = toBinary(authenticate.input, create(authenticate.input, { name, password: PASSWORDS[name] }));
@@ -70,7 +73,7 @@ async function logIn(client: Client, name: keyof typeof PASSWORDS): Promise<stri
 
 function toComparableJson(output: DescMessage, bytes: Uint8Array): unknown {
   const json = toJson(output, fromBinary(output, bytes, { recursionLimit: RECURSION_LIMIT }));
-  // Listed by id, so each server has its own order.
+  // Members are sorted by ID, so their order differs between servers.
   if (typeof json === "object" && json !== null && "members" in json) delete json["members"];
   return JSON.parse(
     JSON.stringify(json, (key, value: unknown) => (SERVER_SPECIFIC_FIELDS.has(key) && value !== "7" ? "own" : value)),

@@ -13,7 +13,7 @@ import { runBadCalls } from "./run-bad-calls.ts";
 import { bad } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";
 
-/** etcd writes an unknown action into its log and ends when it applies it, at every start. */
+/** etcd writes an unknown alarm action to its log and crashes when it applies the entry, again on every restart. */
 const crashesEtcd = ({ text }: { readonly text: string }): boolean => /^Maintenance\/Alarm .*"action"/.test(text);
 
 const { alarm, status } = Maintenance.method;
@@ -30,7 +30,7 @@ test("a number that an enum does not know is answered as etcd answers it, in eve
     bad(roleAdd, { name: "a" }),
     ...unknown.filter((call) => !crashesEtcd(call)),
     bad(roleGet, { role: "a" }),
-    // Whoever names alarms later has to name this one.
+    // Everything that later reports alarms must be able to name this unknown type.
     bad(alarm, { action: Action.ACTIVATE, alarm: 99 as AlarmType, memberID: 7n }),
     bad(alarm, {}),
     bad(status, {}),

@@ -4,19 +4,19 @@ import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import { bad, type BadCall } from "./bad-call.ts";
 
-/** Numbers that no enum of etcd has. */
+/** Values that are not defined in any of etcd's enums. */
 const UNKNOWN_VALUES = [7, 99, -1];
-/** Txns within txns are followed so far. */
+/** The depth to which nested transactions are followed. */
 const MAX_DEPTH = 6;
 const SERVICES: readonly DescService[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election];
-/** All that clients can call, but for what came with etcd 3.7. */
+/** All methods that clients can call, except the one that etcd 3.7 added. */
 export const METHODS: readonly DescMethod[] = SERVICES.flatMap(({ methods }) => methods).filter(
   (method) => method !== KV.method.rangeStream,
 );
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A call for each method, each field of its request that is an enum, and each number. */
+/** Returns one call for each combination of method, enum field and unknown value. */
 export function callsWithUnknownEnums(): readonly BadCall[] {
   return METHODS.flatMap((method) =>
     UNKNOWN_VALUES.flatMap((value) => requestsWith(method.input, value, 0)).map((request) => {
@@ -26,7 +26,10 @@ export function callsWithUnknownEnums(): readonly BadCall[] {
   );
 }
 
-/** A message for each place that an enum has in it, with the number there, and a key and a name where they are needed. */
+/**
+ * Returns one message for each enum field at any depth, with that field set to `value`. Fills in `key` and `name` where
+ * the message has them.
+ */
 function requestsWith(message: DescMessage, value: number, depth: number): readonly Fields[] {
   if (depth > MAX_DEPTH) return [];
   const common: Record<string, unknown> = {};

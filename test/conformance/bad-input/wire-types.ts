@@ -3,17 +3,17 @@ import { KV, RequestOpSchema, type RequestOp, Watch, WatchRequestSchema } from "
 import { pathOf, raw, type BadCall } from "./bad-call.ts";
 import { METHODS } from "./unknown-enums.ts";
 
-/** A value of each wire type, by the type's number. */
+/** An encoded sample value for each wire type, keyed by the type's number. */
 const VALUES = new Map([
   [0, [1]],
   [1, [1, 0, 0, 0, 0, 0, 0, 0]],
   [2, [2, 0x61, 0x61]],
   [5, [1, 0, 0, 0]],
 ]);
-/** Txns within txns are followed so far. */
+/** The depth to which nested transactions are followed. */
 const MAX_DEPTH = 4;
 
-/** A call for each method, each field of its request, also within others, and each wire type that is not the field's own. */
+/** Returns one call for each combination of method, request field (including nested fields) and wrong wire type. */
 export function callsWithWrongWireTypes(): readonly BadCall[] {
   return METHODS.flatMap((method) =>
     encodeWithWrongTypes(method.input, 0).map((bytes) =>
@@ -35,7 +35,7 @@ function encodeWithWrongTypes(message: DescMessage, depth: number): readonly (re
   });
 }
 
-/** The API has no numbers of fixed length. */
+/** Returns the wire types that are valid for a field. The API has no fixed-width numbers. */
 function wireTypes(field: DescField): readonly number[] {
   const isLengthDelimited =
     field.message !== undefined || field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
@@ -70,7 +70,7 @@ const createWatchRequest = (key: string, watchId: bigint): Uint8Array =>
     }),
   );
 
-/** Unions of which more than one member is set, or one twice: only the last may count. */
+/** Requests that set several members of a oneof, or the same member twice. Only the last one must take effect. */
 export const REPEATED_ONEOFS: readonly BadCall[] = [
   { text: "a put twice in one operation", requests: [txn(put("x1", "one"), put("x2"))] },
   { text: "a put, then a range", requests: [txn(put("x3", "three"), range("x2"))] },

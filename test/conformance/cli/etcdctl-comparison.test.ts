@@ -11,7 +11,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 // Each row is a line of bash. `ctl` is the tool, and `$K` is a prefix that holds the keys `a` and `ab` at first. `$UP` is a
 // running etcd and `$DOWN` is a closed port. `at` is `ctl` with `--endpoints $UP`.
 
-/** Both tools succeed, print the same and leave the same keys. */
+/** Both tools succeed, print the same output and leave the same keys. */
 const SAME = [
   String.raw`at put $K$'\xff' 1 && at put $K$'\xfe' $'\x80\xc3' && at del $K$'\x80' && at get --prefix $K$'\xff'`,
   String.raw`at put $K$'\xd6\xd0\xce\xc4' $'\xef\xbf\xbd' && at put $K$'\xef\xbf\xbd' ü`,
@@ -32,7 +32,7 @@ const BOTH_REFUSE = [
   "at put ${K}b 1 --command-timeout 5",
 ];
 
-/** etcdctl succeeds. kvorum names what it cannot do, and changes nothing. */
+/** etcdctl succeeds. kvorum reports why it cannot run the command, and changes nothing. */
 const KVORUM_REFUSES = [
   [String.raw`npm_command=exec at put $K$'\xef\xbf\xbd' 1`, "not through npm"],
   [String.raw`at put $K 1 --password $'\xff'`, "not valid UTF-8"],

@@ -26,7 +26,10 @@ async function startCluster(server: string): Promise<Cluster> {
   return cluster;
 }
 
-/** The programs in a text; those that need what a test has not are only checked for their types. */
+/**
+ * Extracts the TypeScript examples from a Markdown text. Those marked `no-run` need something that a test lacks, and
+ * are only type-checked.
+ */
 function extractExamples(markdown: string): readonly { readonly isRun: boolean; readonly text: string }[] {
   return [...markdown.matchAll(/^```ts( no-run)?\n(.*?)^```$/gms)].map(([, noRunMarker, text = ""]) => ({
     isRun: noRunMarker === undefined,
@@ -52,10 +55,10 @@ test("the examples have the types that the package declares", () => {
   installed.checkTypes();
 });
 
-/** Against etcd itself only in `npm run verify`: a minute and a half. */
+/** The examples run against real etcd only in `npm run verify`, because that takes a minute and a half. */
 const SERVERS = process.env["KVORUM_EXAMPLES"] === "all" ? ["source", "etcd"] : ["source"];
 
-/** The members of `kvorum dev`, which the examples name. */
+/** The endpoints of `kvorum dev`, which the examples use. */
 const DEV_ENDPOINTS = ["127.0.0.1:2379", "127.0.0.1:2389", "127.0.0.1:2399"];
 
 test.each(SERVERS)("every example runs against %s", async (server) => {

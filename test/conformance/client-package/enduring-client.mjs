@@ -1,12 +1,12 @@
 import { acquireLock, Client, KeptLease, KeySpace } from "@kvorum/client";
 
 /**
- * What a user's program does while a member is killed: it watches, keeps a lease, holds one lock and waits for another one,
- * and writes. It says "ready" when all that is under way, and at the end what came of it. The test installs the package,
- * copies this file beside it and runs it there.
+ * A user program that runs while a member is killed. It watches keys, keeps a lease alive, holds a lock, waits to
+ * acquire that lock a second time, and writes. It prints "ready" when it is about to write, and prints the results at
+ * the end. The test installs the package, copies this file into the same project and runs it there.
  */
 const endpoints = process.env["ENDPOINTS"].split(",");
-/** They take longer than an unrenewed lease lives. */
+/** Enough writes to take longer than the TTL of the lease. */
 const WRITES = 90;
 const client = new Client({ endpoints, keepalive: { timeMs: 1000, timeoutMs: 1000 } });
 const writerClient = new Client({ endpoints: endpoints.toReversed() });
@@ -34,7 +34,7 @@ const pendingLock = acquireLock(client, "enduring-lock", { ttlSeconds: 10 }).the
 process.stdout.write("ready\n");
 const writerKeys = new KeySpace(writerClient, "enduring/");
 for (let n = 1; n <= WRITES; n++) {
-  // A put that failed may have been done or not; it names its value, so doing it again does no harm.
+  // A failed put may or may not have been applied. Retrying is harmless, because it writes the same value.
   for (let attempt = 0; ; attempt++) {
     try {
       await writerKeys.put(`n/${String(n)}`, String(n));

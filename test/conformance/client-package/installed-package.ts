@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { buildClientPackage } from "../../../tools/client-package.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
-/** A project of a user's: an empty folder into which the packed client was installed with plain npm. */
+/** A user's project: an empty folder in which the client's tarball was installed with plain npm. */
 export class InstalledPackage {
   readonly folder: string;
 
@@ -26,12 +26,13 @@ export class InstalledPackage {
     };
     npm("pack", source, "--pack-destination", packed);
     writeFileSync(join(project, "package.json"), JSON.stringify({ name: "user", private: true, type: "module" }));
-    // What this repository itself has installed is in npm's cache: no network is needed where it is.
+    // The dependencies that this repository has installed are in npm's cache, so the install needs no network if that
+    // cache is present.
     npm("install", "--prefer-offline", ...readdirSync(packed).map((name) => join(packed, name)));
     return new InstalledPackage(project);
   }
 
-  /** The files of the package as a user has them. */
+  /** The files of the installed package. */
   get files(): readonly string[] {
     return readdirSync(join(this.folder, "node_modules/@kvorum/client"), { recursive: true, encoding: "utf8" });
   }
@@ -48,7 +49,7 @@ export class InstalledPackage {
     return path;
   }
 
-  /** Checks the types of all files written so far, as strictly as there is, the package's declarations included. */
+  /** Type-checks all files written so far, and the package's declarations, with the strictest compiler options. */
   checkTypes(): void {
     const compilerOptions = {
       strict: true,
@@ -71,7 +72,7 @@ export class InstalledPackage {
     }
   }
 
-  /** Runs a program of the project to its end and returns what it printed. */
+  /** Runs a program in the project to completion and returns its standard output. */
   run(name: string): string {
     const file = join(this.folder, name);
     return execFileSync(process.execPath, ["--no-warnings", file], {

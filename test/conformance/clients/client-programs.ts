@@ -3,12 +3,15 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { join } from "node:path";
 import { cacheFolder } from "../../../tools/cache-folder.ts";
 
-/** A client of another language: what it is built with, and how its checks are run. */
+/** A test program for a third-party client library, with the commands that build it and run its checks. */
 export interface ClientProgram {
   readonly name: string;
   /** Commands that have to be on the PATH. */
   readonly needs: readonly string[];
-  /** Downloads and builds what is missing, in the cache; a failure throws with what was printed. */
+  /**
+   * Downloads and builds any missing files in the cache folder. On failure, throws an error that includes the command's
+   * output.
+   */
   readonly build: (cache: string) => void;
   readonly command: (cache: string) => readonly [program: string, ...args: string[]];
   readonly environment?: (cache: string) => Readonly<Record<string, string>>;
@@ -16,7 +19,7 @@ export interface ClientProgram {
 
 const sourceFolder = import.meta.dirname;
 
-/** All of them. The versions are those of the files beside. */
+/** All client programs. The dependency files in each program's folder pin the versions. */
 export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   {
     name: "go (go.etcd.io/etcd/client/v3)",
@@ -88,7 +91,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   },
 ];
 
-/** Where a program's downloads and builds are kept. */
+/** Creates and returns the folder that caches a program's downloads and builds. */
 export function programCacheFolder({ name }: ClientProgram): string {
   const folder = join(cacheFolder(), "clients", name.split(" ")[0] ?? name);
   mkdirSync(folder, { recursive: true });

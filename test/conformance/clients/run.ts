@@ -5,7 +5,7 @@ import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./clien
 import { runRustSuite } from "./rust-suite.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";
 
-/** `npm run suite -- clients`: clients of other languages against three members with TLS and auth. */
+/** `npm run suite -- clients` runs third-party clients against three members with TLS and auth. */
 const CHECKS_TIMEOUT_MS = 180_000;
 
 const { values: options } = parseArgs({
@@ -60,7 +60,10 @@ async function main(): Promise<number> {
   return counts.failed === 0 && counts.passed > 0 ? 0 : 1;
 }
 
-/** Whether its checks can be run; why not is said, and counted. */
+/**
+ * Builds a program and returns whether its checks can run. If they cannot, prints the reason and counts a failure,
+ * unless `--allow-missing` excuses it.
+ */
 function tryBuild(program: ClientProgram, counts: Counts): boolean {
   const missing = program.needs.filter((command) => spawnSync("sh", ["-c", `command -v ${command}`]).status !== 0);
   if (missing.length > 0) {

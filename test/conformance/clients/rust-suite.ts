@@ -5,15 +5,15 @@ import { dirname, join } from "node:path";
 import type { ServerBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** Where the suite looks for its server; it cannot be told another place. */
+/** The endpoint that the suite connects to. It is not configurable. */
 const CLIENT_URL = "http://127.0.0.1:2379";
 const SUITE_TIMEOUT_MS = 10 * 60_000;
 const RUST = join(import.meta.dirname, "rust");
 
 /**
- * The tests that the Rust crate etcd-client brings along, against one member without TLS on etcd's own port. They are the
- * only ones among the clients' own tests that come with the package and need nothing but an endpoint; two of them, which
- * turn auth on and add members that nobody starts, are marked as ignored by the crate.
+ * Runs the tests of the Rust crate etcd-client against one member without TLS on etcd's default port. Of all the
+ * clients' own tests, only these ship with the package and need nothing but an endpoint. The crate marks two of them as
+ * ignored: they enable auth and add members that never start.
  */
 export async function runRustSuite(binary: ServerBinary, cache: string): Promise<{ passed: number; failed: number }> {
   if (await isServing()) throw new Error(`${CLIENT_URL} is taken: the suite of the Rust crate can use no other port`);
@@ -36,7 +36,7 @@ async function isServing(): Promise<boolean> {
   return response?.ok === true;
 }
 
-/** The crate lies in cargo's registry, where nothing may be written: its tests are built in a copy. */
+/** Builds and runs the tests in a copy of the crate, because cargo's registry must not be modified. */
 function runTests(cache: string): string {
   const folder = join(cache, "suite");
   cpSync(crateFolder(), folder, { recursive: true });
@@ -97,6 +97,6 @@ function reportResults(text: string): { passed: number; failed: number } {
   }
   const passed = lines.filter(([, , outcome]) => outcome === "ok").length;
   const failed = lines.filter(([, , outcome]) => outcome === "FAILED").length;
-  // Without a line nothing was built.
+  // If there are no result lines, the build failed.
   return { passed, failed: lines.length === 0 ? 1 : failed };
 }

@@ -8,27 +8,30 @@ import { TestCA } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import type { ServerBinary } from "../../support/server-binary.ts";
 
-/** What a client needs to get in. */
+/** The connection details and credentials that a client needs. */
 export interface SecuredCluster {
-  /** host:port, by a name that the certificate has. */
+  /** Each is host:port, with a host name that the server certificate lists. */
   readonly endpoints: readonly string[];
   readonly caFile: string;
   readonly user: string;
   readonly password: string;
-  /** Keys under it are the user's; no others are. */
+  /** The prefix of the keys that the user may access. */
   readonly prefix: string;
   destroy(): Promise<void>;
 }
 
 const PREFIX = "clients/";
-/** Where libraries that make locks and elections out of keys put these. */
+/** The prefixes under which some client libraries store the keys of their locks and elections. */
 const LIBRARY_PREFIXES = [`/locks/${PREFIX}`, `election/${PREFIX}`];
 const USER = { name: "ann", password: "not-a-secret" };
 const ROOT = { name: "root", password: "neither-this" };
-/** KV's permission type that lets read and write. */
+/** The permission type that allows both reads and writes. */
 const READ_WRITE = 2;
 
-/** Three members with a certificate for clients, with auth on, and with a user who may do what he likes under one prefix. */
+/**
+ * Starts three members with TLS on the client port, with auth enabled, and with a user that may read and write under
+ * one prefix.
+ */
 export async function startSecuredCluster(binary: ServerBinary): Promise<SecuredCluster> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-clients-"));
   const ca = await TestCA.make(folder, "clients");
@@ -51,8 +54,9 @@ export async function startSecuredCluster(binary: ServerBinary): Promise<Secured
 }
 
 /**
- * Tokens that every member can check by itself. Simple ones reach the others through the log: a client that logs in here and
- * begins a stream there may be too early, with etcd as with Kvorum.
+ * Returns the `--auth-token` value for JWTs, which every member can verify by itself. Simple tokens reach the other
+ * members through the Raft log, so a client that logs in on one member may open a stream on another before the token
+ * arrives. That applies to both etcd and Kvorum.
  */
 function createJwtOptions(folder: string): string {
   const { publicKey, privateKey } = generateKeyPairSync("rsa", {

@@ -5,7 +5,7 @@ import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
 test("of three members one goes on alone with all the data, and stays alone", async () => {
-  // A cluster that has just been founded would refuse a member for its first seconds.
+  // Without this flag, a new cluster rejects member additions for its first few seconds.
   const flags = ["--strict-reconfig-check=false"];
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags });
   onTestFinished(() => cluster.destroy());
@@ -13,9 +13,9 @@ test("of three members one goes on alone with all the data, and stays alone", as
   const etcdctl = (...args: string[]): string =>
     run(etcdBinary("etcdctl"), ["--endpoints", cluster.endpointsFlag, ...args]);
   for (let i = 0; i < 20; i++) etcdctl("put", `key${String(i)}`, `value${String(i)}`);
-  // There is a learner to forget, too.
+  // Add a learner, which the forced restart must remove too.
   etcdctl("member", "add", "learner", "--learner", "--peer-urls=http://127.0.0.1:1");
-  // The two others may have acknowledged all that without it.
+  // Wait for the first member to catch up, because the other two may have committed the writes without it.
   await cluster.member(0).client.range({ key: Buffer.from("key19") }, 10_000);
   await Promise.all(cluster.members.map((member) => member.kill()));
 
@@ -46,7 +46,8 @@ test("a flag that was left in place removes no member that has joined since, eve
   await expect(force()).rejects.toThrow("was also set at the last start");
   await cluster.start();
   expect(await driver.list()).toHaveLength(2);
-  // After a start without it the flag is a decision again, and repeating it harms nobody while the member is alone.
+  // After a start without the flag, it takes effect again. Repeating it is harmless while the cluster has only one
+  // member.
   await force();
   await force();
   expect((await forced.client.members()).members).toHaveLength(1);

@@ -2,13 +2,16 @@ import { spawnSync } from "node:child_process";
 import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
 
-/** How one run of an etcdutl ended, without what no two programs have in common: times, and where they log from. */
+/**
+ * The result of an etcdutl run, without the details that always differ between programs: timestamps and source
+ * locations.
+ */
 export interface Outcome {
   readonly status: number | null;
   readonly stdout: string;
   /** The last line that begins with "Error:". */
   readonly error: string | undefined;
-  /** What its log lines say, those of the database below it left out. */
+  /** The messages of its log lines, except those that bbolt logs. */
   readonly messages: readonly string[];
 }
 
@@ -18,7 +21,7 @@ export function runEtcdTool(...args: readonly string[]): Outcome {
   return toOutcome(status, stdout, stderr);
 }
 
-/** Runs ours. */
+/** Runs Kvorum's etcdutl. */
 export function runKvorumTool(...args: readonly string[]): Outcome {
   const { status, stdout, stderr } = kvorumTool("etcdutl", ...args);
   return toOutcome(status, stdout, stderr);
@@ -28,14 +31,14 @@ function toOutcome(status: number | null, stdout: string, stderr: string): Outco
   const lines = stderr.split("\n");
   return {
     status,
-    // Cobra shows how a command is used after an error; ours points to --help.
+    // After an error, Cobra prints the command's usage, while Kvorum points to --help.
     stdout: status === 0 ? stdout : "",
     error: lines.findLast((line) => line.startsWith("Error:")),
     messages: lines.flatMap((line) => {
       const [, level = "", , ...rest] = line.split("\t");
       if (!["info", "warn"].includes(level)) return [];
       const [time = "", , ...fields] = line.split("\t");
-      // etcd's lines name the place in its sources first.
+      // etcd's lines have the source location before the message.
       const messageFields = fields.filter((field) => !/^[\w/@.-]+\.go:\d+$/.test(field));
       return time === "" || rest.length === 0 || fields[0] === "bbolt" ? [] : [messageFields[0] ?? ""];
     }),

@@ -45,7 +45,7 @@ test("a data dir that is not there is told by the file that is missing in it", (
   }
 });
 
-/** The long flags that a help text lists. */
+/** Returns the long flags that a help text lists. */
 function listedFlags(help: string): readonly string[] {
   return [...help.matchAll(/^\s+(?:-\w, )?--([a-z-]+)/gm)].map(([, name = ""]) => name).toSorted();
 }
@@ -78,7 +78,7 @@ test("a beginning that only one command has stands for it", () => {
   expect(runKvorumTool("snap", "stat", "/nowhere")).toEqual(runKvorumTool("snapshot", "status", "/nowhere"));
 });
 
-/** What bash offers after these words. */
+/** Returns the completions that bash offers for these words. */
 function bashCompletions(script: string, ...words: readonly string[]): readonly string[] {
   const file = join(tempFolder(), "completion.bash");
   writeFileSync(file, script);

@@ -7,13 +7,13 @@ import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
-/** Members, each with the tool of its maker. */
+/** Each server with its own etcdutl. */
 const IMPLEMENTATIONS = [
   [startKvorum, runKvorumTool],
   [startEtcd, runEtcdTool],
 ] as const;
 
-/** Makes a member big and then deletes nearly all of it. */
+/** Writes a large amount of data, and then deletes and compacts nearly all of it. */
 async function fillAndEmpty(endpoint: string): Promise<void> {
   const client = new Client({ endpoints: [endpoint] });
   const value = Buffer.alloc(100_000, "v");
@@ -73,7 +73,7 @@ test("a command waits for a member that ends within its timeout", async () => {
   const tool = spawn(process.execPath, [main, "defrag", "--data-dir", dataDir, "--timeout=0"], { stdio: "ignore" });
   onTestFinished(() => void tool.kill());
   const exited = once(tool, "exit");
-  // Begun later, so the first has found the lock taken by then.
+  // This command starts later, so the first one is already waiting for the lock when it times out.
   expect(runKvorumTool("defrag", "--data-dir", dataDir, "--timeout=500ms").error).toContain("in use");
   expect(tool.exitCode).toBeNull();
   await member.stop();
@@ -109,7 +109,7 @@ test("migrate goes from 3.6 to 3.5 and back, and refuses the same ways in the sa
     const outcome = runKvorumTool("migrate", "--data-dir", kvorumDataDir, ...args);
     expect([args, outcome]).toEqual([args, runEtcdTool("migrate", "--data-dir", etcdDataDir, ...args)]);
   }
-  // Ours knows 3.7, too.
+  // Kvorum's tool also supports 3.7.
   const migrateTo = (version: string) =>
     runKvorumTool("migrate", "--data-dir", kvorumDataDir, "--target-version", version);
   expect(migrateTo("3.9").error).toContain('version "3.8.0" is not supported');
@@ -168,14 +168,14 @@ test("a store of a later release is refused at the start by both", async () => {
   }
 });
 
-/** The member looks every four seconds. */
+/** Waits for a storage version. The member checks whether to update it every four seconds. */
 async function waitForStorageVersion(endpoint: string, version: string): Promise<void> {
   const client = new Client({ endpoints: [endpoint] });
   await expect.poll(async () => (await client.maintenance.status({})).storageVersion).toBe(version);
   client.close();
 }
 
-/** What the messages of a snapshot say of themselves, each once. */
+/** Returns the distinct versions in the messages of a snapshot stream. */
 async function snapshotVersions(endpoint: string): Promise<readonly string[]> {
   const client = new Client({ endpoints: [endpoint] });
   const versions = new Set<string>();

@@ -7,8 +7,8 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /**
- * A member with a history of puts and deletes, compacted in its middle. No key has a lease: etcd's own hashkv ends with a panic
- * ("no lessor to attach lease") where one has.
+ * Writes a history of puts and deletes, compacts its first half, and returns the last revision. No key has a lease,
+ * because etcd's own hashkv panics on such keys ("no lessor to attach lease").
  */
 async function writeHistory({ endpoint }: Awaited<ReturnType<typeof startEtcd>>, seed: number): Promise<bigint> {
   const client = new Client({ endpoints: [endpoint] });

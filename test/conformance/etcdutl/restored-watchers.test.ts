@@ -12,7 +12,10 @@ const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-pe
 const START = ["--listen-peer-urls", PEER, ...RESTORE];
 const BUMP = ["--bump-revision", "1000000", "--mark-compacted"];
 
-/** What a client sees that watched the old cluster and comes to the restored one; ids and terms of the clusters left out. */
+/**
+ * Returns the results that a client of the old cluster gets when it reads from and watches the restored one. Omits
+ * cluster IDs and terms.
+ */
 async function observeRestoredCluster(endpoint: string) {
   const client = new Client({ endpoints: [endpoint] });
   const key = Buffer.from("k");

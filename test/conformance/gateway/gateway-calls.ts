@@ -1,14 +1,14 @@
-/** One call of the table that is recorded from real etcd. */
+/** A call to the JSON gateway. Its expected response is recorded from real etcd. */
 export interface GatewayCallCase {
   readonly path: string;
   readonly body?: unknown;
-  /** Instead of `body`: a text that is no JSON value of its own. */
+  /** A raw request body to send instead of `body`. It need not be a single valid JSON value. */
   readonly text?: string;
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Lines to read of an answer that does not end by itself. */
+  /** The number of lines to read from a response that stays open. */
   readonly lines?: number;
-  /** The message says in the parser's own words what is wrong with the text. */
+  /** Set if the wording of the error is specific to the JSON parser. The message is then not compared. */
   readonly isMessageIgnored?: true;
 }
 
@@ -16,7 +16,7 @@ const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const [foo, bar, dir] = [base64("foo"), base64("bar"), base64("dir/")];
 const dirEnd = base64("dir0");
 
-/** Calls in their order, on a server that is new: each may see what those before it have changed. */
+/** The calls run in this order against a new server. Each may depend on the changes that earlier calls made. */
 export const GATEWAY_CALLS: readonly GatewayCallCase[] = [
   { path: "/v3/kv/put", body: { key: foo, value: bar } },
   { path: "/v3/kv/put", body: { key: foo, value: base64("baz"), prev_kv: true } },

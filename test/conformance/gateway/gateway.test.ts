@@ -5,7 +5,7 @@ import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { runGatewayCalls, type GatewayResult } from "./run-gateway-calls.ts";
 
-/** Recorded from real etcd; RECORD=1 writes it anew. */
+/** Recorded from real etcd. Run with RECORD=1 to regenerate it. */
 const GOLDEN = join(import.meta.dirname, "gateway-answers.json");
 
 function readGolden(): readonly GatewayResult[] {

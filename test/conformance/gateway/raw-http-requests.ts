@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 
-/** Requests as they go over the wire: what is legal for Go's server, and not always for Node's. */
+/** Raw HTTP requests that test the edge cases of Go's server, which accepts some requests that Node's rejects. */
 export const RAW_HTTP_REQUESTS: Readonly<Record<string, string>> = {
   "a plain request": "GET /health HTTP/1.1\r\nHost: a\r\n\r\n",
   "two slashes before a path of the gateway": "POST //v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
@@ -27,7 +27,7 @@ export const RAW_HTTP_REQUESTS: Readonly<Record<string, string>> = {
   asterisk: "OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n",
 };
 
-/** The status line and where it leads to, if anywhere. */
+/** Sends a raw request and returns the response's status code, followed by its Location header if it has one. */
 export async function statusAndLocation(endpoint: string, request: string): Promise<string> {
   const { hostname, port } = new URL(endpoint);
   const text = await new Promise<string>((resolve) => {

@@ -1,11 +1,11 @@
 import { GATEWAY_CALLS, type GatewayCallCase } from "./gateway-calls.ts";
 
-/** What a server answered, without what is its own: ids, terms, sizes, hashes. */
+/** A server's response, with server-specific values masked: IDs, terms, sizes and hashes. */
 export interface GatewayResult {
   readonly call: string;
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** One value for a line. */
+  /** One value for each line of the body. */
   readonly body: readonly unknown[];
 }
 
@@ -16,7 +16,7 @@ const COMPARED_HEADERS = [
   "access-control-allow-methods",
   "access-control-allow-headers",
 ];
-/** These belong to the server, its address or its disk. */
+/** Fields whose values depend on the server, its address or its disk. */
 const SERVER_SPECIFIC_FIELDS = new Set(
   "cluster_id member_id raft_term ID leader raftIndex raftTerm raftAppliedIndex dbSize dbSizeInUse hash peerURLs clientURLs".split(
     " ",
@@ -24,7 +24,7 @@ const SERVER_SPECIFIC_FIELDS = new Set(
 );
 const TIMEOUT_MS = 60_000;
 
-/** Makes all calls of the table at a new server. */
+/** Makes all calls in `GATEWAY_CALLS` against a new server. */
 export async function runGatewayCalls(endpoint: string): Promise<readonly GatewayResult[]> {
   const results: GatewayResult[] = [];
   for (const call of GATEWAY_CALLS) results.push(await runCall(endpoint, call));
@@ -78,7 +78,10 @@ interface Events {
   readonly header: { revision?: unknown };
 }
 
-/** Beside history etcd names the store's revision, Kvorum that of the last event. */
+/**
+ * Checks whether a result has events. For historical events, etcd's header has the store's revision, while Kvorum's has
+ * the revision of the last event.
+ */
 function hasEvents(value: unknown): value is Events {
   return typeof value === "object" && value !== null && "events" in value;
 }

@@ -16,7 +16,7 @@ import { atEnd } from "../../support/lifetime.ts";
 const VERSION = { groupVersion: "kvorum.io/v1alpha1", version: "v1alpha1" };
 const CLUSTERS = { name: "etcdclusters", kind: "EtcdCluster", namespaced: true, verbs: ["get"] };
 const PODS = { name: "pods", kind: "Pod", namespaced: true, verbs: ["get"] };
-/** What kubectl reads before it can get an EtcdCluster or a pod. */
+/** The discovery documents that kubectl reads before it can get an EtcdCluster or a pod. */
 const DISCOVERY = new Map<string, object>([
   ["/version", { major: "1" }],
   ["/api", { kind: "APIVersions", versions: ["v1"] }],
@@ -25,7 +25,7 @@ const DISCOVERY = new Map<string, object>([
   ["/apis/kvorum.io/v1alpha1", { kind: "APIResourceList", groupVersion: VERSION.groupVersion, resources: [CLUSTERS] }],
 ]);
 
-/** Who a request came from, as an API server would see it. */
+/** Returns the identity that an API server would see for a request. */
 export function identityOf({ headers, socket }: IncomingMessage): string {
   const certificate = (socket as TLSSocket).authorized && (socket as TLSSocket).getPeerCertificate().subject.CN;
   const parts = [certificate, headers.authorization, headers["impersonate-user"], headers["impersonate-group"]];
@@ -56,7 +56,10 @@ export async function startApiFront(
   return { port: await listen(secure), plainPort: await listen(createHttpServer(serve)) };
 }
 
-/** An HTTP proxy that leads every CONNECT to one local port, whatever host it names. Returns its own port. */
+/**
+ * Starts an HTTP proxy that tunnels every CONNECT to one local port, regardless of the requested host. Returns the
+ * proxy's port.
+ */
 export function startHttpProxy(port: number): Promise<number> {
   const server = createHttpServer().on("connect", (_request, socket) => {
     const upstream = connect(port, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"));

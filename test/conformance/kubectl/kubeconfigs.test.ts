@@ -63,7 +63,7 @@ function kubeconfig({ cluster = {}, user = { token: "t" }, contexts = [], cluste
   });
 }
 
-/** A user whose login helper runs `script`, and then returns the token in $TOKEN. */
+/** Returns a user whose login helper runs `script` and then prints the token in $TOKEN. */
 function loginHelperUser(script, settings = {}) {
   const apiVersion = "client.authentication.k8s.io/v1";
   const credential = `{"apiVersion":"${apiVersion}","kind":"ExecCredential","status":{"token":"%s"}}`;
@@ -71,7 +71,7 @@ function loginHelperUser(script, settings = {}) {
   return { exec: { apiVersion, command: "./login", interactiveMode: "IfAvailable", ...settings } };
 }
 
-/** Starts a command with an environment that leads only to this test's files. */
+/** Starts a command with an environment that refers only to this test's files. */
 function start([program, ...args], env = {}) {
   const PATH = [join(folder, "bin"), dirname(KUBECTL), join(repositoryRoot, "dist/bin"), process.env["PATH"]].join(":");
   return spawn(program, args, {
@@ -184,7 +184,7 @@ test("a kubeconfig may come from a pipe", async () => {
   expect(await waitForResult(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
 });
 
-/** A device-code login prints where to go, and waits until the user has been there. */
+/** A device-code login, which prints a prompt and waits until the user has completed the login. */
 const DEVICE_LOGIN = 'printf "Enter code 42: " >&2; until [ -e "$HOME/done" ]; do sleep 0.05; done; TOKEN=device';
 
 test("the plugin shows the prompt of a device-code login while that login waits", async () => {

@@ -3,7 +3,7 @@ import { Cluster } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-// A cluster that has just been founded would refuse a member for its first seconds.
+// Without this flag, a new cluster rejects member additions for its first few seconds.
 const flags = ["--strict-reconfig-check=false"];
 
 test.each([

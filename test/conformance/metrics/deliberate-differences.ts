@@ -1,10 +1,12 @@
-/** Families of etcd's that we do not expose, each with the reason. A name ends in `*` for all that begin with it. */
+/**
+ * The metric families that etcd exposes and Kvorum does not, each with the reason. A trailing `*` matches any suffix.
+ */
 export const ETCD_ONLY: Readonly<Record<string, string>> = {
   "process_network_*": "Linux counts the bytes of the whole network namespace, not those of a process",
   process_virtual_memory_max_bytes: "Node does not tell the limit of its address space without a full report",
 };
 
-/** Families of ours that etcd does not have. */
+/** The metric families that Kvorum exposes and etcd does not. */
 export const KVORUM_ONLY: Readonly<Record<string, string>> = {
   "kvorum_*": "our own",
   "nodejs_*": "what Node is asked for under its own names",
@@ -13,7 +15,10 @@ export const KVORUM_ONLY: Readonly<Record<string, string>> = {
   process_heap_bytes: "prom-client's",
 };
 
-/** Families that either has only once something has gone wrong, such as a peer that was not there yet. */
+/**
+ * The metric families that appear on either server only after a failure, such as a send to a peer that has not started
+ * yet.
+ */
 export const ONLY_AFTER_FAILURES: Readonly<Record<string, string>> = {
   etcd_network_peer_sent_failures_total: "a peer that has not started yet",
   etcd_network_peer_received_failures_total: "a peer's message that could not be read",
@@ -21,7 +26,7 @@ export const ONLY_AFTER_FAILURES: Readonly<Record<string, string>> = {
   etcd_network_server_stream_failures_total: "a client's stream that broke",
 };
 
-/** Whether a name is in one of the tables. */
+/** Checks whether a table lists a metric name. */
 export function isListed(table: Readonly<Record<string, string>>, name: string): boolean {
   return Object.keys(table).some((key) => (key.endsWith("*") ? name.startsWith(key.slice(0, -1)) : key === name));
 }

@@ -9,7 +9,7 @@ import { ONLY_AFTER_FAILURES, isListed, ETCD_ONLY, KVORUM_ONLY } from "./deliber
 
 type Families = ReadonlyMap<string, MetricFamily>;
 
-/** Three members that have done a little of everything; what their first one then tells. */
+/** Runs a small mixed workload on three members and returns the metric families of the first. */
 async function collectFamilies(server: string, detail: "basic" | "extensive"): Promise<Families> {
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 3, flags: ["--metrics", detail] });
   onTestFinished(() => cluster.destroy());
@@ -19,7 +19,7 @@ async function collectFamilies(server: string, detail: "basic" | "extensive"): P
   await runWorkload(client);
   client.close();
   for (const path of ["health", "livez", "readyz"]) await fetch(`${clientUrl}/${path}`);
-  // Peers are asked how far away they are every five seconds at etcd.
+  // etcd probes the round-trip time to its peers every five seconds.
   return waitUntil(
     "peers have been probed",
     async () => {
@@ -35,7 +35,7 @@ async function scrape(url: string): Promise<string> {
   return (await fetch(`${url}/metrics`)).text();
 }
 
-/** What each of these does is known, so that the counters of both servers can be compared, too. */
+/** Makes calls whose effects are deterministic, so that the counters of both servers can be compared too. */
 async function runWorkload(client: Client): Promise<void> {
   const [a, b] = [bytes("a"), bytes("b")];
   await client.kv.put({ key: a, value: bytes("1") });
@@ -65,7 +65,10 @@ function withoutFailures(families: Families): Families {
   return new Map([...families].filter(([name]) => !isListed(ONLY_AFTER_FAILURES, name)));
 }
 
-/** What does not depend on how fast a server is, in one line: scripts look for labels in the order that Go gives them. */
+/**
+ * Describes the timing-independent parts of a family in one line. Label order is included, because scripts expect the
+ * order that Go's client uses.
+ */
 function describeShape({ name, type, samples }: MetricFamily): string {
   const labels = new Set(samples.flatMap((sample) => Object.keys(sample.labels)).filter((label) => label !== "le"));
   const bounds = new Set(
@@ -81,7 +84,7 @@ function totalValue(families: Families, name: string): number {
     .reduce((sum, { value }) => sum + value, 0);
 }
 
-/** Whose number follows from the calls alone, not from time. Histograms are compared by their counts. */
+/** The metrics whose values depend only on the calls, not on timing. Histograms are compared by their counts. */
 const DETERMINISTIC_METRICS = [
   "etcd_mvcc_put_total",
   "etcd_mvcc_delete_total",

@@ -18,7 +18,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { listenTls } from "../../support/tls-port.ts";
 
 interface CertificateFixture {
-  /** Everybody whom one of the cases trusts, and who vouches for `server`. */
+  /** A bundle of the CAs that any case trusts, and of the CA that signed `server`. */
   readonly trustedCaFile: string;
   readonly server: CertificateFiles;
   readonly filesOf: (testCase: CertificateCase) => CertificateFiles;
@@ -46,7 +46,7 @@ async function createFixture(): Promise<CertificateFixture> {
 
 const pem = ({ certificate }: CertificateWithKey): string => certificate.toString("pem");
 
-/** What a table of all cases should say, and what it says. */
+/** Returns one line per case that states whether `isAccepted` accepts it. */
 async function checkAllCases(isAccepted: (testCase: CertificateCase) => Promise<boolean>): Promise<readonly string[]> {
   const lines: string[] = [];
   for (const testCase of CERTIFICATE_CASES)
@@ -78,7 +78,8 @@ test("a caller's certificate is good where it is for etcd", async () => {
   expect(await checkAllCases((testCase) => getsResponse(etcdPort, client(testCase)))).toEqual(expected);
   const kvorumListener = await listenTls({ ...server, trustedCaFile });
   expect(await checkAllCases((testCase) => getsResponse(kvorumListener.port, client(testCase)))).toEqual(expected);
-  // OpenSSL has the authorities only if no two have signed each other, and TLS 1.2 sends chains in another form.
+  // OpenSSL is given the CAs only if no two of them have signed each other. TLS 1.2 also sends certificate chains in a
+  // different format.
   const listenWithCaseCAs = (testCase: CertificateCase) =>
     listenTls({ ...server, trustedCaFile: `${filesOf(testCase).certFile}.ca` });
   expect(
@@ -88,7 +89,7 @@ test("a caller's certificate is good where it is for etcd", async () => {
   ).toEqual(expected);
 });
 
-/** Whether somebody who is led to a server with the certificate of a case says anything to it. */
+/** Starts a server with the given certificate and checks whether the client that `call` runs sends it any data. */
 async function receivesData({ certFile, keyFile }: CertificateFiles, call: (port: number) => void): Promise<boolean> {
   const identity = { cert: readFileSync(certFile), key: readFileSync(keyFile), ciphers: "DEFAULT:@SECLEVEL=0" };
   const listener = createServer({ ...identity, ALPNProtocols: ["h2", "http/1.1"] });
@@ -118,7 +119,7 @@ test("a server's certificate is good where it is for etcd's client, and no other
     await checkAllCases((testCase) => receivesData(filesOf(testCase), (port) => callWithEtcdctl(port, trustedCaFile))),
   ).toEqual(expected);
   const connect = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile }, silentLogger);
-  // What is written before the certificate is known waits, too.
+  // Data that is written before the certificate is verified must be held back too.
   const call = (port: number): void => {
     const socket = connect({ host: "127.0.0.1", port });
     socket.on("error", () => undefined);

@@ -28,7 +28,7 @@ test("a member goes on with etcd 3.6 when that has let names into the log that a
     expect(statuses[1]?.authRevision).toBe(statuses[0]?.authRevision);
     expect((await ours.client.call(Auth.method.userList, {})).users).toEqual(users);
   };
-  // The users ff and fe.
+  // Add two users whose names are the single bytes 0xff and 0xfe.
   expect([await send("UserAdd", "0a01ff120161"), await send("UserAdd", "0a01fe120161")]).toEqual([null, null]);
   await expectAgreement(["\uFFFDfe", "\uFFFDff"]);
   await ours.stop();

@@ -22,7 +22,7 @@ import {
 } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** No call takes this long, on however slow a machine. */
+/** Long enough for any call, even on a slow machine. */
 const CALL_TIMEOUT_MS = 30_000;
 const WAIT_OPTIONS = { timeout: 60_000, interval: 20 };
 
@@ -36,7 +36,7 @@ test("our calls are understood by real etcd, and its answers by us", async () =>
   const urls = [etcd.peerUrl];
   const id = memberId(urls, "etcd-cluster");
   etcd.etcdctl("put", "a", "1");
-  // A new member serves before it has settled the versions of the cluster and of its store.
+  // A new member starts serving before it has determined the cluster version and the storage version.
   const expectedVersions = { etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" };
   await expect.poll(() => calls().version(urls, CALL_TIMEOUT_MS)).toEqual(expectedVersions);
   const { clusterId, members } = await calls().members(urls, CALL_TIMEOUT_MS);
@@ -62,7 +62,7 @@ test("our calls are understood by real etcd, and its answers by us", async () =>
   });
 });
 
-/** Answers appends as a follower with an empty log does, and keeps the entries. */
+/** Responds to appends like a follower that starts with an empty log, and records the entries. */
 class Learner extends RecordingHandlers {
   readonly entries: Entry[] = [];
   respond: (reply: Message) => void = () => undefined;
@@ -83,7 +83,7 @@ class Learner extends RecordingHandlers {
   }
 }
 
-/** How etcd and we reach each other: flags for it, options for us. */
+/** The peer TLS settings: flags for etcd and options for the test member. */
 interface Security {
   readonly flags: readonly string[];
   readonly tls: TestMemberOptions["tls"];
@@ -130,7 +130,7 @@ test.each<[string, () => Promise<Security>]>([
   const { clusterId, members } = await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS);
   const leader = must(members[0]);
   etcd.etcdctl("put", "foo", "bar");
-  // Bound before it is added, so that the leader finds a listener there.
+  // The member binds its port before it is added, so that the leader finds a listener.
   const join = async (url: string): Promise<bigint> => {
     etcd.etcdctl("member", "add", "us", "--learner", "--peer-urls", url);
     const added = (await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS)).members.find(({ isLearner }) => isLearner);
@@ -168,7 +168,7 @@ test.each<[string, () => Promise<Security>]>([
     ["change", "clusterMemberAttrSet", "clusterVersionSet", "put"].toSorted((a, b) => a.localeCompare(b)),
   );
   expect(learner.entries.map(({ index }) => index)).toEqual(learner.entries.map((_, i) => i + 1));
-  // Entries that come later arrive over the same streams, most of them foretold by the framing.
+  // Later entries arrive over the same streams, most of them in the compact framing that infers their term and index.
   const before = learner.entries.length;
   for (let i = 0; i < 5; i++) etcd.etcdctl("put", `k${String(i)}`, "v");
   await vi.waitFor(() => expect(learner.entries.length).toBe(before + 5), WAIT_OPTIONS);

@@ -1,9 +1,12 @@
 import { RpcError } from "../../../server/rpc/status.ts";
 
-/** What is different in two clusters, or was chosen at random. */
+/** Fields that differ between clusters or are random. */
 const OMITTED_FIELDS = new Set(["clusterId", "memberId", "raftTerm", "$typeName"]);
 
-/** What two servers can be compared by: keys as text, counters as text, nothing that a cluster has for itself. */
+/**
+ * Converts a value so that it can be compared between servers. Bytes and bigints become strings, and cluster-specific
+ * fields are omitted.
+ */
 export function comparable(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, function (this: unknown, key: string, json: unknown) {
@@ -15,7 +18,10 @@ export function comparable(value: unknown): unknown {
   ) as unknown;
 }
 
-/** An answer, or the text of a refusal: etcd's proxy loses the code of most of them, ours passes it on. */
+/**
+ * Returns a call's comparable response, or its error message. The status code is omitted, because etcd's proxy loses it
+ * for most errors while Kvorum's forwards it.
+ */
 export async function comparableResult(call: Promise<unknown>): Promise<unknown> {
   try {
     return comparable(await call);

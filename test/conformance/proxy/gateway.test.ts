@@ -12,7 +12,7 @@ test.each(["etcd", "kvorum"] as const)(
     const gateway = await startProxy(implementation, "gateway", [stoppedMember.endpoint, member.endpoint]);
     await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
     expect(member.etcdctl("get", "k")).toBe("k\nv\n");
-    // What a process says comes by another way than its answers, and may come later.
+    // Log output arrives on a different channel than responses, so it may arrive later.
     const loggedMessages = (): unknown[] =>
       gateway
         .log()

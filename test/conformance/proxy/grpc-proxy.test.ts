@@ -22,10 +22,10 @@ const GROUP_FLAGS = ["--resolver-prefix=group", "--resolver-ttl=5"];
 interface ProxyFixture {
   readonly maker: Implementation;
   readonly member: RunningEtcd;
-  /** Straight to the member. */
+  /** A client that connects directly to the member. */
   readonly direct: Client;
   readonly proxy: RunningProxy;
-  /** To the member through the proxy. */
+  /** A client that connects through the proxy. */
   readonly client: Client;
 }
 
@@ -163,7 +163,8 @@ const scenarios: Record<string, Scenario> = {
         for (const stream of streams) await stream.until({ events: index + 1 });
       }
       record(streams.map((stream) => stream.all()));
-      // The member counts those of the proxy alone; it also looks after the leader by one that is not for this key.
+      // The member sees only the proxy's watchers. These include one on another key, which the proxy uses to monitor
+      // the leader.
       const watchers = async (): Promise<number> => {
         const text = await (await fetch(`${await memberClientUrl(proxy, direct)}/metrics`)).text();
         return seriesValue(text, "etcd_debugging_mvcc_watcher_total") ?? Number.NaN;
@@ -311,7 +312,7 @@ const scenarios: Record<string, Scenario> = {
   },
   "health and metrics over HTTP": {
     async run({ proxy, member }, record) {
-      // Either asks the member, which has a second to answer: on a busy machine more than once.
+      // Each health endpoint queries the member with a one-second timeout, so a busy machine may need several attempts.
       const fetchWithRetry = (path: string) =>
         waitUntil(`${path} is answered in time`, async () => {
           const page = await proxy.page(path);
@@ -339,7 +340,7 @@ function startGrpcProxy(
   return startProxy(implementation, "grpc-proxy", [member.endpoint.replace("http://", "")], ...flags);
 }
 
-/** The member's own URL, from what it says of itself. */
+/** Returns the client URL that the member advertises. */
 async function memberClientUrl(_proxy: RunningProxy, direct: Client): Promise<string> {
   const { members } = await direct.cluster.memberList({});
   return members[0]!.clientURLs[0]!;

@@ -8,17 +8,17 @@ import { bytes, text } from "../../support/test-machine.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 
-/** Whose member it is, and whose the two proxies before it. */
+/** The implementations of the member and of the two proxies in front of it. */
 export type Implementations = readonly [server: Implementation, first: Implementation, second: Implementation];
 
-/** A member that is read past the proxies, too, and the prefix by which those before it heed each other. */
+/** A member, a client that bypasses the proxies, and the leasing prefix through which the proxies coordinate. */
 export interface LeasedMember {
   readonly member: RunningEtcd;
   readonly direct: Client;
   readonly prefix: string;
 }
 
-/** A member, and two proxies before it with the same leasing prefix. */
+/** A member and two proxies in front of it that use the same leasing prefix. */
 export interface LeasingFixture extends LeasedMember {
   readonly first: RunningProxy;
   readonly second: RunningProxy;
@@ -32,7 +32,7 @@ export async function startLeasedMember(server: Implementation): Promise<LeasedM
   return { member, direct, prefix: "leasing/" };
 }
 
-/** Starts a proxy before the member. */
+/** Starts a leasing proxy in front of the member. */
 export function startLeasingProxy(
   { member, prefix }: LeasedMember,
   implementation: Implementation,
@@ -42,7 +42,7 @@ export function startLeasingProxy(
   return startProxy(implementation, "grpc-proxy", [endpoint], `--experimental-leasing-prefix=${prefix}`, ...flags);
 }
 
-/** Starts the three of them; `flags` are for the proxies. */
+/** Starts the member and both proxies. `flags` are passed to the proxies. */
 export async function startLeasingFixture(
   [server, ...proxies]: Implementations,
   ...flags: string[]
@@ -59,13 +59,16 @@ export async function startLeasingFixture(
 export const put = (client: Client, key: string, value: string) =>
   client.kv.put({ key: bytes(key), value: bytes(value) });
 
-/** The value of a key; undefined: there is no such key. */
+/** Returns the value of a key, or undefined if the key does not exist. */
 export async function read(client: Client, key: string): Promise<string | undefined> {
   const { kvs } = await client.kv.range({ key: bytes(key) });
   return kvs[0] && text(kvs[0].value);
 }
 
-/** Reads until the key is owned: a session may have to begin, and what was just asked for rests for two seconds. */
+/**
+ * Reads a key through a proxy until the key is owned. That can take several reads: the proxy may first have to start a
+ * session, and it does not acquire a key for two seconds after another writer has requested it.
+ */
 export async function waitUntilOwned(
   { direct, prefix }: LeasedMember,
   { client }: RunningProxy,
@@ -79,7 +82,7 @@ export async function waitUntilOwned(
   });
 }
 
-/** Reads and transactions that the member has begun so far. */
+/** Returns the number of Range and Txn calls that the member has started so far. */
 export async function countMemberRequests({ member }: LeasedMember): Promise<number> {
   const metrics = await (await fetch(`${member.endpoint}/metrics`)).text();
   const started = sampleLines(metrics).filter(

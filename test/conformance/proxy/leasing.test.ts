@@ -16,11 +16,13 @@ import {
 } from "./leasing-fixture.ts";
 import type { RunningProxy } from "./running-proxy.ts";
 
-/** Reads that have to come from memory: the session itself asks once in twenty seconds. */
+/**
+ * The number of reads that must be served from the cache. The session itself sends one request every twenty seconds.
+ */
 const CACHED_READS = 50;
 const MAX_BACKGROUND_REQUESTS = 2;
 
-/** Which members, and whose proxies with the same prefix are before them. */
+/** The combinations of member and proxy implementations to test. */
 const COMBINATIONS: readonly Implementations[] = [
   ["kvorum", "kvorum", "kvorum"],
   ["kvorum", "kvorum", "etcd"],
@@ -37,7 +39,10 @@ const readOp = (key: string, filters: { readonly minModRevision?: bigint; readon
 const valueIs = (key: string, value: string) =>
   create(CompareSchema, { key: bytes(key), target: 3, targetUnion: { case: "value", value: bytes(value) } });
 
-/** What a transaction says of keys: revisions in the headers of what is within are not the same from etcd's memory. */
+/**
+ * Returns a transaction's outcome and the keys that it read. Nested headers are omitted, because their revisions differ
+ * when etcd's proxy responds from its cache.
+ */
 const comparableTxn = ({ succeeded, responses }: TxnResponse) =>
   comparable({
     succeeded,
@@ -46,7 +51,7 @@ const comparableTxn = ({ succeeded, responses }: TxnResponse) =>
     ),
   });
 
-/** Counts one further, unless somebody else has at the same time. */
+/** Increments the counter, unless another client changes it concurrently. Returns whether it succeeded. */
 async function tryIncrement({ client }: RunningProxy): Promise<boolean> {
   const { kvs } = await client.kv.range({ key: bytes("n") });
   const { value, modRevision } = kvs[0]!;
@@ -59,7 +64,7 @@ async function tryIncrement({ client }: RunningProxy): Promise<boolean> {
 describe.each(COMBINATIONS)(
   "a member of %s, and proxies of %s and %s with the same leasing prefix",
   (...implementations) => {
-    // Each test has keys of its own.
+    // The tests share the fixture, so each uses its own keys.
     const getFixture = forAll(() => startLeasingFixture(implementations));
 
     test("reads of an owned key ask nobody", async () => {

@@ -40,7 +40,7 @@ test("watches, renewals and calls of our proxy outlive its connections to the cl
   for (const stream of [first, second]) {
     await stream.until({ events: values.length });
     const watchedValues = JSON.stringify(stream.all()).match(/(?<="value":")\d\.\d/g);
-    // The value before, which nobody has asked for, is not told.
+    // The watchers did not request previous values, so each value appears only once.
     expect(watchedValues).toEqual(values);
   }
   renewals.cancel();

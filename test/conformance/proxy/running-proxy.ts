@@ -7,23 +7,26 @@ import { freePorts } from "../../support/free-ports.ts";
 import { atEnd } from "../../support/lifetime.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** Whose proxy it is. */
+/** The implementation of a proxy or a member. */
 export type Implementation = "etcd" | "kvorum";
 
-/** A proxy that runs until the test, or whatever it was started for, has finished. */
+/** A proxy process. It is stopped when the test or fixture that started it finishes. */
 export interface RunningProxy {
   readonly address: string;
   readonly client: Client;
-  /** What it has logged so far. */
+  /** Returns the proxy's log output so far. */
   log(): string;
-  /** A page over HTTP: its status and its body. */
+  /** Fetches a path over HTTP and returns the status and the body. */
   page(path: string): Promise<string>;
-  /** The value of one of its own metrics. */
+  /** Returns the value of one of the proxy's own metrics. */
   metric(name: string): Promise<number>;
   kill(): void;
 }
 
-/** The program of each maker: ours from its source, or built where $KVORUM_PROXY_BIN names the executable. */
+/**
+ * Returns the command that runs an implementation. Kvorum runs from source, unless $KVORUM_PROXY_BIN names a built
+ * executable.
+ */
 export function proxyCommand(implementation: Implementation): readonly [string, ...string[]] {
   if (implementation === "etcd") return [etcdBinary("etcd")];
   const built = process.env["KVORUM_PROXY_BIN"];
@@ -31,7 +34,7 @@ export function proxyCommand(implementation: Implementation): readonly [string, 
   return [process.execPath, "--no-warnings", join(import.meta.dirname, "../../../server/cli/etcd-main.ts")];
 }
 
-/** Starts `etcd NAME start` on a free port and waits for the line that says that it is ready. */
+/** Starts `etcd NAME start` on a free port and waits until it logs that it is ready. */
 export async function startProxy(
   implementation: Implementation,
   name: "gateway" | "grpc-proxy",
@@ -74,15 +77,15 @@ export async function startProxy(
   return { address, client, log: () => log, page, metric, kill };
 }
 
-/** What a command that ends by itself says, and how it ends. */
+/** Runs a command that exits by itself, and returns its exit status and output. */
 export function runToExit(implementation: Implementation, ...args: string[]) {
   const [program, ...commandArgs] = proxyCommand(implementation);
   const { status, stdout, stderr } = spawnSync(program, [...commandArgs, ...args], {
     encoding: "utf8",
     timeout: 20_000,
   });
-  // Log lines have times in them.
+  // Drop the JSON log lines, because they contain timestamps.
   const nonLogLines = stderr.split("\n").filter((line) => !line.startsWith("{"));
-  // Some of etcd's lines have no end.
+  // Some of etcd's messages lack a trailing newline.
   return { status, stdout: stdout.trimEnd(), stderr: nonLogLines.join("\n").trimEnd() };
 }

@@ -7,17 +7,17 @@ import { comparable } from "./comparable.ts";
 type Request = Parameters<ReturnType<Client["watch"]["watch"]>["send"]>[0];
 type Create = Extract<NonNullable<Request["requestUnion"]>, { readonly case: "createRequest" }>["value"];
 
-/** A watch stream of a client and all that it has said. */
+/** A client's watch stream that records all responses. */
 export interface RecordedWatchStream {
   create(value: Create): Promise<void>;
   cancel(watchId: bigint): Promise<void>;
-  /** Waits until so many responses and so many events have come, and so many watches have ended. */
+  /** Waits until at least the given numbers of responses, events and canceled watches have arrived. */
   until(counts: { readonly responses?: number; readonly events?: number; readonly ended?: number }): Promise<void>;
-  /** Everything so far: what was created and cancelled, and the events of each watcher in their order. */
+  /** Returns each watcher's creation and cancellation responses so far, and its events in order. */
   all(): unknown;
 }
 
-/** Opens a stream; it ends with the test. */
+/** Opens a watch stream, which is canceled when the test finishes. */
 export function watchStream(client: Client, token?: string): RecordedWatchStream {
   const stream = client.watch.watch(token === undefined ? {} : { metadata: { token } });
   const responses: WatchResponse[] = [];
@@ -49,7 +49,7 @@ export function watchStream(client: Client, token?: string): RecordedWatchStream
       const ids = [...new Set(responses.map(({ watchId }) => watchId))].toSorted((a, b) => Number(a - b));
       return ids.map((id) => {
         const watcherResponses = responses.filter(({ watchId }) => watchId === id);
-        // How events are spread over responses is a matter of time.
+        // Compare states and events separately, because the grouping of events into responses depends on timing.
         const states = watcherResponses.filter(
           (response) => response.created || response.canceled || response.compactRevision > 0n,
         );

@@ -1,13 +1,13 @@
 const LOG_LINE = /^\s*(DEBUG|INFO|WARN|ERROR|FATAL) /;
 
-/** The expected lines that are compared: all but log lines, for our raft does not log. */
+/** Returns the expected lines to compare. Log lines are dropped, because Kvorum's Raft does not log. */
 export function comparedLines(expected: readonly string[]): string[] {
   const lines = expected.filter((line) => !LOG_LINE.test(line));
-  // A directive that only logged has no output of its own, which scripts show as "ok".
+  // A directive that only logs has no other output, which the scripts show as "ok".
   return lines.length === 0 && expected.length > 0 ? ["ok"] : lines;
 }
 
-/** The first difference between expected and actual output, undefined if there is none. */
+/** Describes the first difference between the expected and the actual output. Returns undefined if they match. */
 export function difference(expected: readonly string[], actual: string): string | undefined {
   const expectedLines = comparedLines(expected);
   const actualLines = actual.replace(/\n$/, "").split("\n");

@@ -14,13 +14,13 @@ const changeTypes: Readonly<Record<string, ConfChangeType>> = {
   u: ConfChangeType.UpdateNode,
 };
 
-/** Reads changes such as `v1 l2 r3 u4`. */
+/** Parses changes such as `v1 l2 r3 u4`. */
 export function parseConfChanges(text: string): ConfChangeSingle[] {
   const tokens = text.trim() === "" ? [] : text.trim().split(" ");
   return tokens.map((token) => ({ type: changeTypes[token[0]!]!, nodeId: BigInt(token.slice(1)) }));
 }
 
-/** Changes as the vectors write them. */
+/** Formats changes as in the test vectors. */
 export function describeConfChanges(changes: readonly ConfChangeSingle[]): string {
   return changes.map(({ type, nodeId }) => `${letterOf(type)}${nodeId}`).join(" ");
 }
@@ -29,7 +29,7 @@ function letterOf(type: ConfChangeType): string {
   return Object.keys(changeTypes).find((key) => changeTypes[key] === type)!;
 }
 
-/** Runs a script of configuration changes; the last index grows with every step. */
+/** Returns a runner for a script of configuration changes. Each directive increments the last index. */
 export function confChangeScript(): (directive: Directive) => string {
   let members: Members = { configuration: emptyConfiguration, progress: new Map() };
   let lastIndex = 0;

@@ -3,12 +3,12 @@ import type { Configuration } from "../../../server/raft/configuration.ts";
 import type { ProgressStatus } from "../../../server/raft/status.ts";
 import { sortedIds } from "../../../server/raft/sorted-ids.ts";
 
-/** A set of members as the vectors write it. */
+/** Formats a set of member IDs as in the test vectors. */
 export function describeIds(ids: Iterable<NodeId>): string {
   return `(${sortedIds(ids).join(" ")})`;
 }
 
-/** A configuration as the vectors write it. */
+/** Formats a configuration as in the test vectors. */
 export function describeConfiguration(configuration: Configuration): string {
   const { incoming, outgoing, learners, learnersNext, autoLeave } = configuration;
   let text = `voters=${describeIds(incoming)}`;
@@ -20,7 +20,7 @@ export function describeConfiguration(configuration: Configuration): string {
 
 const stateNames = { probe: "StateProbe", replicate: "StateReplicate", snapshot: "StateSnapshot" } as const;
 
-/** Followers as the vectors write them, one a line. */
+/** Formats the followers' progress as in the test vectors, one follower per line. */
 export function describeProgress(progress: ReadonlyMap<NodeId, ProgressStatus>): string {
   return sortedIds(progress.keys())
     .map((id) => `${id}: ${describeFollower(progress.get(id)!)}\n`)

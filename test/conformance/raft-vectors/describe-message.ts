@@ -14,17 +14,17 @@ const roleNames: Readonly<Record<Role, string>> = {
   "pre-candidate": "StatePreCandidate",
 };
 
-/** A role as the vectors write it. */
+/** Formats a role as in the test vectors. */
 export function describeRole(role: Role): string {
   return roleNames[role];
 }
 
-/** A message type as the vectors write it: `MsgApp`. */
+/** Formats a message type as in the test vectors, for example `MsgApp`. */
 export function describeMessageType(type: MessageType): string {
   return `Msg${nameOf(MessageType, type)}`;
 }
 
-/** A message as the vectors write it, with its answers indented below it. */
+/** Formats a message as in the test vectors, with its responses indented below it. */
 export function describeMessage(message: Message, indent = ""): string {
   const { from, to, type, term, logTerm, index, entries, snapshot, responses } = message;
   let text = `${indent}${describeTarget(from)}->${describeTarget(to)} ${describeMessageType(type)}`;
@@ -45,12 +45,12 @@ export function describeMessage(message: Message, indent = ""): string {
   return text;
 }
 
-/** Entries as the vectors write them, one a line. */
+/** Formats entries as in the test vectors, one per line. */
 export function describeEntries(entries: readonly Entry[]): string {
   return entries.map((entry) => `${describeEntry(entry)}\n`).join("");
 }
 
-/** A Ready as the vectors write it. */
+/** Formats a Ready as in the test vectors. */
 export function describeReady(ready: Ready): string {
   let text = "";
   if (ready.softState) text += `Lead:${ready.softState.leader} State:${describeRole(ready.softState.role)}\n`;

@@ -11,7 +11,7 @@ const transitions: Readonly<Record<string, ConfChangeTransition>> = {
   explicit: ConfChangeTransition.JointExplicit,
 };
 
-/** Adds members with the options that a script names. */
+/** Adds members with the options in the directive. */
 export function addNodes(interaction: Interaction, directive: Directive): void {
   const numberOption = (key: string) => argumentValues(directive, key).map(Number)[0];
   const isEnabled = (key: string) => argumentValues(directive, key)[0] === "true";
@@ -48,7 +48,7 @@ export function addNodes(interaction: Interaction, directive: Directive): void {
   for (let i = 0; i < Number(directive.args[0]!.key); i++) interaction.add(config, start);
 }
 
-/** Proposes the changes that a script names, in either encoding. */
+/** Proposes the directive's configuration changes, in the v1 or the v2 encoding. */
 export function proposeConfChange(interaction: Interaction, directive: Directive): void {
   const { node } = interaction.member(BigInt(directive.args[0]!.key));
   const changes = parseConfChanges(directive.input);

@@ -7,7 +7,7 @@ import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 import type { RaftConfig } from "../../../server/raft/raft-config.ts";
 import { RawNode } from "../../../server/raft/raw-node.ts";
 
-/** Elections wait as long as a script demands. */
+/** A random source that returns a preset value, so that a script can set the election timeout. */
 export class ScriptedRandom implements Random {
   next = 0;
   below(): number {
@@ -27,7 +27,9 @@ class HistoryStorage extends MemoryStorage {
   }
 }
 
-/** A member of the scripts: its node, its storage, its queues of storage work, and all its states so far. */
+/**
+ * A member in an interaction script, with its Raft node, its storage, its queues of storage work and its state history.
+ */
 export class InteractionMember {
   readonly config: RaftConfig;
   readonly node: RawNode;
@@ -56,7 +58,7 @@ export class InteractionMember {
     else this.storage.applySnapshot(snapshot);
   }
 
-  /** The application appends the data of every entry to its state. */
+  /** Applies entries. The simulated application appends the data of each entry to its state. */
   apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const change = confChangeOfEntry(entry);

@@ -1,6 +1,6 @@
 const LOG_LEVELS = ["debug", "info", "warn", "error", "fatal", "none"];
 
-/** Collects what a directive prints; the level "none" silences everything but errors. */
+/** Collects the output of a directive. The level "none" suppresses everything except errors. */
 export class InteractionOutput {
   #text = "";
   #isQuiet = false;
@@ -22,7 +22,7 @@ export class InteractionOutput {
     this.#isQuiet = name.toLowerCase() === "none";
   }
 
-  /** Runs a part at another level. */
+  /** Runs `action` at the given log level, and then restores the previous level. */
   atLevel(name: string | undefined, action: () => void): void {
     const before = this.#isQuiet;
     if (name !== undefined) this.setLevel(name);
@@ -38,7 +38,7 @@ export class InteractionOutput {
     this.write(`${text}\n`);
   }
 
-  /** Prints a part indented by two spaces. */
+  /** Runs `action` and indents its output by two spaces. */
   indented(action: () => void): void {
     const before = this.#text;
     this.#text = "";

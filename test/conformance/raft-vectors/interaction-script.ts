@@ -5,7 +5,7 @@ import { addNodes, proposeConfChange } from "./interaction-arguments.ts";
 
 type Command = (interaction: Interaction, directive: Directive) => void;
 
-/** Runs a script about several members that exchange messages. */
+/** Returns a runner for a script in which several members exchange messages. */
 export function interactionScript(): (directive: Directive) => string {
   const interaction = new Interaction();
   return (directive) => {

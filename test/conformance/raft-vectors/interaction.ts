@@ -16,12 +16,12 @@ const refusals: Readonly<Record<Exclude<StepResult, "accepted">, string>> = {
   "unknown-peer": "raft: cannot step as peer not found",
 };
 
-/** A step that was refused; the scripts print its message. */
+/** The error for a rejected step. The scripts print its message. */
 class RefusedStep extends Error {
   override readonly name = "RefusedStep";
 }
 
-/** Members with a network between them that delivers when it is told to, and everything prints. */
+/** A set of members and a network that delivers messages only on command. Every action writes to `output`. */
 export class Interaction {
   readonly output = new InteractionOutput();
   readonly #members: InteractionMember[] = [];
@@ -79,7 +79,7 @@ export class Interaction {
     this.#respond(work);
   }
 
-  /** Delivers or drops what is under way to a member, and says how many messages that were. */
+  /** Delivers or drops the pending messages to a member, and returns their number. */
   deliver(to: NodeId, options: { readonly type: MessageType | undefined; readonly isDropped: boolean }): number {
     const isSelected = (message: Message) =>
       message.to === to && !(options.isDropped && isLocal(message)) && (options.type ?? message.type) === message.type;
@@ -94,7 +94,10 @@ export class Interaction {
     return selected.length;
   }
 
-  /** Lets the given members (or all) work and exchange messages until nothing is left to do. */
+  /**
+   * Processes work and delivers messages for the given members, or for all members if `ids` is empty, until they are
+   * idle.
+   */
   stabilize(ids: readonly NodeId[]): void {
     const members = ids.length > 0 ? ids : this.#members.map(({ config }) => config.id);
     const rounds: [string, (id: NodeId) => boolean, (id: NodeId) => void][] = [

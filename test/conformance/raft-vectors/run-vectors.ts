@@ -18,7 +18,7 @@ const folders: Readonly<Record<string, () => Script>> = {
   testdata: interactionScript,
 };
 
-/** A directive and what our raft answered. */
+/** A directive and the output that Kvorum's Raft produced for it. */
 export interface Outcome {
   readonly directive: Directive;
   readonly actual: string;
@@ -30,7 +30,7 @@ export interface FileOutcome {
   readonly outcomes: readonly Outcome[];
 }
 
-/** Runs every vector file; a directive that throws has the error as its output. */
+/** Runs every vector file. If a directive throws, the error becomes its output. */
 export function runVectors(): FileOutcome[] {
   const root = goModuleSource(MODULE);
   return Object.entries(folders).flatMap(([folder, makeScript]) =>

@@ -11,7 +11,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 const GRPC = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
-/** The series of a family that have these labels and have counted something, by one more label. */
+/** Returns the nonzero counts of a family's series that have `requiredLabels`, keyed by the value of `groupLabel`. */
 async function countsByLabel(
   { clientUrl }: ClusterMember,
   family: string,
@@ -107,7 +107,7 @@ test.each(["etcd-3.7", "source-3.7"])(
     await expect(client.call(KV.method.put, { key, lease: 5n })).rejects.toThrow("lease not found");
     const durationCounts = (success: string): Promise<object> =>
       countsByLabel(member, "etcd_server_request_duration_seconds", "type", { success });
-    // A proposal that raft has taken is a success, whatever its answer.
+    // A proposal that Raft has accepted counts as a success, even if applying it returns an error.
     expect(await durationCounts("true")).toMatchObject({ Put: 2, Range: 1, ReadonlyTxn: 1 });
     expect(await durationCounts("false")).toEqual({ Range: 1 });
   },

@@ -8,9 +8,11 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 const WITH_LEADER = { metadata: { hasleader: "true" } };
 
-/** How streams that asked for a leader end when two of three members are gone: code and text. */
+/**
+ * Opens streams that require a leader, kills two of three members, and returns each stream's status code and message.
+ */
 async function collectStreamErrors(server: "source" | "etcd"): Promise<Readonly<Record<string, unknown>>> {
-  // With etcd's own timeouts: with shorter ones a busy machine loses its leader before the test takes it away.
+  // Use etcd's default timeouts. With shorter ones, a busy machine loses the leader before the test kills the members.
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -57,7 +59,7 @@ test("so does a RangeStream that is under way, after the pieces that were sent",
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const { client, clientUrl } = cluster.member(0);
-  // More than the windows and the client's queue hold.
+  // More data than the flow control windows and the client's queue can hold.
   const keys = 40;
   for (let key = 0; key < keys; key++) await client.put(`k${String(key)}`, "v".repeat(1_000_000));
   const reader = new Client({ endpoints: [clientUrl] });
@@ -72,7 +74,7 @@ test("so does a RangeStream that is under way, after the pieces that were sent",
     )) {
       if (received === 0) {
         await cluster.member(1).kill();
-        // Each stream looks for a leader once in an election timeout.
+        // Each stream checks for a leader once per election timeout.
         await Readable.from(watch)
           .toArray()
           .catch(() => sleep(1500));

@@ -7,10 +7,10 @@ import { bytes } from "../../support/etcd-client.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-/** How long a call may wait for its turn. */
+/** How long a call may wait for a lock or for leadership. */
 const WAIT_TIMEOUT_MS = 60_000;
 
-/** What two servers can be compared by: no ids of clusters, members or leases that a server has chosen. */
+/** Converts a value so that it can be compared between servers. Omits the cluster ID, the member ID and the term. */
 function comparable(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, function (this: unknown, key: string, json: unknown) {
@@ -31,7 +31,7 @@ async function comparableResult(call: Promise<unknown>): Promise<unknown> {
   }
 }
 
-/** Waits until so many keys are there: a call that waits for its turn has got into line. */
+/** Waits until `count` keys exist. A blocked lock or campaign call has joined the queue once its key exists. */
 async function waitForKeyCount(client: Client, count: bigint): Promise<void> {
   await waitUntil("the line is that long", async () => {
     const response = await client.kv.range({ ...ALL, countOnly: true });
@@ -72,7 +72,7 @@ const scenarios: Record<string, Scenario> = {
     await waitForKeyCount(client, 2n);
     const third = comparableResult(client.lock.lock({ name: bytes("l"), lease: 3n }, { timeoutMs: WAIT_TIMEOUT_MS }));
     await waitForKeyCount(client, 3n);
-    // Not by a deadline: it could be over before the call has got into line.
+    // Cancel explicitly, because a deadline could expire before the call has joined the queue.
     waiting.abort();
     record(await second);
     await waitForKeyCount(client, 2n);

@@ -26,7 +26,10 @@ const REQUESTS: readonly Request[] = [
   between("z", "a"),
 ];
 
-/** All messages merged, since the contract leaves their sizes open; or the error. */
+/**
+ * Returns the merged messages of a RangeStream, or its error. They are merged because the API does not specify their
+ * sizes.
+ */
 async function readMerged({ client }: ClusterMember, request: Request, headers = {}): Promise<string> {
   const chunks: RangeResponse[] = [];
   try {
@@ -43,7 +46,7 @@ async function readMerged({ client }: ClusterMember, request: Request, headers =
   return [header?.revision, more, count, ...keys].join(" ");
 }
 
-/** What Kvorum and etcd 3.7 answer, each in a cluster of its own with thirty keys. */
+/** Runs a scenario against Kvorum and against etcd 3.7, each in its own cluster with thirty keys. */
 function runOnBothServers(scenario: (cluster: Cluster) => Promise<readonly string[]>): Promise<(readonly string[])[]> {
   return Promise.all(
     ["source-3.7", "etcd-3.7"].map(async (server) => {

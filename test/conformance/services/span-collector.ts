@@ -2,7 +2,7 @@ import { Server, ServerCredentials, type sendUnaryData, type ServerUnaryCall } f
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { promisify } from "node:util";
 
-/** A span as it has come, with ids in hex. Its attributes have those of the resource among them. */
+/** A received span, with IDs in hex. Its attributes include those of its resource. */
 export interface CollectedSpan {
   readonly name: string;
   readonly traceId: string;
@@ -18,12 +18,12 @@ export interface CollectedSpan {
 const EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 const ERROR = 2n;
 
-/** Takes spans by OTLP over gRPC, as OpenTelemetry's collector does. */
+/** Receives spans by OTLP over gRPC, like the OpenTelemetry Collector. */
 export class SpanCollector implements Disposable {
   readonly spans: CollectedSpan[] = [];
   readonly #server = new Server();
 
-  /** Resolves with its address. */
+  /** Starts listening and returns the address. */
   async listen(): Promise<string> {
     const handleExport = ({ request }: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>): void => {
       this.spans.push(...new Fields(request).messages(1).flatMap(decodeSpans));
@@ -43,7 +43,7 @@ function identity(bytes: Buffer): Buffer {
   return bytes;
 }
 
-/** Field numbers are those of opentelemetry/proto/trace/v1/trace.proto. */
+/** Decodes the spans of one resource. The field numbers come from opentelemetry/proto/trace/v1/trace.proto. */
 function decodeSpans(resourceSpans: Fields): CollectedSpan[] {
   const resource = resourceSpans.messages(1).flatMap((message) => message.messages(1));
   const spans = resourceSpans.messages(2).flatMap((scope) => scope.messages(2));
@@ -65,7 +65,7 @@ function decodeAttribute(pair: Fields): readonly [string, unknown] {
   return [pair.text(1), flag === undefined ? (value?.number(3) ?? value?.text(1)) : flag === 1n];
 }
 
-/** A message without its schema. */
+/** A protobuf message that is decoded without its schema. */
 class Fields {
   readonly #bytes = new Map<number, Uint8Array[]>();
   readonly #numbers = new Map<number, bigint>();

@@ -9,10 +9,10 @@ import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const PARENT = "b7ad6b7169203331";
 const SAMPLED = { metadata: { traceparent: `00-${TRACE}-${PARENT}-01` } };
-/** What etcd says of the connection, and Kvorum does not. */
+/** The connection attributes that etcd sets and Kvorum does not. */
 const CONNECTION_ATTRIBUTES = /^(net\.sock|server)\./;
 
-/** Runs a lone member that traces while a client does something, and stops it. Resolves with its log. */
+/** Starts a single member with tracing enabled, runs `work` against it and stops it. Returns the member's log. */
 async function runWithTracing(
   server: string,
   flags: readonly string[],
@@ -77,7 +77,7 @@ async function runAllOperations({ kv, lease, watch, cluster }: Client, hasRangeS
   await lease.leaseRevoke({ ID: 5n }, SAMPLED);
 }
 
-/** Without what differs from run to run. */
+/** Describes each span in one line, without the values that differ between runs. */
 function describeSpans(spans: readonly CollectedSpan[]): readonly string[] {
   const names = new Map(spans.map(({ id, name }) => [id, name]));
   return spans

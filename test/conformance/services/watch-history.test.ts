@@ -4,7 +4,7 @@ import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** The header's revision and those of the events, of the first answers of a watch that begins in the past. */
+/** Starts a watch at a past revision and returns the header revision and the event revisions of its first responses. */
 async function firstResponses(endpoint: string): Promise<readonly unknown[]> {
   const client = new Client({ endpoints: [endpoint] });
   for (const key of ["a", "b", "a", "c", "d"]) await client.kv.put({ key: bytes(key) });
@@ -32,7 +32,7 @@ test("events of the past come with the present revision in their header, later o
   expect(await firstResponses(ours.endpoint)).toEqual(expected);
 });
 
-/** How many events each answer brings of a watch over ten large ones of the past. */
+/** Returns the number of events in each response of a watch that replays ten large events. */
 async function eventsPerResponse(endpoint: string): Promise<readonly number[]> {
   const client = new Client({ endpoints: [endpoint] });
   for (let i = 0; i < 10; i++) await client.kv.put({ key: bytes("large"), value: new Uint8Array(200_000) });
@@ -53,7 +53,7 @@ test("two megabytes of history come in one answer to whoever has not asked for f
   expect(await eventsPerResponse(ours.endpoint)).toEqual([10]);
 });
 
-/** What is said of a watcher that compaction has ended, while its client goes on as if it had not. */
+/** Returns the responses to a client that keeps using a watch ID after compaction has canceled that watcher. */
 async function responsesAfterCompaction(endpoint: string): Promise<readonly unknown[]> {
   const client = new Client({ endpoints: [endpoint] });
   for (const value of ["1", "2", "3"]) await client.kv.put({ key: bytes("a"), value: bytes(value) });
@@ -74,7 +74,7 @@ async function responsesAfterCompaction(endpoint: string): Promise<readonly unkn
     const step = steps.shift();
     if (!step) break;
     await step();
-    // An id that is not taken is cancelled without a word.
+    // Canceling an unused ID produces no response, so send the next request right away.
     if (steps.length === 2) await steps.shift()?.();
   }
   client.close();

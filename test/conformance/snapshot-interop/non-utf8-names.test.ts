@@ -28,7 +28,10 @@ async function send({ clientUrl }: ClusterMember, method: string, hex: string): 
   expect(error).toBeNull();
 }
 
-/** etcd 3.6 with a key, the users a, fe and ff, and the role fd, which a has. Whoever joins it needs a snapshot. */
+/**
+ * Starts etcd 3.6 with one key, the users a, 0xfe and 0xff, and the role 0xfd, which is granted to a. A member that
+ * joins it needs a snapshot.
+ */
 async function startEtcd36(): Promise<Cluster> {
   const snapshots = ["--snapshot-count=2", "--snapshot-catchup-entries=1"];
   const cluster = await createCluster("etcd", ["--strict-reconfig-check=false", "--bcrypt-cost=4", ...snapshots]);

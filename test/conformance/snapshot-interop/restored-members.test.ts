@@ -10,7 +10,7 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Snapshots of one cluster: `users` has the revision of `first`, and a user more. */
+/** Snapshots of one cluster. `users` has the same revision as `first`, and one more user. */
 const SNAPSHOTS = ["first", "users", "later"] as const;
 type Snapshot = (typeof SNAPSHOTS)[number];
 
@@ -30,7 +30,10 @@ const snapshotFolder = forAll(async () => {
 
 type Restore = readonly [snapshot: Snapshot, ...flags: string[]] | undefined;
 
-/** Three members, each restored in its own way; undefined: begun without data. */
+/**
+ * Creates a cluster with one member per argument, restored as that argument specifies. A member whose argument is
+ * undefined starts without data.
+ */
 async function restoreCluster(...restores: readonly Restore[]): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: restores.length });
   onTestFinished(() => cluster.destroy());

@@ -6,11 +6,14 @@ import { RandomOperations } from "../../support/random-operations.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Calls of each seed, unless `KVORUM_HISTORY=all` asks for the long form. */
+/** The number of calls per seed. `KVORUM_HISTORY=all` selects the long run. */
 const OPERATIONS = process.env["KVORUM_HISTORY"] === "all" ? 10_000 : 4000;
 const CHECK_EVERY = 500;
 
-/** Answers to `HashKV` at the revisions that matter: now, the compacted one and its neighbours, one in between. */
+/**
+ * Returns the `HashKV` responses at and around the current revision, at and just after the compacted revision, and
+ * halfway between them.
+ */
 async function hashes(client: Client, operations: RandomOperations): Promise<readonly string[]> {
   const { revision, compactedRevision } = operations;
   const middle = Math.floor((revision + compactedRevision) / 2);

@@ -10,7 +10,9 @@ import { RandomOperations } from "../../support/random-operations.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Saves a snapshot with etcdctl and tells what the cluster held then. */
+/**
+ * Runs random operations, saves a snapshot with etcdctl, and returns the file and the cluster's contents at that time.
+ */
 async function fillAndSave(
   server: Awaited<ReturnType<typeof startEtcd>>,
   seed: number,
@@ -36,7 +38,7 @@ async function readContents(server: Awaited<ReturnType<typeof startEtcd>>): Prom
   return contents;
 }
 
-/** The place of the members: the restored data dirs are for this one URL. */
+/** All members use this peer port, because a restored data directory is tied to its peer URL. */
 const [PEER_PORT = 0] = await freePorts(1);
 const PEER = `http://127.0.0.1:${String(PEER_PORT)}`;
 const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-peer-urls", PEER];
@@ -65,7 +67,7 @@ test("Kvorum serves what a snapshot of etcd holds, also after a restart", async 
   }
 });
 
-// Saved by etcd 3.7.4 after it was given a and b.
+// etcd 3.7.4 saved this snapshot after the keys a and b were written.
 test("a snapshot of etcd 3.7 becomes data of ours, which says 3.6", async () => {
   const dataDir = join(tempFolder(), "restored");
   const file = goldenPath("snapshots/etcd-3.7.db");
@@ -90,7 +92,7 @@ test("a snapshot of etcd 3.7 is 3.7 again in a member of 3.7, whose own snapshot
   const kvorum = await start37("source-3.7", ours);
   const { file, contents } = await fillAndSave(kvorum, 6, 200);
   await kvorum.stop();
-  // The etcdutl of 3.6 leaves the version as it is, like that of 3.7.
+  // etcdutl 3.6 leaves the version unchanged, as etcdutl 3.7 does.
   expect(run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"])).toContain('"version":"3.7.0"');
   run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", theirs, ...RESTORE]);
   expect(await readContents(await start37("etcd-3.7", theirs))).toEqual(contents);
@@ -110,7 +112,9 @@ test("a bumped revision is the same after a restore by etcdutl and by ours", asy
   expect(await contentsAfterCompaction(await startKvorum(ours, ...START))).toEqual(expected);
 });
 
-/** A restored member compacts in the background when it starts. */
+/**
+ * Returns the contents once the hash is stable, because a restored member compacts in the background when it starts.
+ */
 async function contentsAfterCompaction(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
   const client = new Client({ endpoints: [server.endpoint] });
   const read = { key: Buffer.from("key/"), revision: 5n };

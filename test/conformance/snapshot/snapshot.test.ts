@@ -10,13 +10,13 @@ import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/
 import { tempFolder } from "../../support/temp-folder.ts";
 import { appendTrailer, layOutByTotals, writeDatabase } from "../../support/write-database.ts";
 
-/** Snapshots that we write are taken by real etcdutl and etcd, and theirs by us. */
+/** Checks that real etcdutl and etcd accept Kvorum's snapshots, and that Kvorum reads etcd's. */
 
 function etcdutl(...args: string[]): string {
   return run(etcdBinary("etcdutl"), args);
 }
 
-/** etcdutl's status by its own report, and ours, of the same file. */
+/** Returns the status of a snapshot file as reported by etcdutl and by Kvorum. */
 async function statuses(path: string): Promise<readonly [unknown, unknown]> {
   const file = await nodeDisk.open(path, "read");
   const ours = await snapshotStatus(file);
@@ -103,7 +103,7 @@ test("a snapshot of a live etcd database file is read where pages are out of ord
 });
 
 const ROWS = 300_000;
-/** What they may add to the memory of the process: much less than their 100 MB. */
+/** The memory that writing the rows may add to the process. It is much less than their 100 MB. */
 const MAX_GROWTH_MIB = 64;
 
 test("a hundred megabytes are written in bounded memory, and etcdutl takes them", async () => {

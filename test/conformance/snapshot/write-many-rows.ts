@@ -4,7 +4,10 @@ import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import { ETCD_BUCKETS, metaRows, putRow } from "../../support/snapshot-rows.ts";
 import { appendTrailer, writeDatabase } from "../../support/write-database.ts";
 
-/** Writes a snapshot of many rows in a process of its own and prints by how many MiB its memory grew, and the time. */
+/**
+ * Runs in its own process and writes a snapshot with many rows. Prints the memory growth in MiB and the elapsed
+ * milliseconds.
+ */
 const [path = "", count = "0"] = process.argv.slice(2);
 const SLICE_ROWS = 1000;
 const VALUE_BYTES = 300;
@@ -26,7 +29,8 @@ async function* slices(): AsyncGenerator<readonly SnapshotRow[]> {
   yield metaRows();
 }
 
-// The rows themselves make garbage: once through without writing, so that what counts is the writer's memory.
+// Generating the rows creates garbage. Generate them once without writing to get a baseline, so that only the writer's
+// memory is measured.
 for await (const _ of slices());
 const baselineMiB = peakMiB;
 peakMiB = 0;

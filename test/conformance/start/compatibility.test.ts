@@ -26,7 +26,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const key = bytes("k");
 const keysOnly = { key, keysOnly: true };
 
-/** The calls that 3.6 and 3.7 answer differently, with what they need before. */
+/** The calls whose responses differ between 3.6 and 3.7, preceded by the calls that set them up. */
 const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   grant: ({ lease }) => lease.leaseGrant({ ID: 77n, TTL: 600n }),
   put: ({ kv }) => kv.put({ key, value: bytes("v"), lease: 77n }),
@@ -52,7 +52,7 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   alarms: async ({ maintenance }) => {
     await maintenance.alarm({ action: AlarmRequest_AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE });
     const { errors } = await maintenance.status({});
-    // Go's protobuf library doubles blanks at random.
+    // Go's protobuf library randomly doubles spaces.
     return { errors: errors.map((text) => text.replace("  ", " ")) };
   },
   "auth status of nobody": async ({ auth }) => {
@@ -63,7 +63,10 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   },
 };
 
-/** The answer that shows each difference; the compiler refuses one without. Streams with TLS have the last test. */
+/**
+ * The response that demonstrates each difference. The type requires an entry for every difference. The last test covers
+ * the stream limit with TLS.
+ */
 const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | SpanRow | "maxTlsStreams">, string>> = {
   version: "versions",
   release: "down to 3.6",
@@ -102,7 +105,7 @@ async function collectResponses(server: string, version: string): Promise<readon
   for (const [name, make] of Object.entries(CALLS))
     responses.push(`${name}: ${(await comparableResponse({ name, make }, client)).text}`);
   const error = await sendRawRequest(endpoint, "KV/Range", "ffffff");
-  // Some builds of that library write a blank that does not break.
+  // Some builds of Go's protobuf library write a non-breaking space.
   responses.push(`no message: ${String(error?.details.replace("\u00A0", " "))}`);
   const metrics = await (await fetch(`${endpoint}/metrics`)).text();
   for (const family of [SHOWN_BY.hasLatencyMetrics, SHOWN_BY.hasV2StoreMetrics])
@@ -141,7 +144,7 @@ async function moveLeader(cluster: Cluster, member: ClusterMember): Promise<void
     .toBeDefined();
   for (const { client, name } of cluster.members) {
     await expect.poll(() => client.put(name, member.name)).toBeDefined();
-    // A leader of 3.7 answers a read when the counter in its heartbeats has come back.
+    // A 3.7 leader responds to a read once its followers have echoed the counter in its heartbeats.
     await expect.poll(() => client.range({ key: bytes(name) })).toMatchObject({ count: 1n });
   }
 }

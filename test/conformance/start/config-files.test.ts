@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Every form here is one that YAML 1.2 or a strict reader takes for something else. */
+/** A config file full of constructs that a YAML 1.2 parser or a strict parser would interpret differently. */
 const FILE = `---
 defaults: &defaults
   snapshot-count: 01_0

@@ -72,7 +72,7 @@ interface Settings {
   readonly serverName: string;
 }
 
-/** With a configuration file, all other flags are passed over. */
+/** Creates a member that is configured by a file. With a config file, the server ignores all other flags. */
 async function memberFromConfigFile({ server, registry, cacert, serverName }: Settings) {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${String(port)}`);
   const file = join(tempFolder(), "etcd.yml");

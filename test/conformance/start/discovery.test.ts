@@ -11,7 +11,10 @@ import { waitUntil } from "../../support/wait-until.ts";
 
 const TOKEN = "8A591FAB";
 
-/** Members that know the registry alone. The cluster's own flags come first: what is given later wins. */
+/**
+ * Creates members that are configured only with the registry. These flags come after the cluster's default flags, so
+ * they override them.
+ */
 async function createDiscoveryCluster(
   registry: RunningEtcd,
   server: "source" | "etcd",
@@ -45,7 +48,7 @@ test.each(["source", "etcd"] as const)(
       cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).toSorted(),
     );
 
-    // There is no place for a fourth, and it says so.
+    // A fourth member exits and logs that the cluster is full.
     const extraMember = (await createDiscoveryCluster(registry, server, 1)).member(0);
     extraMember.start();
     await extraMember.ended();

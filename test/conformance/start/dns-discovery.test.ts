@@ -18,7 +18,10 @@ interface DnsClusterOptions {
   readonly wrapper?: readonly string[];
 }
 
-/** Members whose peer URLs have names that a name server of the test's own knows, and that know its domain alone. */
+/**
+ * Starts a DNS server with records for the members' peer URLs, and creates members that find each other only through
+ * its domain.
+ */
 async function createDnsMembers({
   servers,
   service = "etcd-server",
@@ -55,7 +58,7 @@ async function startAll(members: readonly ClusterMember[]): Promise<void> {
   await Promise.all(members.map((member) => member.ready()));
 }
 
-/** What each member says of all: that they are one cluster, under the names that DNS gave their URLs. */
+/** Checks that every member lists all members with the peer URLs from DNS, and that they form one cluster. */
 function expectOneCluster(members: readonly ClusterMember[], peerUrls: readonly string[]): void {
   for (const { clientUrl } of members) {
     const lines = etcdctl(clientUrl, "member", "list").trim().split("\n");
@@ -88,7 +91,7 @@ test.each([
     expectOneCluster(members, urls);
     expect(dns.questions).toContain(`33 _${options.service ?? "etcd-server"}._tcp.${DOMAIN}`);
 
-    // Later the log says who they are.
+    // After a restart, the members read the membership from their logs and send no SRV queries.
     for (const member of members) await member.stop();
     const before = dns.questions.length;
     await startAll(members);
@@ -100,7 +103,7 @@ test.each([
 test("members that DNS named over https show the domain's certificate to each other", async () => {
   const folder = tempFolder();
   const ca = await TestCA.make(folder, "machine");
-  // Without the names of the hosts.
+  // The certificate lists only the domain, not the host names.
   const { certFile, keyFile } = await ca.issue("peers", [DOMAIN]);
   const trustWrapper = ["env", `SSL_CERT_FILE=${ca.caFile}`];
   const { members, places: targets } = await createDnsMembers({

@@ -10,7 +10,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 const GET = ["get", "key", "--print-value-only"];
 
-/** Restores with Kvorum's etcdutl and returns the new data dir. */
+/** Restores with Kvorum's etcdutl and returns the new data directory. */
 function restoreToNewDir(source: string, ...flags: readonly string[]): string {
   const dataDir = join(tempFolder(), "data");
   expect(kvorumTool("etcdutl", "snapshot", "restore", source, "--data-dir", dataDir, ...flags).status).toBe(0);
@@ -44,7 +44,7 @@ test("Kvorum refuses an older data dir of its own that etcd has written to, and 
   first.etcdctl("put", "key", "ours");
   first.etcdctl("snapshot", "save", file);
   const dataDir = restoreToNewDir(file);
-  // Older releases made no such directory.
+  // Simulate an older Kvorum release, which did not create this directory.
   rmSync(join(dataDir, "member/snap/db"), { recursive: true });
   const etcd = await startEtcd(dataDir);
   etcd.etcdctl("put", "key", "theirs");

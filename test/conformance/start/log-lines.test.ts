@@ -8,7 +8,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 type Line = Readonly<Record<string, unknown>>;
 
-/** Messages and fields that only one release has; the compiler refuses a difference without any. */
+/** The messages and fields that only one release logs. The type requires an entry for every logging difference. */
 const RELEASE_SPECIFIC: Readonly<Record<LogRow, Readonly<Record<"3.6" | "3.7", readonly string[]>>>> = {
   localAddressField: { "3.6": ["experimental-local-address"], "3.7": ["local-address"] },
   logsV2Discovery: { "3.6": ["discovery-url", "discovery-proxy"], "3.7": [] },
@@ -28,7 +28,7 @@ const IN_BOTH = [
 const textsOfRelease = (release: "3.6" | "3.7"): string[] =>
   Object.values(RELEASE_SPECIFIC).flatMap((row) => row[release]);
 
-/** The log of a member that takes puts, each of them too slowly, and is started again after a snapshot. */
+/** Returns the log of a member that treats every request as slow and is restarted after a snapshot. */
 async function collectLog(
   server: string,
 ): Promise<{ readonly lines: readonly Line[]; readonly id: bigint | undefined }> {
@@ -68,7 +68,7 @@ async function sendEachKind({ client, clientUrl }: ClusterMember): Promise<void>
   await fetch(`${clientUrl}/v3/kv/range`, { method: "POST", body: JSON.stringify({ key: btoa("json") }) });
 }
 
-/** Go's text format differs from ours only in spaces. */
+/** Normalizes whitespace, which is the only difference between Go's text format and Kvorum's. */
 function normalizeSpaces(text: unknown): string {
   return String(text).replaceAll(/\s+/g, " ").replaceAll(" >", ">").trim();
 }

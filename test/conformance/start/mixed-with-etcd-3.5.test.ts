@@ -10,7 +10,7 @@ const POLL_OPTIONS = { timeout: 30_000 };
 test("a member of ours comes third to two of etcd 3.5, and leads them", async () => {
   const [ours, ...theirs] = await createInitialMembers(["source", etcdWithV2(), etcdWithV2()]);
   const first = theirs[0]!;
-  // They tell each other their names and the cluster's first version by requests of the 2.x API.
+  // The etcd 3.5 members publish their names and the initial cluster version with v2 API requests.
   await startAll(theirs);
   await startAll([ours!]);
   await expect.poll(() => memberList(ours!), POLL_OPTIONS).toMatch(/, m0, .*, m1, .*, m2, /);
@@ -30,7 +30,7 @@ test("a member of ours comes third to two of etcd 3.5, and leads them", async ()
   await expect.poll(() => distinctHashes([ours!, ...theirs]).size, POLL_OPTIONS).toBe(1);
 });
 
-/** Members under one --initial-cluster, named m0 and so on; not started. */
+/** Creates members named m0, m1 and so on with the same --initial-cluster. Does not start them. */
 async function createInitialMembers(servers: readonly string[]): Promise<readonly ClusterMember[]> {
   const urls = (await freePorts(servers.length)).map((port) => `http://127.0.0.1:${String(port)}`);
   const initialCluster = urls.map((url, i) => `m${String(i)}=${url}`).join(",");
@@ -55,7 +55,7 @@ async function moveLeader(members: readonly ClusterMember[], id: bigint): Promis
   }
 }
 
-/** On one line, in the order of the names. */
+/** Returns the member list on one line, sorted by name. */
 function memberList(member: ClusterMember): string {
   const lines = etcdctl([member], "member", "list").trim().split("\n");
   return lines.toSorted((a, b) => (a.slice(a.indexOf(", m")) < b.slice(b.indexOf(", m")) ? -1 : 1)).join("; ");

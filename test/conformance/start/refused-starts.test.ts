@@ -6,7 +6,7 @@ import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** LevelDB writes its own files anew when it is opened. */
+/** Returns a folder's contents without LevelDB's own files, which it rewrites whenever it is opened. */
 function contents(folder: string): string {
   return folderContents(folder, (name) => /store-\w+\/(LOG|LOCK|MANIFEST|CURRENT|\d+\.(log|ldb))/.test(name));
 }
@@ -141,7 +141,7 @@ test("a damaged log names its file and offset, and nothing is overwritten", asyn
   const wal = join(folder, "member/wal");
   const segment = join(wal, readdirSync(wal).find((name) => name.endsWith(".wal")) ?? "");
   const bytes = readFileSync(segment);
-  // In the middle of what was written, with more records behind it: no torn tail.
+  // Corrupt a record that has more records after it, so that the damage cannot be mistaken for a torn tail.
   const offset = bytes.indexOf("valuevalue");
   bytes.writeUInt8(bytes.readUInt8(offset) ^ 0xff, offset);
   writeFileSync(segment, bytes);

@@ -11,11 +11,14 @@ import { message } from "../../support/peer-member.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { runKvorumTool, runEtcdTool } from "../etcdutl/both-tools.ts";
 
-/** A member of nobody's cluster, which a member hears all the same. */
+/** An ID that belongs to no member of the cluster. A member accepts Raft messages from it anyway. */
 const NON_MEMBER_ID = 0x4242n;
 const SNAPSHOT_COUNT = 10;
 
-/** Brings a request that 3.5 does not know into the log, as a member hands on what clients want of the leader. */
+/**
+ * Adds a request that 3.5 does not support to the log. It sends a proposal, as a follower does when it forwards a
+ * client's request to the leader.
+ */
 async function proposeNewerRequest({ client, peerUrl }: ClusterMember): Promise<void> {
   const { header } = await client.status();
   const [to, clusterId] = [header!.memberId, header!.clusterId];
@@ -36,7 +39,7 @@ function countRefusedDowngrades({ logPath }: ClusterMember): number {
   return readFileSync(logPath, "utf8").split("WAL contains newer entries").length - 1;
 }
 
-/** The member looks every four seconds. */
+/** Waits for a storage version. The member checks whether to update it every four seconds. */
 async function waitForStorageVersion(member: ClusterMember, version: string): Promise<void> {
   await expect.poll(async () => (await member.client.status()).storageVersion, { timeout: 30_000 }).toBe(version);
 }
@@ -52,7 +55,7 @@ test.each([
   await cluster.start();
   await waitForStorageVersion(member, "3.6.0");
 
-  // The snapshot that follows a lower version of the cluster's leaves this behind.
+  // This entry does not block the downgrade, because the snapshot taken after the cluster version is lowered covers it.
   await proposeNewerRequest(member);
   etcdctl(member, "downgrade", "enable", "3.5");
   await waitForStorageVersion(member, "3.5.0");

@@ -12,7 +12,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { V2Registry } from "../../support/v2-registry.ts";
 
 const SERVERS = ["source", "etcd"] as const;
-/** The id of a member comes from this, and with it its key. */
+/** A member's ID, and therefore its registry key, is derived from this URL. */
 const FIXED_PEER_URL_FLAG = "--initial-advertise-peer-urls=http://127.0.0.1:4242";
 
 test("members of ours and of etcd's found one cluster through one token of etcd 3.5", async () => {
@@ -32,7 +32,7 @@ test("members of ours and of etcd's found one cluster through one token of etcd 
   etcdctl(members[1]!.clientUrl, "put", "key", "value");
   expect(etcdctl(members[0]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
 
-  // Later the log says who they are, and nobody asks the service.
+  // After a restart, the members read the membership from their logs and do not need the discovery service.
   await registry.stop();
   for (const member of members) await member.stop();
   await startAll(members);
@@ -41,7 +41,7 @@ test("members of ours and of etcd's found one cluster through one token of etcd 
 
 test("a member of ours and one of etcd's write themselves under the same key, and have the same ids", async () => {
   let service = "";
-  // The whole URL goes into the ids: both have to be told the same one.
+  // The IDs are derived from the whole discovery URL, so both members must use the same one.
   const frontServer = await startHttpServer((incoming, response) =>
     forward(service + String(incoming.url), incoming, response),
   );
@@ -171,7 +171,7 @@ interface MemberListOutput {
   readonly header: { readonly cluster_id: number; readonly member_id: number };
 }
 
-/** Starts a member of ours and one of etcd's that have to find each other. */
+/** Starts a Kvorum member and an etcd member, and checks that they discover each other. */
 async function bootstrapMixedCluster(
   url: string,
   flags: readonly string[] = [],
@@ -194,7 +194,7 @@ async function startAll(members: readonly ClusterMember[]): Promise<void> {
   await Promise.all(members.map((member) => member.ready()));
 }
 
-/** What a member says that has to end by itself. */
+/** Starts a member that is expected to exit with status 1, and returns the end of its log. */
 async function logOfFailedStart(
   server: DiscoveryMemberOptions["server"],
   url: string,
@@ -215,7 +215,7 @@ function etcdctl(endpoint: string, ...args: string[]): string {
   return run(etcdBinary("etcdctl"), ["--endpoints", endpoint, ...args]);
 }
 
-/** A server of the test's own, until the test ends. */
+/** Starts an HTTP server that runs until the test finishes. */
 async function startHttpServer(listener: RequestListener): Promise<{ readonly url: string; readonly server: Server }> {
   const server = createServer(listener);
   return { url: `http://127.0.0.1:${String(await listen(server))}`, server };
@@ -231,12 +231,12 @@ function listen(server: Server | TlsServer): Promise<number> {
   });
 }
 
-/** Lets somebody else answer. */
+/** Forwards a request to `url` and relays the response. */
 function forward(url: string, incoming: IncomingMessage, response: ServerResponse): void {
   const { method = "GET", headers } = incoming;
   const upstreamRequest = request(url, { method, headers }, (upstreamResponse) => {
     response.writeHead(upstreamResponse.statusCode ?? 0, upstreamResponse.headers);
-    // A wait has its headers long before its answer.
+    // The response to a wait request sends its headers long before its body.
     response.flushHeaders();
     upstreamResponse.pipe(response);
   });

@@ -8,7 +8,10 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { asGoContents, type GoContents, writeSampleLog } from "../../support/wal-sample.ts";
 import { readSnapshotMarkers } from "../../support/wal-markers.ts";
 
-/** Both directions against etcd's own package, through test/conformance/wal-go, and against a running etcd. */
+/**
+ * Tests WAL compatibility in both directions with etcd's wal package, through test/conformance/wal-go, and with a
+ * running etcd.
+ */
 const source = join(import.meta.dirname, "../wal-go");
 const program = join(source, "../../../node_modules/.cache/wal-go");
 

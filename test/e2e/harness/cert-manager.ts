@@ -6,7 +6,10 @@ import { kubeconfigPath, kubectl } from "../../../tools/kubernetes/cluster.ts";
 const MODULE = "github.com/cert-manager/cert-manager@v1.21.3";
 const NAME = "cert-manager";
 
-/** Runs cert-manager's own definitions and controllers beside the throwaway Kubernetes, without its webhook. */
+/**
+ * Installs cert-manager's CRDs in the throwaway Kubernetes, and runs its controllers, but not its webhook, during
+ * `action`.
+ */
 export async function withCertManager(action: () => Promise<void>): Promise<void> {
   const sources = [join(import.meta.dirname, "cert-manager.go")];
   const binary = goBinary(

@@ -5,7 +5,10 @@ import type { ClusterUnderTest } from "./cluster-under-test.ts";
 import { etcdutlHashes, restoredHash } from "./etcdutl.ts";
 import type { TestCase } from "./test-case.ts";
 
-/** Judges a cluster that was given the data of these snapshots while it was watched. */
+/**
+ * Checks a cluster that was restored from the data in these snapshots while a watch was open. Its hashes must match
+ * those of etcdutl's own restore, and the watcher must see one compaction and then resume.
+ */
 export async function checkNewIncarnation(
   test: TestCase,
   cluster: ClusterUnderTest,

@@ -5,13 +5,13 @@ import type { ClientTls } from "../../../server/client/client-tls.ts";
 import type { Secret } from "./kube-objects.ts";
 import type { NamespaceObjects } from "./namespace-objects.ts";
 
-/** What is in a Secret with a certificate, for calling members by their addresses. */
+/** Returns client TLS settings from a certificate Secret. `serverName` allows connecting to members by IP address. */
 export function clientCertificate({ data }: Secret, serverName: string): ClientTls {
   const field = (name: string): Buffer => secretBytes(data, name) ?? Buffer.alloc(0);
   return { ca: field("ca.crt"), cert: field("tls.crt"), key: field("tls.key"), serverName };
 }
 
-/** What an application of the cluster has, once all members take TLS. */
+/** Returns the TLS settings from the cluster's connection Secret, or undefined until all members accept TLS. */
 export async function applicationTls(
   objects: NamespaceObjects,
   { metadata: { name }, status }: EtcdCluster,

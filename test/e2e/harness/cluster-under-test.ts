@@ -12,7 +12,7 @@ import type { TestCase } from "./test-case.ts";
 const SETTLE_LIMIT_MS = 240_000;
 const POLL_MS = 300;
 
-/** A cluster that a scenario does things to, while it is observed. */
+/** A cluster that a scenario operates on while an observer monitors it. */
 export class ClusterUnderTest {
   readonly name: string;
   readonly observer: Observer;
@@ -45,13 +45,13 @@ export class ClusterUnderTest {
     return pod;
   }
 
-  /** UIDs of the claims, by name. */
+  /** Returns the UIDs of the claims, by claim name. */
   async claims(): Promise<ReadonlyMap<string, string>> {
     const claims = await this.#test.objects.claims(this.name);
     return new Map(claims.map(({ metadata }) => [metadata.name, metadata.uid]));
   }
 
-  /** Ids of the members, by the names of their pods. */
+  /** Returns the member IDs, by pod name. */
   async memberIds(): Promise<ReadonlyMap<string, string>> {
     const { members = [] } = await this.status();
     return new Map(members.flatMap(({ name, id }) => (id === undefined ? [] : [[name, id] as const])));
@@ -70,14 +70,17 @@ export class ClusterUnderTest {
     await this.#test.kubectl("patch", "etcdcluster", this.name, "--type=merge", `--patch=${patch}`);
   }
 
-  /** Deletes pods by name, together; what then happens to them is the scenario's doing. */
+  /**
+   * Deletes the pods with these ordinals at once. The observer attributes the disruption to the scenario, not the
+   * operator.
+   */
   async deletePods(...ordinals: readonly number[]): Promise<void> {
     const pods = await Promise.all(ordinals.map((ordinal) => this.pod(ordinal)));
     this.observer.markStoppedByScenario(pods.map(({ metadata }) => metadata.uid));
     await this.#test.kubectl("delete", "pod", "--wait=false", ...pods.map(({ metadata }) => metadata.name));
   }
 
-  /** Keeps a member away while something is done: its pod goes, and the node takes no new one. */
+  /** Keeps a member down during `action` by cordoning the node and deleting the member's pod. */
   async withMemberDown(ordinal: number, action: () => Promise<void>): Promise<void> {
     const { uid } = (await this.pod(ordinal)).metadata;
     const node = await this.#test.kubectl("get", "nodes", "--output=jsonpath={.items[0].metadata.name}");
@@ -92,14 +95,14 @@ export class ClusterUnderTest {
     }
   }
 
-  /** Whether most of the writes that were asked for have been acknowledged: otherwise a test proves little. */
+  /** Checks that most of the target write rate was acknowledged. Otherwise the test would prove little. */
   checkRate(writesPerSecond: number): void {
     const rate = this.observer.writer.perSecond;
     this.#test.check(rate > 0, "writes were acknowledged");
     this.#test.checkTime(rate >= writesPerSecond * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
   }
 
-  /** Waits until the object is as wanted; what it is instead is told when the time is over. */
+  /** Waits until the EtcdCluster satisfies the predicate. On a timeout, the error includes the last observed status. */
   async waitFor(
     description: string,
     predicate: (object: EtcdCluster) => boolean,
@@ -126,8 +129,8 @@ export class ClusterUnderTest {
   }
 
   /**
-   * Waits until that many members vote and serve, nothing is in flight, and all pods are ready; gives the seconds that it
-   * took. The status alone may be of a moment before the scenario did something.
+   * Waits until `replicas` members vote and serve, no operation is in progress, and all pods are ready. Returns the
+   * elapsed seconds as text. It also checks the pods, because the status may predate the scenario's last action.
    */
   async waitUntilSettled(replicas: number, timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
@@ -141,7 +144,10 @@ export class ClusterUnderTest {
     return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
   }
 
-  /** Waits until a pod is there anew, ready, with nothing in flight. */
+  /**
+   * Waits until the pods with these UIDs have been replaced and the cluster has settled. Returns the elapsed seconds as
+   * text.
+   */
   async waitUntilRecovered(replicas: number, oldUids: readonly string[], timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
     await waitUntil(
@@ -158,7 +164,7 @@ export class ClusterUnderTest {
     return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
   }
 
-  /** The members that serve. */
+  /** Waits until at least one member is serving, and returns all serving members. */
   async servingMembers(): Promise<readonly NamedClient[]> {
     return waitUntil(
       `a member of ${this.name} serves`,
@@ -170,7 +176,7 @@ export class ClusterUnderTest {
     );
   }
 
-  /** Makes the member of that ordinal the leader. */
+  /** Transfers leadership to the member with this ordinal. */
   async moveLeaderTo(ordinal: number): Promise<void> {
     const target = parseHexId((await this.memberIds()).get(`${this.name}-${String(ordinal)}`) ?? "");
     if (target === undefined) throw new Error(`${this.name}-${String(ordinal)} is no member`);
@@ -188,13 +194,13 @@ export class ClusterUnderTest {
     );
   }
 
-  /** The raft term that members know of. */
+  /** Returns the Raft term that the first serving member reports. */
   async raftTerm(): Promise<number> {
     const [first] = await this.servingMembers();
     return Number((await first?.client.maintenance.status({}))?.raftTerm);
   }
 
-  /** Where the cluster has come to, for I8. */
+  /** Returns the cluster's current state, for comparison with the expected end state (invariant I8). */
   async endState(): Promise<EndState> {
     const object = await this.object();
     const { members = [], clusterID = "", conditions } = object.status ?? {};
@@ -216,7 +222,7 @@ function isServing(pod: Pod): boolean {
   return isReady(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
-/** A condition by its type. */
+/** Returns the condition of the given type. */
 export function findCondition(conditions: readonly Condition[] | undefined, type: string): Condition | undefined {
   return conditions?.find((candidate) => candidate.type === type);
 }

@@ -3,7 +3,7 @@ import type { OperatorDeployment } from "./operator-deployment.ts";
 
 const LOG_LINES = 40;
 
-/** Everything that helps to understand why a scenario failed: objects, conditions, events and the operator's log. */
+/** Collects the objects, conditions, events and operator log that help to explain why a scenario failed. */
 export async function collectDiagnostics(namespace: string, operator: OperatorDeployment): Promise<string> {
   const sections: readonly (readonly [title: string, text: Promise<string>])[] = [
     [

@@ -2,19 +2,19 @@ import { isDeepStrictEqual } from "node:util";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 
-/** One connection a pod address, kept while its pod is of use. */
+/** Caches one client per pod address. */
 export class EtcdClients {
   readonly #byAddress = new Map<string, Client>();
   #tls: ClientTls | undefined;
 
-  /** From now on members are called with TLS, or again without it. */
+  /** Sets the TLS settings for later calls, or disables TLS if undefined. A change closes the existing clients. */
   useTls(tls: ClientTls | undefined): void {
     if (isDeepStrictEqual(tls, this.#tls)) return;
     this.close();
     this.#tls = tls;
   }
 
-  /** The client of the member at that address. */
+  /** Returns the client for the member at this address, and creates it if necessary. */
   forAddress(address: string): Client {
     let client = this.#byAddress.get(address);
     if (!client) {
@@ -26,7 +26,7 @@ export class EtcdClients {
     return client;
   }
 
-  /** Ends connections to addresses that nobody has any more. */
+  /** Closes the clients for all addresses that are not in the list. */
   keepOnly(addresses: readonly string[]): void {
     for (const [address, client] of this.#byAddress) {
       if (addresses.includes(address)) continue;

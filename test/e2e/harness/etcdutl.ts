@@ -12,7 +12,7 @@ interface HashKv {
   readonly hashRevision: number;
 }
 
-/** A snapshot of each of three members. */
+/** Waits until three members are serving, and takes a snapshot of each. */
 export async function takeSnapshots({ observer }: ClusterUnderTest): Promise<readonly Buffer[]> {
   await waitUntil("three members serve", () => observer.servingMembers().length === 3 || undefined);
   return Promise.all(
@@ -24,13 +24,19 @@ export async function takeSnapshots({ observer }: ClusterUnderTest): Promise<rea
   );
 }
 
-/** The HashKV that etcd's own etcdutl finds in each member's snapshot, up to that revision or the newest. */
+/**
+ * Returns the HashKV that upstream etcdutl computes for each member's snapshot, at the given revision or the latest
+ * one.
+ */
 export async function etcdutlHashes(cluster: ClusterUnderTest, revision = 0): Promise<readonly number[]> {
   const hashes = await Promise.all((await takeSnapshots(cluster)).map((snapshot) => hashKv(snapshot, revision)));
   return hashes.map(({ hash }) => hash);
 }
 
-/** The HashKV of what etcdutl itself restores from a snapshot, bumped to that revision and marked as compacted. */
+/**
+ * Restores a snapshot with etcdutl, bumped to the given revision and marked as compacted, and returns the result's
+ * HashKV.
+ */
 export async function restoredHash(snapshot: Buffer, revision: number): Promise<number> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-restored-"));
   writeFileSync(join(folder.path, "db"), snapshot);

@@ -11,7 +11,7 @@ import type { TestCase } from "./test-case.ts";
 
 const LIMIT_MS = 120_000;
 
-/** Runs the commands of a runbook's section as they are written, for the cluster `x`, and gives what they print. */
+/** Runs the commands of a runbook section verbatim against the cluster `x`, and returns their output. */
 export async function followRunbook(
   test: TestCase,
   link: string,
@@ -29,7 +29,7 @@ export async function runCommands(
   variables: Readonly<Record<string, string>> = {},
 ): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-runbook-"));
-  // A program and not a shell function, so that `kill $!` ends a port-forward.
+  // The wrapper is a script and not a shell function, so that `kill $!` stops a port-forward.
   const kubectl = `#!/bin/sh\nexec "${kubectlPath}" --namespace=${test.namespace} "$@"\n`;
   writeFileSync(join(folder.path, "kubectl"), kubectl, { mode: 0o755 });
   const PATH = `${folder.path}:${etcdBinaries()}:${process.env["PATH"] ?? ""}`;
@@ -38,7 +38,7 @@ export async function runCommands(
   return stdout.trim();
 }
 
-/** Waits until a condition of the cluster `x` has that reason. */
+/** Waits until a condition of the cluster `x` has the given reason. */
 export async function waitForReason(test: TestCase, type: string, reason: string): Promise<void> {
   const path = `{.status.conditions[?(@.type=="${type}")].reason}`;
   await test.kubectl("wait", "etcdcluster/x", `--for=jsonpath=${path}=${reason}`, "--timeout=110s");

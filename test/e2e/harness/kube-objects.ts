@@ -1,8 +1,6 @@
-/*
- * The parts of objects that the scenarios read, as JSON has them.
- */
+/* The fields of Kubernetes objects that the scenarios read, in their JSON form. */
 
-/** What every object has. */
+/** The metadata common to all objects. */
 export interface Meta {
   readonly name: string;
   readonly namespace?: string;
@@ -60,7 +58,7 @@ export interface List<T> {
   readonly items: readonly T[];
 }
 
-/** Whether the kubelet says that a pod serves. */
+/** Returns whether the pod's Ready condition is true. */
 export function isReady({ status }: Pod): boolean {
   return (
     status?.conditions?.some(({ type, status: conditionStatus }) => type === "Ready" && conditionStatus === "True") ??

@@ -3,7 +3,7 @@ import { KubeConfig } from "@kubernetes/client-node";
 
 const TIMEOUT_MS = 5000;
 
-/** The API server said no; 404 is an answer, too. */
+/** A response from the API server with any status other than 200, including 404. */
 export class KubeReadError extends Error {
   override readonly name = "KubeReadError";
   readonly status: number;
@@ -14,7 +14,10 @@ export class KubeReadError extends Error {
   }
 }
 
-/** Reads objects many times a second, for which a kubectl each time would cost too much of the machine. */
+/**
+ * Reads objects directly from the API server. Tests poll many times per second, and running kubectl each time would be
+ * too expensive.
+ */
 export class KubeReader {
   readonly #server: string;
   readonly #options: RequestOptions;
@@ -34,7 +37,7 @@ export class KubeReader {
     return new KubeReader(config.getCurrentCluster()?.server ?? "", { ...options, agent, timeout: TIMEOUT_MS });
   }
 
-  /** The object or list at a path of the API, such as `/api/v1/namespaces/a/pods`. */
+  /** Returns the object or list at an API path, such as `/api/v1/namespaces/a/pods`. */
   get<T>(path: string): Promise<T> {
     return new Promise((resolve, reject) => {
       const call = request(`${this.#server}${path}`, this.#options, (response) => {
@@ -54,7 +57,7 @@ export class KubeReader {
     });
   }
 
-  /** The same, or undefined where nothing is. */
+  /** Like `get`, but returns undefined if the object does not exist. */
   async find<T>(path: string): Promise<T | undefined> {
     try {
       return await this.get<T>(path);

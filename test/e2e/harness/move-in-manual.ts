@@ -8,7 +8,9 @@ import { ROOT } from "./source-chart.ts";
 
 const PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
 
-/** The manual's code block that has this text, with the scenario's namespaces in place of `shop` and `web`. */
+/**
+ * Returns the manual's code block that contains this text, with the scenario's namespaces in place of `shop` and `web`.
+ */
 export function manualBlock(test, text) {
   const blocks = Array.from(PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
     block.replaceAll(new RegExp(`^${indent}`, "gm"), ""),
@@ -19,8 +21,8 @@ export function manualBlock(test, text) {
 }
 
 /**
- * Checks that the applications work at the cluster `main` without the Helm release: one in the cluster's namespace, which
- * takes its password from the manual's copy of the Secret, and one in another namespace.
+ * Checks that two applications can use the cluster `main` without the Helm release. One runs in the cluster's namespace
+ * and reads its password from the Secret copy that the manual creates. The other runs in another namespace.
  */
 export async function checkApplications(test) {
   const web = `${test.namespace}-web`;

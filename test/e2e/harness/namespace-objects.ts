@@ -4,7 +4,7 @@ import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.t
 import type { Claim, KubeEvent, List, Pod, Secret, StatefulSet } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 
-/** What a scenario reads in its namespace. */
+/** Reads the objects in a scenario's namespace. */
 export class NamespaceObjects {
   readonly #reader: KubeReader;
   readonly #namespace: string;
@@ -18,7 +18,7 @@ export class NamespaceObjects {
     return this.custom<EtcdCluster>("etcdclusters", name);
   }
 
-  /** An object of one of our kinds. */
+  /** Returns one of Kvorum's custom resources. */
   custom<T>(plural: string, name: string): Promise<T | undefined> {
     return this.#reader.find<T>(`/apis/kvorum.io/v1alpha1/namespaces/${this.#namespace}/${plural}/${name}`);
   }
@@ -36,7 +36,7 @@ export class NamespaceObjects {
     return this.#reader.find<Secret>(`/api/v1/namespaces/${this.#namespace}/secrets/${name}`);
   }
 
-  /** The members' pods, by name. */
+  /** Returns the pods of the cluster's members. */
   async pods(cluster: string): Promise<readonly Pod[]> {
     const { items } = await this.#reader.get<List<Pod>>(this.#clusterListPath("pods", cluster));
     return items.filter(({ metadata }) => metadata.labels?.["app.kubernetes.io/component"] === "member");
@@ -46,7 +46,7 @@ export class NamespaceObjects {
     return (await this.#reader.get<List<Claim>>(this.#clusterListPath("persistentvolumeclaims", cluster))).items;
   }
 
-  /** What was told about an object, oldest first. */
+  /** Returns the events about an object, oldest first. */
   async events(regarding: string): Promise<readonly KubeEvent[]> {
     const { items } = await this.#reader.get<List<KubeEvent>>(
       `/apis/events.k8s.io/v1/namespaces/${this.#namespace}/events`,

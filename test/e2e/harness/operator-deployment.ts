@@ -13,11 +13,11 @@ const NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
 const CHART = join(repositoryRoot, "charts/kvorum");
 const HELM_LIMIT_MS = 240_000;
-/** 128 and the signal 9. */
+/** 128 plus the signal number 9. */
 const SIGKILL_EXIT_CODE = 137;
 const KILL_LIMIT_MS = 180_000;
 
-/** The operator under test, installed once by its chart. */
+/** The operator under test, installed once from its Helm chart. */
 export class OperatorDeployment {
   readonly #reader: KubeReader;
 
@@ -25,7 +25,7 @@ export class OperatorDeployment {
     this.#reader = reader;
   }
 
-  /** Installs the chart, or upgrades what is there; the annotation restarts an operator whose image has the same name. */
+  /** Installs or upgrades the chart. The pod annotation forces a restart even if the image name is unchanged. */
   async install(image: string): Promise<void> {
     const colon = image.lastIndexOf(":");
     await helm(
@@ -37,13 +37,16 @@ export class OperatorDeployment {
     );
   }
 
-  /** Restarts the operator so that it kills itself whenever it comes by that failpoint; without one, never. */
+  /**
+   * Restarts the operator so that it kills itself whenever it reaches the failpoint. Pass undefined to clear the
+   * failpoint.
+   */
   async setFailpoint(failpoint: FailpointName | undefined): Promise<void> {
     const env = failpoint === undefined ? [] : [{ name: "KVORUM_FAILPOINTS", value: failpoint }];
     await this.#upgradeWithValues(`extraEnv=${JSON.stringify(env)}`);
   }
 
-  /** Restarts the operator with rights in these namespaces alone; without a list, in all. */
+  /** Restarts the operator with permissions in only these namespaces, or in all namespaces if the list is undefined. */
   watchNamespaces(namespaces: readonly string[] | undefined): Promise<void> {
     const namespacesValue = namespaces ? `,watchNamespaces=${JSON.stringify(namespaces)}` : "";
     return this.#upgradeWithValues(`watchAllNamespaces=${String(!namespaces)}${namespacesValue}`);
@@ -57,7 +60,7 @@ export class OperatorDeployment {
     });
   }
 
-  /** Resolves when an operator has died of kill -9; tells how often. */
+  /** Waits until the operator has been killed by SIGKILL, and returns its container's restart count. */
   waitUntilKilled(): Promise<number> {
     return waitUntil(
       "the operator is killed at its failpoint",
@@ -69,7 +72,7 @@ export class OperatorDeployment {
     );
   }
 
-  /** The calls in a namespace that the operator logged as forbidden by its Role. */
+  /** Returns the API calls in a namespace that the operator logged as forbidden by its Role. */
   async forbiddenCalls(namespace: string): Promise<readonly string[]> {
     const log = (await this.logTail(-1)).replaceAll("\\", "");
     const calls = log.matchAll(
@@ -78,7 +81,7 @@ export class OperatorDeployment {
     return [...new Set(Array.from(calls, ([call]) => call))];
   }
 
-  /** The end of its log, of the process before too if there was one. */
+  /** Returns the last lines of the operator's log, including those of the previous container if it has restarted. */
   async logTail(lines: number): Promise<string> {
     const args = [`--namespace=${NAMESPACE}`, "logs", `deployment/${RELEASE}`, `--tail=${String(lines)}`];
     const [previous, current] = await Promise.all([

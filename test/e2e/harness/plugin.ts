@@ -4,7 +4,10 @@ import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
 import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
-/** Runs `kubectl kvorum` from the build, in the scenario's namespace. The PATH has kubectl, so it may have etcdctl too. */
+/**
+ * Runs the built `kubectl kvorum` in the scenario's namespace. The PATH includes kubectl, so it may include etcdctl
+ * too.
+ */
 export function plugin(test, [command, ...args], { input = "", env = {} } = {}) {
   const PATH = [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":");
   const kubectlArgs = ["kvorum", command, `--kubeconfig=${kubeconfigPath}`, "-n", test.namespace, ...args];

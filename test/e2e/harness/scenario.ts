@@ -1,8 +1,8 @@
 import type { TestCase } from "./test-case.ts";
 
-/** What a user does to a cluster, and what has to be seen. */
+/** An end-to-end test: a user's actions on a cluster, and the checks of their results. */
 export interface Scenario {
-  /** What `--scenario` takes. */
+  /** The name that selects it with `--scenario`. */
   readonly id: string;
   readonly title: string;
   /** Whether it needs an S3 server in its namespace. */

@@ -17,8 +17,9 @@ const ports = [
 const object = (apiVersion, kind, name, rest) => ({ apiVersion, kind, metadata: { name, labels }, ...rest });
 
 /**
- * The objects of a release `etcd` in the shape of Bitnami's chart 12.0.20 with its defaults: the same names, labels, Secrets,
- * volumes, advertised URLs, JWTs, NetworkPolicy and PodDisruptionBudget. The pods run plain etcd, without Bitnami's scripts.
+ * Returns the objects of a Helm release `etcd` that mimics Bitnami's chart 12.0.20 with its defaults: the same names,
+ * labels, Secrets, volumes, advertised URLs, JWTs, NetworkPolicy and PodDisruptionBudget. The pods run plain etcd,
+ * without Bitnami's scripts.
  */
 export function sourceChart(source) {
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -76,7 +77,10 @@ function podSpec(source) {
   };
 }
 
-/** `secret` serves the certificate in the Secret `server`, and requires one from each client. */
+/**
+ * The flags for each TLS mode. In the mode `secret`, etcd serves the certificate from the Secret `server` and requires
+ * client certificates.
+ */
 const TLS_FLAGS = {
   none: [],
   auto: ["--auto-tls"],
@@ -102,7 +106,7 @@ function etcdFlags({ namespace, replicas, release, tls, tokens }) {
     `--initial-cluster=${pods.map((pod) => `${pod}=${url(pod, 2380)}`).join(",")}`,
     "--initial-cluster-token=etcd-cluster-k8s",
     `--auth-token=${tokens === "jwt" ? "jwt,priv-key=/jwt/jwt-token.pem,sign-method=RS256,ttl=10m" : tokens}`,
-    // A new member then has to start from a snapshot.
+    // These low limits force a new member to start from a snapshot.
     "--snapshot-count=20",
     `--${release === "3.5" ? "experimental-" : ""}snapshot-catchup-entries=10`,
   ];

@@ -12,12 +12,12 @@ import { runCommands } from "./follow-runbook.ts";
 import { manualBlock } from "./move-in-manual.ts";
 import { ROOT, sourceChart } from "./source-chart.ts";
 
-/** The manual's copy of the release's Secret. */
+/** Refers to the copy of the release's Secret that the manual creates. */
 export const LOGIN = { userSecretRef: { name: "etcd-root" }, passwordKey: "etcd-root-password" };
 
 /**
- * Installs real etcd 3.6 or 3.5 as the Helm release `etcd`, with authentication on, and copies its Secret as the manual says.
- * Returns the addresses of its pods.
+ * Installs real etcd 3.6 or 3.5 as the Helm release `etcd`, enables authentication, and copies its Secret as the manual
+ * describes. Returns the addresses of its pods.
  */
 export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "none", tokens = "jwt" } = {}) {
   const isOld = release === "3.5";
@@ -55,7 +55,7 @@ export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "
   return addresses;
 }
 
-/** Removes the release as the manual says, which deletes its Secrets too. */
+/** Uninstalls the release as the manual describes, which also deletes its Secrets. */
 export async function uninstallSourceEtcd(test) {
   await helm(test, "uninstall", "etcd");
   const refusal = await test.refusal("get", "secret", "etcd");
@@ -70,7 +70,7 @@ export async function podAddresses(test, selector) {
   return (await test.kubectl("get", "pods", "-l", selector, "-o=jsonpath={.items[*].status.podIP}")).trim().split(" ");
 }
 
-/** A client that logs in as root, without TLS. */
+/** Returns a client that logs in as root, without TLS. */
 export function rootClient(...addresses) {
   return new Client({ endpoints: addresses.map((ip) => `http://${ip}:2379`), user: ROOT });
 }

@@ -14,19 +14,19 @@ import type { OperatorDeployment } from "./operator-deployment.ts";
 const CREATE_LIMIT_MS = 120_000;
 const DEFAULT_WRITES_PER_SECOND = 40;
 
-/** What all scenarios of a run share. */
+/** The environment shared by all scenarios of a run. */
 export interface TestEnvironment {
   readonly reader: KubeReader;
   readonly operator: OperatorDeployment;
   readonly verdicts: Verdicts;
   readonly image: string;
-  /** Whether clusters are without TLS and authentication where the scenario does not say how they are. */
+  /** Whether clusters run without TLS and authentication unless the scenario configures them. */
   readonly isPlain: boolean;
-  /** Whether a missed bound on real time fails the scenario. That needs a quiet machine. */
+  /** Whether exceeding a wall-clock limit fails the scenario. This requires an otherwise idle machine. */
   readonly enforcesTimeLimits?: boolean;
 }
 
-/** One run of one scenario, in a namespace of its own. */
+/** One run of one scenario, in its own namespace. */
 export class TestCase {
   readonly namespace: string;
   readonly objects: NamespaceObjects;
@@ -55,7 +55,7 @@ export class TestCase {
     return this.#environment.verdicts.check(isPassed, `  ${message}`);
   }
 
-  /** Checks a bound on real time with `--judge-time`, and otherwise only reports it. */
+  /** Checks a wall-clock limit. A miss fails the scenario with `--judge-time`, and is otherwise only reported. */
   checkTime(isMet: boolean, message: string): void {
     if (isMet || this.#environment.enforcesTimeLimits === true) this.check(isMet, message);
     else console.log(`slow   ${message} (fails only with --judge-time)`);
@@ -66,7 +66,9 @@ export class TestCase {
     return kubectl(`--namespace=${this.namespace}`, ...args);
   }
 
-  /** What kubectl says to what is to be refused; undefined if it was taken. */
+  /**
+   * Runs a kubectl command that is expected to fail, and returns its error output. Returns undefined if it succeeds.
+   */
   async refusal(...args: readonly string[]): Promise<string | undefined> {
     return this.kubectl(...args).then(
       () => undefined,
@@ -79,15 +81,16 @@ export class TestCase {
     await kubectlWithInput(text, `--namespace=${this.namespace}`, "apply", "-f", "-");
   }
 
-  /** Applies an object of ours. */
+  /** Applies one of Kvorum's custom resources. */
   async applyKvorum(kind: string, name: string, spec: object): Promise<void> {
     const fullSpec = kind === "EtcdCluster" ? await this.withSecurityDefaults(name, spec) : spec;
     await this.apply({ apiVersion: "kvorum.io/v1alpha1", kind, metadata: { name }, spec: fullSpec });
   }
 
   /**
-   * A cluster's spec in the form of this run, unless it speaks of TLS itself: plain, or with TLS and authentication. In the latter
-   * the observer gets an EtcdUser for the connection Secret.
+   * Adds this run's security defaults to a cluster spec, unless the spec configures TLS itself. A plain run disables
+   * TLS. Any other run uses TLS and authentication, and creates an EtcdUser so that the observer can use the connection
+   * Secret.
    */
   async withSecurityDefaults(cluster: string, spec: object): Promise<object> {
     if ("tls" in spec) return spec;
@@ -97,7 +100,7 @@ export class TestCase {
     return { auth: { enabled: true }, ...spec };
   }
 
-  /** Makes the namespace, under the restricted profile, once nothing is left of an earlier run. */
+  /** Deletes any namespace left by an earlier run, and creates a new one with the restricted Pod Security profile. */
   async open(): Promise<void> {
     await this.#deleteNamespace();
     const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
@@ -110,7 +113,7 @@ export class TestCase {
     );
   }
 
-  /** Applies an EtcdCluster and observes it until `conclude`. */
+  /** Applies an EtcdCluster and observes it until its invariants are checked or the test case is closed. */
   async createCluster(
     name: string,
     spec: EtcdClusterSpecInput,
@@ -121,7 +124,7 @@ export class TestCase {
     return this.observe(name, writesPerSecond);
   }
 
-  /** Observes a cluster that something else makes. */
+  /** Starts observing a cluster that is created by other means, such as a restore. */
   observe(name: string, writesPerSecond: number): ClusterUnderTest {
     const observer = new Observer({ objects: this.objects, cluster: name, writesPerSecond });
     observer.start();
@@ -130,21 +133,21 @@ export class TestCase {
     return cluster;
   }
 
-  /** What is in a Secret with a certificate, for calling members by their addresses. */
+  /** Returns client TLS settings from a certificate Secret. `serverName` allows connecting to members by IP address. */
   async certificate(secret: string, serverName: string): Promise<ClientTls> {
     const found = await this.objects.secret(secret);
     if (!found) throw new Error(`there is no Secret ${secret}`);
     return clientCertificate(found, serverName);
   }
 
-  /** An S3 server in a pod, and the EtcdBackupStore `s3` that points to it. */
+  /** Starts an S3 server in a pod, and creates the EtcdBackupStore `s3` that points to it. */
   async startS3(): Promise<void> {
     const image = await loadS3Gateway();
     await this.apply(s3Server({ image, helper: this.#environment.image }));
     await this.kubectl("wait", "--for=condition=Ready", "pod/s3", "--timeout=90s");
   }
 
-  /** Judges what was observed of a cluster, now rather than at the end of the scenario. */
+  /** Stops observing a cluster and checks its invariants, without waiting for the end of the scenario. */
   async checkInvariants(cluster: ClusterUnderTest, options: InvariantOptions = {}): Promise<void> {
     const observer = this.#observed.get(cluster);
     this.#observed.delete(cluster);
@@ -155,19 +158,19 @@ export class TestCase {
     }
   }
 
-  /** Judges all clusters that are still observed. */
+  /** Checks the invariants of all clusters that are still being observed. */
   async checkAllInvariants(): Promise<void> {
     for (const cluster of this.#observed.keys()) await this.checkInvariants(cluster);
   }
 
-  /** Ends what still runs. */
+  /** Stops the remaining observers. */
   async close(): Promise<void> {
     const observers = [...this.#observed.values()];
     this.#observed.clear();
     await Promise.all(observers.map((observer) => observer.stop()));
   }
 
-  /** Removes the namespace and all that is in it. */
+  /** Deletes the namespace and its contents. */
   async remove(): Promise<void> {
     const startMs = performance.now();
     const error = await this.#deleteNamespace().catch((reason: unknown) => reason);

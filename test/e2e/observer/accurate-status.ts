@@ -1,11 +1,11 @@
 import { formatElapsed, type Observation } from "./observation.ts";
 
-/** The operator may take so long to notice. */
+/** The time that the operator may take to detect an outage. */
 const DETECTION_LIMIT_MS = 10_000;
 
 /**
- * I7: the status does not say Available=True while linearizable reads have failed for more than ten seconds, and it is
- * never about a generation that the spec has not reached.
+ * Checks invariant I7: the status does not report Available=True after linearizable reads have failed for more than ten
+ * seconds, and its observedGeneration never exceeds the object's generation. Returns the violations.
  */
 export function accurateStatus(
   observations: readonly Observation[],
@@ -20,7 +20,8 @@ export function accurateStatus(
       violations.push(
         `${elapsed}: observedGeneration ${String(observation.observedGeneration)} is beyond generation ${String(observation.generation)}`,
       );
-    // The wait for a first member is no outage: a restore may take long, and the operator may be the first to read.
+    // Waiting for the first member is not an outage. A restore may take a long time, and the operator may complete a
+    // read before the observer does.
     const isBootstrapping = observation.recordedClusterId === undefined && !observation.isAvailable;
     if (observation.isReadable || isBootstrapping) [failingSince, isReported] = [undefined, false];
     else failingSince ??= observation;

@@ -9,29 +9,30 @@ const FAILURE_PAUSE_MS = 20;
 const MAX_CATCH_UP_MS = 1000;
 const PAGE_KEYS = 1000;
 const VALUE_BYTES = 64;
-/** Few, so that the rate is kept while answers take long. */
+/** Kept low so that the total rate holds even when responses are slow. */
 const WRITES_PER_SECOND_PER_LANE = 2;
 
-/** Where its keys are. */
+/** The prefix of all keys that the client writes. */
 export const APPEND_PREFIX = "appended/";
 
-/** How it writes, and to whom. */
+/** The write rate and the members to write to. */
 export interface AppendOptions {
-  /** 0 for a client that only reads at the end. */
+  /** Writes per second. Use 0 for a client that only reads at the end. */
   readonly perSecond: number;
-  /** Members that may be asked at this moment, asked for before every write. */
+  /** Returns the members that are currently usable. Called before every write. */
   readonly endpoints: () => readonly Client[];
 }
 
 /**
- * A client that appends: in each lane one write after the other, each sent once and under a key of its own. What is not
- * acknowledged may or may not be there; it is not sent again, so every answer means exactly one revision.
+ * Writes new keys in several concurrent lanes. Each lane sends one write at a time, and each write has a unique key. An
+ * unacknowledged write may or may not have been applied. It is never retried, so every response corresponds to exactly
+ * one revision.
  */
 export class AppendingClient {
   readonly #options: AppendOptions;
   readonly #writes: AcknowledgedWrite[] = [];
   readonly #acknowledged: { readonly atMs: number; readonly awakeMs: number }[] = [];
-  /** Gaps are the cluster's, not the machine's. */
+  /** Excludes pauses of this process, so that a stalled machine does not count as a cluster outage. */
   readonly #clock = new AwakeClock();
   readonly #lanes: Promise<void>[] = [];
   #failures = 0;
@@ -48,7 +49,7 @@ export class AppendingClient {
     for (let lane = 0; lane < count; lane++) this.#lanes.push(this.#append(lane, intervalMs));
   }
 
-  /** In their order of acknowledgement. */
+  /** The acknowledged writes, in order of acknowledgment. */
   get writes(): readonly AcknowledgedWrite[] {
     return this.#writes;
   }
@@ -63,8 +64,8 @@ export class AppendingClient {
   }
 
   /**
-   * The longest time without an acknowledgement in which this process ran, from a moment on. A gap that had begun by then counts,
-   * and so does one that has not ended.
+   * Returns the longest time without an acknowledgment since `sinceMs`, excluding pauses of this process. A gap that
+   * began before `sinceMs` counts, and so does one that is still open.
    */
   longestGapMs(sinceMs = 0): number {
     const from = Math.max(
@@ -85,7 +86,7 @@ export class AppendingClient {
     let [endpoint, dueMs] = [lane, performance.now() + (lane * intervalMs) / 7];
     for (let n = 0; !this.#isStopped; n++) {
       await sleep(Math.max(0, dueMs - performance.now()));
-      // What slow answers cost is made up for, an outage is not.
+      // Catch up after slow responses, but not after an outage.
       dueMs = Math.max(dueMs + intervalMs, performance.now() - MAX_CATCH_UP_MS);
       const clients = this.#options.endpoints();
       const client = clients[endpoint % Math.max(1, clients.length)];
@@ -111,14 +112,14 @@ export class AppendingClient {
   }
 }
 
-/** All of its keys, as a linearizable read gives them. */
+/** Returns all keys under the append prefix, using linearizable reads. */
 export async function readAppendedKeys({ kv }: Client): Promise<ReadonlyMap<string, StoredKey>> {
   const found = new Map<string, StoredKey>();
   const rangeEnd = Buffer.from(`${APPEND_PREFIX.slice(0, -1)}0`);
   let revision = 0n;
   for (let from = Buffer.from(APPEND_PREFIX); ;) {
     const page = await kv.range({ key: from, rangeEnd, limit: BigInt(PAGE_KEYS), revision }, { timeoutMs: 10_000 });
-    // All pages are of one moment.
+    // Read all pages at the same revision.
     if (revision === 0n) revision = page.header?.revision ?? 0n;
     for (const { key, value, createRevision, modRevision } of page.kvs) {
       found.set(Buffer.from(key).toString(), {

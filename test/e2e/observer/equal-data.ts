@@ -1,13 +1,13 @@
-/** HashKV of one member. */
+/** The HashKV result of one member. */
 export interface MemberHash {
   readonly member: string;
-  /** Up to which the hash goes. */
+  /** The revision up to which the hash was computed. */
   readonly revision: number;
   readonly hash: number;
   readonly compactRevision: number;
 }
 
-/** I6: at the end, the data are equal over all members at one revision. */
+/** Checks invariant I6: at the end, all members have the same data at the same revision. Returns the violations. */
 export function equalData(hashes: readonly MemberHash[]): readonly string[] {
   if (hashes.length === 0) return ["no member gave a hash of its data"];
   const distinctHashes = new Set(

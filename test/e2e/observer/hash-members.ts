@@ -4,13 +4,13 @@ import type { MemberHash } from "./equal-data.ts";
 
 const HASH_TIMEOUT_MS = 30_000;
 
-/** A member to be asked. */
+/** A member's name and a client connected to it. */
 export interface NamedClient {
   readonly name: string;
   readonly client: Client;
 }
 
-/** HashKV of every member at the newest revision, once each of them has it. */
+/** Returns each member's HashKV at the latest revision, waiting for members that have not reached it yet. */
 export async function hashMembers(members: readonly NamedClient[]): Promise<readonly MemberHash[]> {
   const revision = await waitUntil(
     "a linearizable read gives the newest revision",

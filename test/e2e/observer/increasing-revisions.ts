@@ -1,6 +1,6 @@
 /**
- * I5: the revision that a watcher sees never goes back, also over reconnections to other members: every write has a
- * revision of its own, so the revisions of the events grow.
+ * Checks invariant I5: the revisions that a watcher receives strictly increase, even across reconnections to other
+ * members. No revision may repeat, because every write has its own. Returns the violations.
  */
 export function increasingRevisions(revisions: readonly number[]): readonly string[] {
   const violations: string[] = [];

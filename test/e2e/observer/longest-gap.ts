@@ -1,4 +1,4 @@
-/** The longest time without an acknowledged write, from the first to the last of these moments. */
+/** Returns the longest interval between consecutive timestamps, such as those of acknowledged writes. */
 export function longestGap(timestampsMs: readonly number[]): number {
   let longest = 0;
   for (const [index, timestamp] of timestampsMs.entries())

@@ -3,17 +3,17 @@ import { hexId } from "../../../operator/types/hex-id.ts";
 import type { Client } from "../../../server/client/client.ts";
 import type { ListedMember } from "./observation.ts";
 
-/** A member learns for as long as its server needs to start, which is some tenths of a second. */
+/** Short, because a new member is a learner only while its server starts, which takes a few tenths of a second. */
 const POLL_INTERVAL_MS = 100;
 const RESPONSE_TIMEOUT_MS = 1000;
 
-/** A linearizable member list, and when it was answered. */
+/** A linearizable member list and the time of the response. */
 export interface TimedMemberList {
   readonly atMs: number;
   readonly members: readonly ListedMember[];
 }
 
-/** Asks for the member list many times a second, beside everything else that is looked at. */
+/** Polls the member list many times per second, independently of the other observations. */
 export class MemberListPoller {
   readonly #endpoints: () => readonly Client[];
   readonly #lists: TimedMemberList[] = [];
@@ -24,7 +24,7 @@ export class MemberListPoller {
     this.#endpoints = endpoints;
   }
 
-  /** All of them, in the order of their answers. */
+  /** All member lists, in the order in which they were received. */
   get all(): readonly TimedMemberList[] {
     return this.#lists;
   }
@@ -47,7 +47,7 @@ export class MemberListPoller {
   }
 }
 
-/** The first answer of any member; rejects when there is none. */
+/** Returns the first successful response from any member. Rejects if all requests fail. */
 export async function fetchMemberList(
   clients: readonly Client[],
   timeoutMs: number,

@@ -1,4 +1,7 @@
-/** I5: a watcher that began with the first revision has seen every write that was acknowledged. */
+/**
+ * Checks invariant I5: a watcher that started at the first revision has received an event for every acknowledged write.
+ * Returns the violations.
+ */
 export function noEventMissed(
   writes: readonly { readonly revision: number }[],
   watchedRevisions: readonly number[],

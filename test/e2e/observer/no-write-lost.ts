@@ -1,13 +1,13 @@
 /** A write that the cluster has acknowledged. */
 export interface AcknowledgedWrite {
-  /** Writes of one lane follow each other: the next begins after the answer to the one before. */
+  /** Writes in one lane are sequential: each starts after the response to the previous one. */
   readonly lane: number;
   readonly key: string;
   readonly value: string;
   readonly revision: number;
 }
 
-/** A key as it is read at the end. */
+/** A key as read back at the end of a scenario. */
 export interface StoredKey {
   readonly value: string;
   readonly createRevision: number;
@@ -15,9 +15,10 @@ export interface StoredKey {
 }
 
 /**
- * I1: no acknowledged write is lost, changed or reordered. Each write is sent once under a key of its own, so a key has
- * to be there with the very revision that was answered, and the revisions of a lane grow. Writes in their order of
- * acknowledgement.
+ * Checks invariant I1: no acknowledged write is lost, changed or reordered. Returns the violations.
+ *
+ * Each write is sent once with a unique key, so the key must exist with exactly the acknowledged revision. Revisions
+ * must increase within a lane. `writes` must be in order of acknowledgment.
  */
 export function noWriteLost(
   writes: readonly AcknowledgedWrite[],

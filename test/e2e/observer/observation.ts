@@ -1,4 +1,4 @@
-/** One member as the member list has it. */
+/** One entry of the member list. */
 export interface ListedMember {
   readonly id: string;
   readonly name: string;
@@ -6,53 +6,53 @@ export interface ListedMember {
   readonly peerUrl: string;
 }
 
-/** What a process said about itself. */
+/** The status that a server process reported. */
 export interface ProcessStatus {
   readonly memberId: string;
   readonly clusterId: string;
   readonly isLeader: boolean;
-  /** Whether it knows a leader. */
+  /** Whether the member currently has a leader. */
   readonly hasLeader: boolean;
   readonly raftTerm: number;
 }
 
-/** One pod at a moment. */
+/** The state of one pod at one point in time. */
 export interface ObservedPod {
   readonly name: string;
   readonly uid: string;
   readonly isReady: boolean;
   readonly isTerminating: boolean;
-  /** Whether the scenario itself deletes or breaks this very pod. */
+  /** Whether the scenario itself deletes or breaks this pod. */
   readonly isStoppedByScenario: boolean;
-  /** Undefined when the process gave no answer. */
+  /** Undefined if the process did not respond. */
   readonly process?: ProcessStatus;
 }
 
-/** Everything about one cluster at one moment; what the invariants are judged by. */
+/** The state of one cluster at one point in time. The invariants are checked against a series of observations. */
 export interface Observation {
   readonly atMs: number;
   readonly desiredReplicas: number;
   readonly isDeleting: boolean;
   readonly generation: number;
   readonly observedGeneration?: number;
-  /** What status says. */
+  /** Whether the status has the condition Available=True. */
   readonly isAvailable: boolean;
   readonly recordedClusterId?: string;
   readonly pods: readonly ObservedPod[];
-  /** A linearizable list; undefined when no member gave one. */
+  /** The result of a linearizable member list request. Undefined if no member responded. */
   readonly members?: readonly ListedMember[];
-  /** The cluster's id in the header of that answer. */
+  /** The cluster ID in the header of the member list response. */
   readonly listedClusterId?: string;
-  /** Whether a linearizable read succeeded anywhere. */
+  /** Whether a linearizable read succeeded on any member. */
   readonly isReadable: boolean;
 }
 
-/** The members that vote. */
+/** Returns the members that are not learners. */
 export function votingMembers({ members = [] }: Observation): readonly ListedMember[] {
   return members.filter(({ isLearner }) => !isLearner);
 }
 
-/** A moment in words, seconds after the first look. */
+/** Formats the time since the first observation, in seconds. */
 export function formatElapsed(
   observation: Pick<Observation, "atMs">,
   first: Pick<Observation, "atMs"> | undefined,

@@ -10,18 +10,18 @@ import { fetchMemberList } from "./member-list-poller.ts";
 const STATUS_TIMEOUT_MS = 1500;
 const READ_TIMEOUT_MS = 2000;
 
-/** What a look is made with. */
+/** The dependencies of `observeCluster`. */
 export interface ObservationSources {
   readonly objects: NamespaceObjects;
   readonly clients: EtcdClients;
   readonly cluster: string;
   readonly nowMs: () => number;
-  /** Before members are called: how they are to be called follows from it. */
+  /** Called before any member is contacted, because the EtcdCluster determines which TLS settings to use. */
   readonly onCluster: (object: EtcdCluster) => Promise<void>;
   readonly onPodAddress: (podUid: string, address: string) => void;
 }
 
-/** Looks at the objects and asks every member; undefined when the cluster's object is gone. */
+/** Reads the Kubernetes objects and queries every member. Returns undefined if the EtcdCluster does not exist. */
 export async function observeCluster(sources: ObservationSources): Promise<Observation | undefined> {
   const { objects, clients, cluster, nowMs, onCluster, onPodAddress } = sources;
   const [object, pods] = await Promise.all([objects.cluster(cluster), objects.pods(cluster)]);

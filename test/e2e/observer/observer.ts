@@ -20,10 +20,10 @@ import { RevisionWatcher } from "./revision-watcher.ts";
 import { increasingRevisions } from "./increasing-revisions.ts";
 
 const POLL_INTERVAL_MS = 300;
-/** At least one violation of each kind is shown, not a thousand. */
+/** Limits the output for each invariant, which could otherwise list thousands of violations. */
 const MAX_VIOLATIONS_SHOWN = 3;
 
-/** What is observed, and how much is written meanwhile. */
+/** The cluster to observe and the write rate to apply to it. */
 export interface ObserverOptions {
   readonly objects: NamespaceObjects;
   readonly cluster: string;
@@ -31,23 +31,23 @@ export interface ObserverOptions {
 }
 
 export interface InvariantOptions {
-  /** Whether the cluster still has to answer. */
+  /** Whether the cluster must still be serving. If false, the data checks are skipped. */
   readonly isAlive?: boolean;
   /** Invariants that the scenario breaks on purpose, such as I3. */
   readonly except?: readonly string[];
 }
 
-/** One invariant, judged. */
+/** The result of checking one invariant. */
 export interface Finding {
   readonly isSatisfied: boolean;
-  /** Whether the invariant is a bound on real time. */
+  /** Whether the invariant is a wall-clock limit. */
   readonly isTimed?: boolean;
   readonly message: string;
 }
 
 /**
- * The background observer of a scenario: a client that appends, a watcher, and looks at objects and members several times
- * a second. At the end every invariant is judged by what was gathered.
+ * Monitors a cluster in the background of a scenario. It writes keys, watches them, and polls the Kubernetes objects
+ * and the members several times per second. At the end it checks the invariants against the collected data.
  */
 export class Observer {
   readonly #options: ObserverOptions;
@@ -89,28 +89,31 @@ export class Observer {
     return this.#writer;
   }
 
-  /** The scenario itself is about to stop these pods: that is no step of the operator. */
+  /** Records that the scenario is about to stop these pods, so that this is not counted as a step of the operator. */
   markStoppedByScenario(podUids: readonly string[]): void {
     for (const uid of podUids) this.#stoppedByScenario.add(uid);
   }
 
-  /** How members are called from now on, with TLS or without it; before that it is as an application would call them. */
+  /**
+   * Sets the TLS settings for later calls, or disables TLS if undefined. Until this is called, the observer connects as
+   * an application would.
+   */
   useTls(tls: ClientTls | undefined): void {
     this.#hasExplicitTls = true;
     this.#clients.useTls(tls);
   }
 
-  /** The members that vote and answer, by the newest look. */
+  /** Returns the voters that responded in the latest observation. */
   servingMembers(): readonly NamedClient[] {
     return this.#servingMembers();
   }
 
-  /** Every member id that any list has had. */
+  /** Returns every member ID that has appeared in any observation. */
   allMemberIds(): ReadonlySet<string> {
     return new Set(this.#observations.flatMap(({ members = [] }) => members.map(({ id }) => id)));
   }
 
-  /** Ends the writes and the looks, and judges. */
+  /** Stops writing and observing, and returns the results of the invariant checks. */
   async finish({ isAlive = true, except = [] }: InvariantOptions = {}): Promise<readonly Finding[]> {
     await this.#writer.stop();
     const members = isAlive ? this.#servingMembers() : [];
@@ -181,7 +184,10 @@ export class Observer {
     ];
   }
 
-  /** Longer than a watch lasts: it may hang on a pod that is gone. */
+  /**
+   * Waits for the watcher to reach the revision. The limit exceeds the watch timeout, because a watch may hang on a
+   * deleted pod.
+   */
   async #waitForWatcher(revision: number): Promise<void> {
     for (let n = 0; n < 400 && (this.#watcher.revisions.at(-1) ?? 0) < revision; n++) await sleep(100);
   }
@@ -205,7 +211,7 @@ export class Observer {
     }
   }
 
-  /** Whoever answered when we looked last. */
+  /** Returns the clients of the members that responded in the latest observation. */
   #responsiveClients(): readonly Client[] {
     return (this.#observations.at(-1)?.pods ?? []).flatMap(({ uid, process }) => {
       const address = this.#addresses.get(uid);

@@ -1,12 +1,12 @@
 import { formatElapsed } from "./observation.ts";
 import type { TimedMemberList } from "./member-list-poller.ts";
 
-/** Between lists that are further apart a member may have learned unseen. */
+/** If two lists are further apart than this, a member's learner phase may have fallen between them. */
 const MAX_GAP_MS = 250;
 
 /**
- * I2: at most one change of members is in flight. No list has two learners, and whoever votes was seen to learn before,
- * except the members that the first list had.
+ * Checks invariant I2: at most one membership change is in progress. No list may contain two learners. Every voter must
+ * have been seen as a learner first, except for the members of the first list. Returns the violations.
  */
 export function oneChangeAtATime(lists: readonly TimedMemberList[]): readonly string[] {
   const violations: string[] = [];

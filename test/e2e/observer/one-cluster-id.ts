@@ -1,6 +1,9 @@
 import { formatElapsed, type Observation } from "./observation.ts";
 
-/** I4: there is one cluster id, ever: in what members answer, in the member list and in the status. */
+/**
+ * Checks invariant I4: the members' responses, the member list and the status only ever contain one cluster ID. Returns
+ * the violations.
+ */
 export function oneClusterId(observations: readonly Observation[]): readonly string[] {
   const firstSeen = new Map<string, string>();
   for (const observation of observations) {

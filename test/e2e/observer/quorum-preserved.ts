@@ -1,12 +1,13 @@
 import { formatElapsed, votingMembers, type Observation } from "./observation.ts";
 
-/** A cluster with fewer voters has nobody to spare: its restart is an outage that cannot be avoided. */
+/** A cluster with fewer voters cannot tolerate losing one, so a restart causes an unavoidable outage. */
 const MIN_FAULT_TOLERANT_VOTERS = 3;
 
 /**
- * I3: after every step that the operator itself takes, the healthy voters are a quorum. Steps are seen as a voter that
- * comes or goes, and as a pod that stops without the scenario having stopped it. Hibernation and deletion stop them all
- * on purpose.
+ * Checks invariant I3: after every step of the operator, the healthy voters form a quorum. Returns the violations.
+ *
+ * A step is detected when a voter is added or removed, or when a pod stops that the scenario did not stop. Hibernation
+ * and deletion are exempt, because they stop all pods on purpose.
  */
 export function quorumPreserved(observations: readonly Observation[]): readonly string[] {
   const violations: string[] = [];
@@ -31,7 +32,7 @@ interface OperatorStep {
 function stepBetween(before: Observation, after: Observation): OperatorStep | undefined {
   const current = votingMembers(after.members ? after : before);
   const stopped = before.pods.find(({ uid, name, isTerminating, isStoppedByScenario, isReady, process }) => {
-    // Nothing is lost with a pod that neither answers nor is called ready by its kubelet.
+    // Stopping a pod that is neither responsive nor ready does not reduce availability.
     if (!isReady && !process) return false;
     if (isTerminating || isStoppedByScenario || !current.some(({ peerUrl }) => isPeerUrlOfPod(peerUrl, name)))
       return false;
@@ -47,8 +48,9 @@ function stepBetween(before: Observation, after: Observation): OperatorStep | un
 }
 
 /**
- * A voter counts as healthy if its pod stays and its process has answered with a leader just before or just after.
- * A new one has until the next look: it can be promoted before the observer has connected to it.
+ * Returns a message if too few voters are healthy after the step. A voter counts as healthy if its pod is not
+ * terminating and its process reported a leader just before or just after the step. A new voter has until the next
+ * observation, because it can be promoted before the observer has connected to it.
  */
 function quorumProblem(
   before: Observation,
@@ -72,7 +74,7 @@ function quorumProblem(
     : `${String(healthy.length)} of ${String(voters.length)} voters are healthy, ${String(needed)} are needed`;
 }
 
-/** Whether a peer URL is that of a pod. */
+/** Returns whether the peer URL belongs to the pod. */
 function isPeerUrlOfPod(peerUrl: string, pod: string): boolean {
   return peerUrl.startsWith(`http://${pod}.`);
 }

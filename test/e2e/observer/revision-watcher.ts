@@ -3,10 +3,10 @@ import type { Client } from "../../../server/client/client.ts";
 import { APPEND_PREFIX } from "./appending-client.ts";
 
 const RECONNECT_PAUSE_MS = 200;
-/** After this time a watch is opened anew, at another member: also one that still works. */
+/** After this time the watch is reopened on the next member, even if it still works. */
 const WATCH_TIMEOUT_MS = 30_000;
 
-/** Watches all that is appended, at one member after the other, and keeps the revision of every event. */
+/** Watches all appended keys, rotating through the members, and records the revision of every event. */
 export class RevisionWatcher {
   readonly #endpoints: () => readonly Client[];
   readonly #revisions: number[] = [];
@@ -19,12 +19,12 @@ export class RevisionWatcher {
     this.#endpoints = endpoints;
   }
 
-  /** In the order in which they came. */
+  /** The revisions of the events, in order of arrival. */
   get revisions(): readonly number[] {
     return this.#revisions;
   }
 
-  /** Where it was told that its place is compacted. It goes on after each. */
+  /** The compact revisions with which watches were canceled. The watcher resumes after each one. */
   get compactions(): readonly number[] {
     return this.#compactions;
   }
@@ -43,7 +43,7 @@ export class RevisionWatcher {
     for (let n = 0; !this.#isStopped; n++) {
       const clients = this.#endpoints();
       const client = clients[n % Math.max(1, clients.length)];
-      // A watch that breaks is opened anew; what was seen stays.
+      // A failed watch is reopened. The revisions recorded so far are kept.
       if (client) await this.#watch(client).catch(() => undefined);
       await sleep(RECONNECT_PAUSE_MS);
     }

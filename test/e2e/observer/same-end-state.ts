@@ -1,19 +1,21 @@
-/** What an operation has to end with, whether or not the operator was killed meanwhile. */
+/** The state in which an operation must end, whether or not the operator was killed during it. */
 export interface EndState {
   readonly clusterId: string;
-  /** Pods that vote, by name. */
+  /** The names of the voters' pods. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   readonly pods: readonly string[];
   readonly claims: readonly string[];
-  /** Ids of all members that there ever were. A step that was done twice leaves one more. */
+  /** The number of distinct member IDs ever observed. A step that ran twice adds an extra one. */
   readonly everMembers: number;
   readonly isAvailable: boolean;
-  /** Nothing is in flight any more. */
+  /** Whether all operations have finished. */
   readonly isSettled: boolean;
 }
 
-/** I8: an operator that is killed and resumes comes to the same end. */
+/**
+ * Checks invariant I8: an operator that is killed and restarted reaches the same end state. Returns the differences.
+ */
 export function sameEndState(expected: EndState, actual: EndState): readonly string[] {
   return (Object.keys(expected) as (keyof EndState)[]).flatMap((field) => {
     const [expectedText, actualText] = [formatValue(expected[field]), formatValue(actual[field])];

@@ -8,7 +8,9 @@ const API_SERVER = "kube-apiserver";
 const DOWN_MS = 60_000;
 const RECOVERY_LIMIT_MS = 120_000;
 
-/** The API server dies and comes back a minute later: the data pods notice nothing, and the operator goes on. */
+/**
+ * The API server is killed and restarted a minute later. The members are unaffected, and the operator resumes its work.
+ */
 export const apiServerDown: Scenario = {
   id: "api-server-down",
   title: "the API server is away for 60 s under writes",
@@ -40,7 +42,7 @@ export const apiServerDown: Scenario = {
   },
 };
 
-/** Which pod it is, and how often its container was started again. */
+/** Returns the pod's name, UID prefix and container restart count. */
 function describePod({ metadata: { name, uid }, status }: Pod): string {
   const restarts = status?.containerStatuses?.reduce((sum, { restartCount }) => sum + restartCount, 0) ?? 0;
   return `${name} ${uid.slice(0, 8)} (${String(restarts)} restarts)`;

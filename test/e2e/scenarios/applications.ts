@@ -16,7 +16,10 @@ const RESTRICTED = {
   seccompProfile: { type: "RuntimeDefault" },
 };
 
-/** etcd's own programs in pods, which know nothing but a mounted Secret: the cluster's, then a user's with authentication on. */
+/**
+ * Runs etcd's own clients in pods that are configured only by a mounted Secret. They first use the cluster's connection
+ * Secret, and then an EtcdUser's Secret with authentication enabled.
+ */
 export const applications: Scenario = {
   id: "applications",
   title: "etcdctl and the Go client with a mounted Secret",
@@ -58,7 +61,9 @@ interface ClientPod {
   readonly args: readonly string[];
 }
 
-/** Runs the pod of the example `cluster-with-tls.yaml` with another program and Secret, and gives what it prints. */
+/**
+ * Runs the pod from the example `cluster-with-tls.yaml` with a different program and Secret, and returns its output.
+ */
 async function runPod(test: TestCase, { name, secret, image, args }: ClientPod): Promise<string> {
   const [, document] = parseAllDocuments(
     readChartExample("cluster-with-tls.yaml").replaceAll("secure-connection", secret),

@@ -6,13 +6,13 @@ import { KVORUM_IMAGE } from "../../../tools/kubernetes/image.ts";
 import { TestCA } from "../../support/certificates.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** An example of the chart, for the cluster x and the image under test. */
+/** Returns one of the chart's examples, adapted to the cluster `x` and the image under test. */
 const example = (name) =>
   readFileSync(`charts/kvorum/examples/${name}.yaml`, "utf8")
     .replaceAll(/image: \S+/g, `image: ${KVORUM_IMAGE}`)
     .replaceAll(/\bexample\b/g, "x");
 
-/** This Kubernetes has no metrics server. */
+/** Scales by changing the autoscaler's bounds, because the test Kubernetes has no metrics server. */
 export const autoscale: Scenario = {
   id: "autoscaler",
   title: "a HorizontalPodAutoscaler scales from 3 to 5 and back under writes, and the proxy example serves",

@@ -6,7 +6,7 @@ import { readAppendedKeys } from "../observer/appending-client.ts";
 
 const KEYS = 200;
 
-/** A backup to S3, and a second cluster out of it. */
+/** Backs up a cluster to S3 and restores the backup into a second cluster. */
 export const backUpAndRestore: Scenario = {
   id: "backup",
   title: "a backup to S3, restored into a second cluster",
@@ -47,7 +47,7 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
       image: { pullPolicy: "Never" },
     }),
   });
-  // It writes nothing: the data have to be the backup's.
+  // The observer must not write, so that the data stays identical to the backup.
   const copy = test.observe("y", 0);
   const restore = await waitForCompletedRestore(test, "again");
   test.check(

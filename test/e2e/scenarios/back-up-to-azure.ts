@@ -9,7 +9,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { backUpAndRestoreIn } from "./back-up-and-restore.ts";
 
-/** Azurite runs on the host's end of the link to the node. */
+/** Uses the Azurite emulator, which listens on the host side of the network link to the node. */
 export const backUpToAzure: Scenario = {
   id: "backup-azure",
   title: "a backup to Azure Blob Storage, restored into a second cluster",

@@ -2,7 +2,7 @@ import { findCondition } from "../harness/cluster-under-test.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** An image that there is not: the first pod halts the rollout, and the former image heals it. */
+/** A nonexistent image stalls the rollout at the first pod. Reverting to the previous image repairs the cluster. */
 export const badImage: Scenario = {
   id: "bad-image",
   title: "roll out an image that does not exist, and take it back",

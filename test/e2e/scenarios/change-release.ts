@@ -2,7 +2,7 @@ import { must } from "../../../server/base/assert.ts";
 import { DowngradeRequest_DowngradeAction as Action } from "../../../server/proto/gen/rpc_pb.js";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** A rolling update across the step between two releases of etcd, both ways. */
+/** A rolling upgrade from one etcd release to the next, followed by a downgrade. */
 export const changeRelease: Scenario = {
   id: "release",
   title: "from etcd 3.6 to 3.7 and back",

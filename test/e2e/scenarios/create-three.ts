@@ -3,7 +3,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 
 const AVAILABLE_MAX_MS = 120_000;
 
-/** A cluster of three is made out of nothing. */
+/** Creates a new three-member cluster, and checks its status, related objects and HTTP ports. */
 export const createThree: Scenario = {
   id: "create",
   title: "create a cluster of three",

@@ -8,7 +8,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 const DELETION_LIMIT_MS = 180_000;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } } as const;
 
-/** Somebody deletes the cluster, applies the same manifest again, and does what the status says. */
+/** A user deletes the cluster, applies the same manifest again, and follows the instructions in the status. */
 export const deleteByMistake: Scenario = {
   id: "adopt",
   title: "a cluster is deleted by mistake and has its volumes back",
@@ -62,7 +62,7 @@ export const deleteByMistake: Scenario = {
     await cluster.scale(1);
     await cluster.waitUntilSettled(1);
     test.check((await test.objects.claims("x")).length === 1, "scaled to 1, the claims of the others go as usual");
-    // The deletion has stopped all pods at once.
+    // I3 does not apply, because the deletion stopped all pods at once.
     await test.checkInvariants(cluster, { except: ["I3"] });
   },
 };

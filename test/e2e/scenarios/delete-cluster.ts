@@ -4,7 +4,7 @@ import type { TestCase } from "../harness/test-case.ts";
 
 const DELETION_LIMIT_MS = 180_000;
 
-/** Clusters are deleted under each policy. */
+/** Deletes one cluster with each deletion policy. */
 export const deleteCluster: Scenario = {
   id: "delete-cluster",
   title: "delete clusters that say Retain, Delete and SnapshotThenDelete",

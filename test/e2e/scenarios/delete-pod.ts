@@ -1,6 +1,6 @@
 import type { Scenario } from "../harness/scenario.ts";
 
-/** A pod is deleted and comes back as the member that it was. */
+/** A deleted pod is re-created and rejoins with the same member ID. */
 export const deletePod: Scenario = {
   id: "delete-pod",
   title: "delete a pod",

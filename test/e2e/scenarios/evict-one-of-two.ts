@@ -2,7 +2,7 @@ import { kubectlWithInput } from "../../../tools/kubernetes/cluster.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** What a drain asks for: of two members one after the other may go. */
+/** Evicts pods as a node drain does. In a two-member cluster, the members can be evicted one at a time. */
 export const evictOneOfTwo: Scenario = {
   id: "evict-one-of-two",
   title: "evict both members of a cluster of two, one after the other",

@@ -12,7 +12,7 @@ const SPEC = {
   tls: { mode: "Disabled" },
 } as const;
 
-/** One cluster gets into one trouble after the other, and out of it by the commands of the runbooks. */
+/** Causes a series of problems in one cluster, and fixes each with the commands from its runbook. */
 export const followRunbooks: Scenario = {
   id: "runbooks",
   title: "the commands of the runbooks, as they are written",

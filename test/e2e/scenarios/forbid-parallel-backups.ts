@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const MIN_SKIPPED_RUNS = 2;
 
-/** A backup takes longer than the schedule's minute: the next ones are skipped, and counted. */
+/** A backup takes longer than the schedule's one-minute interval. The next runs are skipped and counted. */
 export const forbidParallelBackups: Scenario = {
   id: "slow-backup",
   title: "a schedule of every minute while a backup takes three",
@@ -13,7 +13,7 @@ export const forbidParallelBackups: Scenario = {
     const cluster = await test.createCluster("x", { replicas: 1 });
     await cluster.waitUntilSettled(1);
     const pods = (await test.kubectl("get", "pods", "--output=name")).trim().split("\n").length;
-    // A backup without room for its pod takes as long as we like.
+    // The quota blocks the backup's pod, so the test controls how long the backup takes.
     await test.apply({
       apiVersion: "v1",
       kind: "ResourceQuota",

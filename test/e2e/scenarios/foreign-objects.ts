@@ -5,7 +5,10 @@ import type { Scenario } from "../harness/scenario.ts";
 const IDENTITY_OUTPUT =
   "--output=jsonpath={.metadata.uid} {.metadata.ownerReferences} {.metadata.labels} {.spec.selector}";
 
-/** An application has a ServiceAccount `shop` and a Service `shop-client` before somebody makes EtcdCluster `shop`. */
+/**
+ * An application already has a ServiceAccount `shop` and a Service `shop-client` when a user creates the EtcdCluster
+ * `shop`.
+ */
 export const foreignObjects: Scenario = {
   id: "foreign-objects",
   title: "make a cluster beside an application that has the names of its objects, and delete it",

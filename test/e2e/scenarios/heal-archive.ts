@@ -29,7 +29,7 @@ export const healArchive: Scenario = {
     const clients = new EtcdClients();
     if (!test.isPlain) clients.useTls(await test.certificate("x-connection", "x-client"));
     const members = async () => (await cluster.pods()).map(({ status }) => clients.forAddress(status.podIP));
-    // It writes to each of these members for as long as that member answers.
+    // The writer keeps using these original members for as long as they respond.
     const originalMembers = await members();
     const writer = new AppendingClient({ perSecond: 60, endpoints: () => originalMembers });
     writer.start();
@@ -129,7 +129,10 @@ async function loseTwoSegments(test) {
   );
 }
 
-/** With another host name, the node fits no member's volume. Running pods are not affected. */
+/**
+ * Checks that a restore that cannot be scheduled stops no member. With a different hostname label, the node matches no
+ * member's volume. Running pods are not affected.
+ */
 async function checkUnschedulableRestore(test, cluster) {
   const label = (name) => test.kubectl("label", "node", nodeName, `kubernetes.io/hostname=${name}`, "--overwrite");
   const uids = async () =>

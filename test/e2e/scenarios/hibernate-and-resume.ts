@@ -1,7 +1,7 @@
 import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** Three members sleep and wake up as themselves. */
+/** A three-member cluster hibernates, and resumes with the same members and claims. */
 export const hibernateAndResume: Scenario = {
   id: "hibernate",
   title: "3 → 0 → 3",

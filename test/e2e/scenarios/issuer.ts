@@ -7,7 +7,7 @@ import type { TestCase } from "../harness/test-case.ts";
 
 const WAIT = { timeoutMs: 90_000, everyMs: 500 } as const;
 
-/** A cluster is founded under a company's root that cert-manager keeps, and goes over to another issuer. */
+/** A cluster is created under a company root CA that cert-manager manages, and then switches to another issuer. */
 export const issuer: Scenario = {
   id: "issuer",
   title: "an issuer of cert-manager signs the authority",

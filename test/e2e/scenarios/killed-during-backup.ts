@@ -3,7 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const FAILPOINT = "after-create-backup-job";
 
-/** I8 for a backup: the Job outlives the operator, and the operator after it takes its result. */
+/** Invariant I8 for a backup: the Job outlives the operator, and the restarted operator collects its result. */
 export const killedDuringBackup: Scenario = {
   id: "kill-backup",
   title: `a backup; the operator is killed ${FAILPOINT}`,

@@ -2,7 +2,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const GAP_MAX_MS = 1000;
 
-/** The member that has to go leads. */
+/** A scale-down removes the member that is currently the leader. */
 export const leaderLeaves: Scenario = {
   id: "leader-leaves",
   title: "3 → 1 while the last member leads",

@@ -7,7 +7,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 
-/** Two of three disks are lost for good, and somebody does what the status says. */
+/** Two of three disks are permanently lost, and a user follows the instructions in the status. */
 export const loseTheQuorum: Scenario = {
   id: "quorum",
   title: "two of three disks are lost, and the cluster comes back from the third",
@@ -23,7 +23,7 @@ export const loseTheQuorum: Scenario = {
     const snapshots = await takeSnapshots(after);
     for (const ordinal of [0, 1])
       await test.kubectl("delete", "persistentvolumeclaim", `data-x-${String(ordinal)}`, "--wait=false");
-    // All pods at once, as when nodes fail: the survivor has to say what it has without anybody to lead it.
+    // Delete all pods at once, as in a node failure. The survivor must then report its revision without a leader.
     await test.kubectl("delete", "pod", "x-0", "x-1", "x-2", "--grace-period=1", "--wait=false");
     const { status } = await after.waitFor("the survivor is named", (object) => {
       const areEmpty = object.status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
@@ -33,7 +33,7 @@ export const loseTheQuorum: Scenario = {
     test.check(message.startsWith("x-2 has revision"), `the status names the survivor: ${message}`);
 
     await recoverWithWrongKeys(test);
-    // A pod that stays and does not answer, as on a silent node.
+    // The finalizer keeps an unresponsive pod in existence, as an unreachable node would.
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
     const startMs = performance.now();
     await followRunbook(test, "recovery-blocked.md#try-again");
@@ -65,7 +65,7 @@ export const loseTheQuorum: Scenario = {
   },
 };
 
-/** The first attempt fails at the store, whose keys are then put right. */
+/** Starts a recovery that fails because of wrong backup store credentials, and then corrects the credentials. */
 async function recoverWithWrongKeys(test: TestCase): Promise<void> {
   const keys = { SECRET: "s3-credentials", ACCESS_KEY: "demo", SECRET_KEY: "demo-secret" };
   await followRunbook(test, "store-refused.md#replace-the-keys", { ...keys, SECRET_KEY: "wrong" });

@@ -20,7 +20,7 @@ async function withClient(cluster: ClusterUnderTest, use: (client: Client) => Pr
 
 const put = (client: Client, key: string) => client.kv.put({ key: Buffer.from(key), value: VALUE });
 
-/** A refused write fails the scenario. */
+/** Overwrites a few keys continuously. Any rejected write fails the scenario. */
 export const steadyOverwrites: Scenario = {
   id: "overwrites",
   title: "overwrites of ten times the quota, with automatic compaction",
@@ -86,7 +86,7 @@ export const growVolumes: Scenario = {
       withClient(cluster, async (client) => {
         for (let n = 0; n < (mebibytes * MEBIBYTE) / VALUE.length; n++) await put(client, `${prefix}${String(n)}`);
       });
-    // With its pages' overhead, this is 82% of the quota of 128Mi, and only the last writes pass 80%.
+    // Including page overhead, this is 82% of the 128Mi quota, so only the last writes cross 80%.
     await write("a", 94);
     await cluster.waitFor("the claims have grown", ({ status }) => status?.volumeSize === "384Mi");
     await cluster.waitFor(

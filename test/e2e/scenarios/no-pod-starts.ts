@@ -1,7 +1,10 @@
 import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** All pods run what cannot start, as after a memory limit that is too low: no quorum is there to decide anything. */
+/**
+ * No pod can start, as happens with a memory limit that is too low. The operator must repair the cluster without a
+ * quorum.
+ */
 export const noPodStarts: Scenario = {
   id: "nothing-runs",
   title: "no pod of a cluster can start any more, until the image is there again",

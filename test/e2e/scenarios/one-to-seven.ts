@@ -1,6 +1,6 @@
 import type { Scenario } from "../harness/scenario.ts";
 
-/** Six members join after one edit, one after the other. */
+/** After a single edit, six members join one at a time. */
 export const oneToSeven: Scenario = {
   id: "one-to-seven",
   title: "1 → 7 in one edit",

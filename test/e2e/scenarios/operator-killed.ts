@@ -8,17 +8,20 @@ interface Interruption {
   readonly id: string;
   readonly title: string;
   readonly failpoint: FailpointName;
-  /** What is asked for while the operator is about to be killed. */
+  /** Starts the operation during which the operator is killed. */
   readonly startOperation: (test: TestCase, cluster: ClusterUnderTest) => Promise<void>;
-  /** Members at the end; it begins with three. */
+  /** The number of members at the end. The cluster starts with three. */
   readonly replicas: number;
-  /** Members that there may ever have been: a step that is done twice leaves one more. */
+  /** The expected number of distinct member IDs over the whole scenario. A step that runs twice adds an extra one. */
   readonly everMembers: number;
 }
 
 const INITIAL_REPLICAS = 3;
 
-/** I8: the operator is killed with -9 between two steps, and one that is started again comes to the same end. */
+/**
+ * Builds a scenario for invariant I8: the operator is killed with SIGKILL between two steps, and reaches the same end
+ * state after a restart.
+ */
 function operatorKilled(interruption: Interruption): Scenario {
   const { id, title, failpoint, startOperation, replicas, everMembers } = interruption;
   return {
@@ -56,7 +59,7 @@ function operatorKilled(interruption: Interruption): Scenario {
   };
 }
 
-/** Killed after MemberAdd: the pod joins under the very id. */
+/** The operator is killed after MemberAdd. The pod must join with the member ID that was already added. */
 export const killedWhileScalingUp = operatorKilled({
   id: "kill-scale-up",
   title: "3 → 5",
@@ -66,7 +69,9 @@ export const killedWhileScalingUp = operatorKilled({
   everMembers: 5,
 });
 
-/** Killed after MemberRemove: pod and claim go, and the removed member does not come back. */
+/**
+ * The operator is killed after MemberRemove. The pod and claim must be deleted, and the removed member must not return.
+ */
 export const killedWhileScalingDown = operatorKilled({
   id: "kill-scale-down",
   title: "3 → 1",
@@ -76,7 +81,7 @@ export const killedWhileScalingDown = operatorKilled({
   everMembers: 3,
 });
 
-/** Killed after the successor is a learner: it is the one that takes over. */
+/** The operator is killed after it adds the replacement as a learner. That same learner must replace the old member. */
 export const killedWhileReplacing = operatorKilled({
   id: "kill-replace",
   title: "a disk is lost",
@@ -89,7 +94,7 @@ export const killedWhileReplacing = operatorKilled({
   everMembers: INITIAL_REPLICAS + 1,
 });
 
-/** Killed after the first pod is deleted: the rollout goes on with the others. */
+/** The operator is killed after it deletes the first pod. The rollout must continue with the other pods. */
 export const killedWhileRolling = operatorKilled({
   id: "kill-roll",
   title: "a flag changes",

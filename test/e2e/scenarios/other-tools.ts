@@ -18,7 +18,10 @@ const WITH_FINAL_BACKUP = { deletionPolicy: "SnapshotThenDelete", finalBackup: S
 const KVORUM_KINDS = "etcdclusters,etcdusers,etcdrestores,etcdbackups,etcdbackupstores";
 const OWNED_KINDS = "secrets,serviceaccounts,configmaps,services,networkpolicies,poddisruptionbudgets,statefulsets";
 
-/** What GitOps tools and namespace backups do to a cluster, under the chart's Role and a ResourceQuota, while clients write. */
+/**
+ * Simulates what GitOps tools and namespace backups do to a cluster. It runs with the chart's Role and a ResourceQuota,
+ * while clients write.
+ */
 export const otherTools: Scenario = {
   id: "other-tools",
   title: "objects are created again with new UIDs, and deleted with each --cascade mode",
@@ -41,12 +44,12 @@ export const otherTools: Scenario = {
       const action = (): Promise<void> => deleteAndRestore(test, cluster, cascade);
       await checkWritesSurvive(test, cluster, `SnapshotThenDelete, --cascade=${cascade}`, action);
     }
-    // The scenario itself stops all pods, and restores begin clusters with other ids.
+    // I3 and I4 do not apply: the scenario itself stops all pods, and each restore creates a new cluster ID.
     await test.checkInvariants(cluster, { isAlive: false, except: ["I3", "I4"] });
   },
 };
 
-/** Writes before and during `act`, and checks afterwards that every acknowledged write is there. */
+/** Writes before and during `action`, and then checks that no acknowledged write was lost. */
 async function checkWritesSurvive(
   test: TestCase,
   cluster: ClusterUnderTest,
@@ -165,7 +168,7 @@ interface ExportedObject {
   readonly status?: object;
 }
 
-/** The objects as Velero restores them: without UID, owners, status and cluster IP. */
+/** Returns the objects as Velero restores them: without UID, owners, status and cluster IP. */
 async function exportObjects(test: TestCase, ...selection: readonly string[]): Promise<readonly object[]> {
   const { items } = JSON.parse(await test.kubectl("get", ...selection, "--output=json")) as List<ExportedObject>;
   return items.map(({ metadata: { name, labels, annotations }, status: _status, ...content }) => {

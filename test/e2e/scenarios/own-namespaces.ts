@@ -4,7 +4,7 @@ import type { TestCase } from "../harness/test-case.ts";
 
 const OPERATOR = "--as=system:serviceaccount:kvorum-system:kvorum";
 
-/** The chart as users install it: the operator has a Role in each namespace that is named, and no right anywhere else. */
+/** Installs the chart as users do. The operator has a Role in each listed namespace, and no permissions elsewhere. */
 export const ownNamespaces: Scenario = {
   id: "namespaces",
   title: "an operator with rights in one namespace alone",
@@ -30,7 +30,7 @@ export const ownNamespaces: Scenario = {
   },
 };
 
-/** As docs/operator/install.md says, after both shorter ways have been refused. */
+/** Checks that both shortcuts are rejected, and then removes the namespace as docs/operator/install.md describes. */
 async function stopWatchingNamespace(test: TestCase): Promise<void> {
   const deletion = (...flags: readonly string[]) => test.refusal("delete", "namespace", test.namespace, ...flags);
   const isProtected = (await deletion("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;

@@ -1,7 +1,7 @@
 import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** While a cluster is paused nothing is changed, and the status goes on. */
+/** While a cluster is paused, the operator changes nothing but keeps updating the status. */
 export const pause: Scenario = {
   id: "pause",
   title: "pause, edit the spec and delete a pod",

@@ -5,7 +5,10 @@ function quota(pods: string): object {
   return { apiVersion: "v1", kind: "ResourceQuota", metadata: { name: "pods" }, spec: { hard: { pods } } };
 }
 
-/** A quota lets only some of the pods be made: the status has the API server's words, as only the StatefulSet's events do. */
+/**
+ * A quota allows only some of the pods. The status quotes the API server's error, which otherwise appears only in the
+ * StatefulSet's events.
+ */
 export const podQuota: Scenario = {
   id: "quota",
   title: "a quota of two pods for a cluster of three, which is raised",

@@ -3,7 +3,7 @@ import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** A cluster runs on certificates whose authority has no key in Kubernetes. */
+/** A cluster runs with certificates from a CA whose private key is not stored in Kubernetes. */
 export const providedCertificates: Scenario = {
   id: "secrets",
   title: "a cluster with certificates that the user brings",

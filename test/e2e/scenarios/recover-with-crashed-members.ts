@@ -7,7 +7,7 @@ import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
-/** Two of three members do not start any more: the data of one are whole, those of the other are damaged. */
+/** Two of three members fail to start. The data of one is intact, and the data of the other is damaged. */
 export const recoverWithCrashedMembers: Scenario = {
   id: "volumes",
   title: "a recovery backs up the volume of a member that does not start, and passes over a damaged one",
@@ -45,7 +45,7 @@ export const recoverWithCrashedMembers: Scenario = {
   },
 };
 
-/** Where the node keeps the volume of a claim. */
+/** Returns the path of a claim's volume on the node. */
 async function volumePath(test: TestCase, claim: string): Promise<string> {
   const volume = await test.kubectl("get", "persistentvolumeclaim", claim, "-o=jsonpath={.spec.volumeName}");
   return (await test.kubectl("get", "persistentvolume", volume.trim(), "-o=jsonpath={.spec.local.path}")).trim();

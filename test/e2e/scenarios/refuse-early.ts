@@ -2,7 +2,10 @@ import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** The class allows expansion, and the harness's provisioner expands only the claims that name it. */
+/**
+ * The StorageClass allows expansion, but the harness's provisioner expands only claims that are annotated with its
+ * name.
+ */
 export const unexpandedVolume: Scenario = {
   id: "unexpanded",
   title: "an expansion that is accepted and never performed, and its revert",

@@ -5,7 +5,9 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const REPORT_LIMIT_MS = 20_000;
 
-/** A StorageClass that cannot expand: the larger size is refused and told, and everything else goes on. */
+/**
+ * The StorageClass does not allow expansion. The larger size is rejected and reported, and the other changes proceed.
+ */
 export const refusedSize: Scenario = {
   id: "refused-size",
   title: "ask for larger volumes that the StorageClass refuses, and for two more members",

@@ -26,7 +26,7 @@ export const rehearseRestores: Scenario = {
     const status = async () => JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json")).status;
     let changes = 0;
     const expectRehearsalResult = async (expected) => {
-      // A change of the spec repeats a rehearsal that did not pass.
+      // Changing the spec makes the operator repeat a rehearsal that did not pass.
       const spec = {
         clusterRef: { name: "x" },
         storeRef: { name: "s3" },

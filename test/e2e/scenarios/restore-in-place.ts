@@ -8,7 +8,7 @@ import { APPEND_PREFIX, readAppendedKeys } from "../observer/appending-client.ts
 
 const KEYS = 100;
 
-/** A cluster goes back to its backup, under its own name. */
+/** Restores a backup into the existing cluster, which keeps its name. */
 export const restoreInPlace: Scenario = {
   id: "in-place",
   title: "a cluster goes back to the data of its backup, in place",
@@ -41,7 +41,7 @@ export const restoreInPlace: Scenario = {
     const hasAllWrites = backedUpWrites.every(
       ({ key, revision: writeRevision }) => found.get(key)?.modRevision === writeRevision,
     );
-    // On a busy machine some writes are done although nobody heard of it in time.
+    // Compare revisions, because on a busy machine some writes are applied even though the client timed out.
     const hasNoLaterWrites = [...found.values()].every(({ modRevision }) => modRevision <= revision);
     test.check(
       hasAllWrites && hasNoLaterWrites && backedUpWrites.length >= KEYS,

@@ -1,7 +1,7 @@
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** A flag changes: followers restart first, the leader last. */
+/** After a flag changes, the followers restart first and the leader last. */
 export const rollOut: Scenario = {
   id: "rollout",
   title: "change a flag of the server, then kubectl rollout restart",
@@ -39,7 +39,7 @@ export const rollOut: Scenario = {
   },
 };
 
-/** The names of pods in the order in which those of before were gone. */
+/** Returns the pod names in the order in which the original pods were terminated. */
 function restartOrder(cluster: ClusterUnderTest, fromMs: number, uids: readonly string[]): readonly string[] {
   const names: string[] = [];
   for (const { atMs, pods } of cluster.observer.observations) {

@@ -17,9 +17,14 @@ const GAP_MAX_MS = 2000;
 const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
 
 /**
- * The authority of a cluster is made anew, then the certificates of members and clients are, then they are renewed for their age
- * and the former authority leaves, each while a member is away: nobody is cut off, and no other pod restarts. That is what
- * happens by itself in the course of years, so the test sets dates in the Secrets back.
+ * Rotates a cluster's CA in three phases, each while one member is down:
+ *
+ * 1. The CA is re-created.
+ * 2. The member and client certificates are re-created.
+ * 3. The certificates are renewed because of their age, and the old CA is removed.
+ *
+ * No member or client loses access, and no other pod restarts. A rotation normally happens automatically over years, so
+ * the test backdates the Secrets.
  */
 export const rotateCA: Scenario = {
   id: "authority",
@@ -91,14 +96,17 @@ export const rotateCA: Scenario = {
   },
 };
 
-/** The authority has been in office for a year, and each certificate has three quarters of its life behind it. */
+/**
+ * Backdates the Secrets so that the CA has been active for a year and each certificate has used three quarters of its
+ * lifetime.
+ */
 async function simulateOneYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const since = new Date(Date.now() - CERTIFICATE_LIFETIME_MS - DAY_MS).toISOString();
   await writeSecret(test, "x-kvorum-authority", secretData({ [ACTIVE_SINCE_KEY]: since }));
   const caSecret = (await test.objects.secret("x-kvorum-authority"))?.data;
   const nowMs = Date.now() - 0.75 * CERTIFICATE_LIFETIME_MS;
   const [, ...leaves] = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
-  // The Jobs' first: it is the last one of the former authority.
+  // Start with the backup Jobs' certificate, because it is the last one that the old CA signed.
   for (const desired of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
     const aged = await issueSecret(desired, { caSecret, former: undefined, nowMs });
     await writeSecret(test, desired.secret, { "tls.crt": aged["tls.crt"], "tls.key": aged["tls.key"] });
@@ -116,7 +124,7 @@ function isAccepted(host: string, tls: ClientTls): Promise<boolean> {
   );
 }
 
-/** Under each member's name, at both ports, only that member is believed. */
+/** Checks on both ports that only the member x-1 passes verification for the host name of x-1. */
 async function checkOwnCertificates(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
   const serverName = `x-1.x-peers.${test.namespace}.svc`;
   const pods = await cluster.pods();
@@ -135,7 +143,10 @@ async function firstTwoPodUids(cluster: ClusterUnderTest): Promise<string> {
   return [await cluster.pod(0), await cluster.pod(1)].map(({ metadata }) => metadata.uid).join();
 }
 
-/** One member after the other, so that they differ for a while. A kubelet looks at a pod's Secrets when the pod changes. */
+/**
+ * Waits for the two running members one at a time, so that their certificates differ for a while. It annotates each
+ * pod, because the kubelet refreshes a pod's Secrets when the pod changes.
+ */
 async function waitForMembers(
   test: TestCase,
   cluster: ClusterUnderTest,
@@ -160,7 +171,7 @@ function countCAs({ ca }: ClientTls): number {
   );
 }
 
-/** Who has signed the certificate that a member shows. */
+/** Returns the issuer of the certificate that a member presents. */
 async function fetchIssuer(host: string, tls: ClientTls, port?: number): Promise<string | undefined> {
   return (await fetchCertificate(host, tls, port))?.issuer;
 }

@@ -5,7 +5,7 @@ const WRITES_PER_SECOND = 200;
 const GAP_MAX_MS = 2000;
 const SIZES = [3, 5, 3, 1] as const;
 
-/** From one to five and back under 200 writes a second. */
+/** Scales from one member to five and back under 200 writes per second. */
 export const scaleUnderLoad: Scenario = {
   id: "scale",
   title: "1 → 3 → 5 → 3 → 1 under 200 writes/s",

@@ -29,7 +29,7 @@ const SIDECAR = `[JSONPatch{op: "add", path: "/spec/containers/0", value: Object
   }
 }}]`;
 
-/** Needs MutatingAdmissionPolicy, which Kubernetes has from 1.36 on. */
+/** Requires MutatingAdmissionPolicy, which is available from Kubernetes 1.36. */
 export const sharedNamespace: Scenario = {
   id: "shared-namespace",
   title: "backup and restore under a quota that requires limits, with a sidecar in every pod",
@@ -95,7 +95,8 @@ async function injectSidecars(test: TestCase): Promise<void> {
   await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicy", spec });
   await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY } });
   const pod = ["run", "probe", "--image=none", "--labels=mesh=on", "--dry-run=server"];
-  // The namespace's security profile refuses this pod, and names every container that it has.
+  // The namespace's security profile rejects this pod with an error that lists all its containers, including an
+  // injected one.
   await waitUntil(
     "the policy is in effect",
     async () => (await test.refusal(...pod))?.includes("a-proxy") || undefined,

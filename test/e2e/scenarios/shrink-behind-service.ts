@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const TIMEOUT_MS = 10_000;
 
-/** Clients that connect through the Service do not notice that members leave. */
+/** Clients that connect through the Service see no errors while members are removed. */
 export const shrinkBehindService: Scenario = {
   id: "shrink-behind-service",
   title: "5 → 3 while clients use the Service",
@@ -22,7 +22,10 @@ export const shrinkBehindService: Scenario = {
   },
 };
 
-/** Gives the HTTP status, or the error. Each request has a new connection, so that kube-proxy picks a member each time. */
+/**
+ * Sends a put and returns the HTTP status or the error message. Each request uses a new connection, so that kube-proxy
+ * picks a member each time.
+ */
 function put(host: string): Promise<string> {
   return new Promise((resolve) => {
     const signal = AbortSignal.timeout(TIMEOUT_MS);

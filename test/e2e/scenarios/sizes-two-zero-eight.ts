@@ -2,7 +2,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** Sizes that are allowed with a warning, not at all, and 0. */
+/** Checks three special sizes: 8 is rejected, 2 is accepted with a warning, and 0 hibernates the cluster. */
 export const sizesTwoZeroEight: Scenario = {
   id: "sizes",
   title: "sizes 8, 2 and 0",

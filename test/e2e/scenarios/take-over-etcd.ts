@@ -13,7 +13,7 @@ const LEASE_SECONDS = 30n;
 const LEASED_KEY = Buffer.from("leased");
 const WAIT = { timeoutMs: 300_000, everyMs: 1000 };
 
-/** Writes, watches and renews a lease, through whichever members it is pointed to. */
+/** A simulated application that writes, watches and renews a lease through the members passed to `moveTo`. */
 class Application {
   clients = [];
   writer = new AppendingClient({ perSecond: 20, endpoints: () => this.clients });

@@ -1,7 +1,7 @@
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-/** The size is taken back while a member is joining. */
+/** A scale-up is reverted while a member is joining. */
 export const targetChangedMidway: Scenario = {
   id: "scale-and-revert",
   title: "3 → 5, and back to 3 while a member learns",

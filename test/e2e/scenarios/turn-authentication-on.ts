@@ -6,8 +6,9 @@ import type { Scenario } from "../harness/scenario.ts";
 const ROOT = { name: "root", password: "secret" } as const;
 
 /**
- * `etcdctl auth enable` on a healthy cluster without TLS: it serves, and the status says what the operator lacks. Nobody observes it, for
- * the observer has no login either.
+ * Enables authentication as `etcdctl auth enable` does, on a healthy cluster without TLS. The cluster keeps serving,
+ * and the status reports that the operator needs a login. The scenario runs without an observer, because the observer
+ * has no login either.
  */
 export const turnAuthenticationOn: Scenario = {
   id: "authentication",

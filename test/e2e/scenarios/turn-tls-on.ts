@@ -11,13 +11,13 @@ import type { TestCase } from "../harness/test-case.ts";
 const WRITES_PER_SECOND = 200;
 const GAP_MAX_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
-/** Long enough for an operator that restarted a second member to show as a gap. */
+/** Long enough to cause a write gap if the operator wrongly restarts a second member. */
 const MEMBER_DOWN_MS = 5000;
 const ROOT = { name: "root", password: "secret" } as const;
 
 /**
- * A cluster without TLS takes clients with it, too, then only them, and goes back, under writes and a watch all the time. With
- * certificates the operator needs no login. Each change begins while a member is away.
+ * Moves a cluster from Disabled through Optional to Required TLS and back, under continuous writes and a watch. With
+ * certificates, the operator needs no login. Each change starts while one member is down.
  */
 export const turnTlsOn: Scenario = {
   id: "tls",
@@ -26,12 +26,12 @@ export const turnTlsOn: Scenario = {
   run: async (test) => {
     const options = { writesPerSecond: WRITES_PER_SECOND };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Disabled" } }, options);
-    // An application that knows no TLS goes on as it was.
+    // The observer acts as an application without TLS support, which must keep working.
     cluster.observer.useTls(undefined);
     await cluster.waitUntilSettled(3);
     await changeTlsMode(test, cluster, "Optional");
     await cluster.waitFor("plain clients are counted", ({ status }) => (status?.tls?.plainConnections ?? 0) > 0);
-    // With authentication on it is the user root, too.
+    // With authentication enabled, this certificate also identifies the user root.
     const root = await test.certificate("x-kvorum-operator", "x-client");
     cluster.observer.useTls(root);
     await cluster.waitFor("no plain client is left", ({ status }) => status?.tls?.plainConnections === 0);
@@ -84,7 +84,10 @@ async function canRead(cluster: ClusterUnderTest, scheme: "http" | "https", tls?
   );
 }
 
-/** Who may change the cluster from behind has a certificate for it; those of applications are of the same authority. */
+/**
+ * Checks that the peer port, through which a caller can change the cluster, requires a certificate issued for that
+ * purpose. Application certificates must be rejected even though the same CA signs them.
+ */
 async function checkPeerPortAccess(
   test: TestCase,
   cluster: ClusterUnderTest,
@@ -124,7 +127,10 @@ async function withMember<T>(
   }
 }
 
-/** With authentication on the operator still sees everything: its certificate is root's. */
+/**
+ * Checks that the operator keeps full access with authentication enabled, because its certificate identifies it as
+ * root.
+ */
 async function checkWithAuthentication(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
   await withMember(cluster, "https", tls, async (root) => {
     await root.auth.userAdd(ROOT);

@@ -130,7 +130,7 @@ export const changeWithPlugin: Scenario = {
   },
 };
 
-/** An EtcdUser of `x` copies a key from `x-restored`, which has another CA and other users. */
+/** An EtcdUser of `x` copies a key from `x-restored`, which has a different CA and different users. */
 async function undoFromOtherCluster(test) {
   if (test.isPlain) return;
   await etcdctlAsRoot(test, "x-restored", "put", "/shop/a", "lost");

@@ -10,8 +10,8 @@ const GAP_MAX_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
 
 /**
- * Authentication goes on and off under writes, all by fields: an application that has its EtcdUser before goes on, and may do
- * exactly what that says, until it is deleted.
+ * Enables and disables authentication under writes, using only the spec. An application whose EtcdUser already exists
+ * keeps working. It has exactly the permissions of that EtcdUser until the EtcdUser is deleted.
  */
 export const users: Scenario = {
   id: "users",
@@ -51,7 +51,7 @@ export const users: Scenario = {
   },
 };
 
-/** TLS alone and authentication in one edit: the operator finds the order. */
+/** Requires TLS and enables authentication in one edit. The operator must apply them in the right order. */
 async function enableAuthentication(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const [fromMs, pods] = [performance.now(), await cluster.pods()];
   await cluster.patch({ tls: { mode: "Required" }, auth: { enabled: true } });
@@ -64,7 +64,7 @@ async function enableAuthentication(test: TestCase, cluster: ClusterUnderTest): 
   test.check(gapMs <= GAP_MAX_MS, `authentication is on, the longest write gap was ${gapMs.toFixed(0)} ms`);
 }
 
-/** With authentication on the operator looks after the members as before. */
+/** Checks that the operator still manages the members with authentication enabled. */
 async function checkPodRecovery(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
   await cluster.deletePods(2);
@@ -73,7 +73,7 @@ async function checkPodRecovery(test: TestCase, cluster: ClusterUnderTest): Prom
   test.check(degraded?.status === "False", `a deleted pod comes back (${degraded?.reason ?? ""})`);
 }
 
-/** What comes of a write with that certificate. */
+/** Writes a key with this certificate, and returns "done" or the error message. */
 async function put(cluster: ClusterUnderTest, tls: ClientTls, key: string): Promise<string> {
   const address = (await cluster.pod(0)).status?.podIP ?? "";
   const client = new Client({ endpoints: [`https://${address}:2379`], tls });

@@ -8,7 +8,7 @@ import { CASES, HEALTHY, MINUTES, type RuleCase } from "./rule-cases.ts";
 
 const SOURCE = "../../../charts/kvorum/files/alerts.yaml";
 
-/** Has promtool check the chart's rules, and evaluate them on the series of each case. */
+/** Runs promtool to check the chart's rules and to evaluate them on the series of each case. */
 export function checkRules(verdicts: Verdicts, chart: RenderedChart, binaries: string, folder: string): void {
   const promtool = (description: string, args: readonly string[]): void => {
     const problem = promtoolError(binaries, args, folder);

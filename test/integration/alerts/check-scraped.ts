@@ -22,8 +22,9 @@ const TRAFFIC_MS = 15_000;
 const WAIT_OPTIONS = { timeoutMs: 180_000, everyMs: 500 };
 
 /**
- * Has a real Prometheus scrape three real members and the real operator, with the labels of the chart's PodMonitors.
- * The operator's own view of the cluster is simulated, because real members would need pods.
+ * Checks the alerts and the dashboard against a real Prometheus. It scrapes three real members and the real operator,
+ * with the labels of the chart's PodMonitors. The operator's own view of the cluster is simulated, because real members
+ * would need pods.
  */
 export async function checkScraped(
   verdicts: Verdicts,
@@ -79,7 +80,10 @@ async function startOperator(simulated: SimulatedKubernetes, metricsPort: number
   await waitUntil("a backup has succeeded", () => objects.get("clusters", NAME)["status"].lastBackup, WAIT_OPTIONS);
 }
 
-/** A target with the labels that the Prometheus Operator gives a pod, and those that the PodMonitor reads. */
+/**
+ * Returns a scrape target with the labels that the Prometheus Operator gives a pod, and those that the PodMonitor
+ * reads.
+ */
 function pod(address: string, namespace: string, name: string): object {
   const meta = { __meta_kubernetes_namespace: namespace, __meta_kubernetes_pod_label_kvorum_io_cluster: NAME };
   return { targets: [address], labels: { namespace, pod: name, ...meta } };
@@ -98,7 +102,7 @@ function job(name: string, { honorLabels = false, relabelings = [] }: Endpoint, 
   };
 }
 
-/** Runs until the members have probed their peers, which they do every 30 seconds. */
+/** Sends requests until the members have probed their peers, which they do every 30 seconds. */
 async function generateTraffic(cluster: Cluster, prometheus: Prometheus): Promise<void> {
   const client = new Client({ endpoints: cluster.endpoints });
   const probes = "rate(etcd_network_peer_round_trip_time_seconds_count[30s]) > 0";
@@ -119,7 +123,7 @@ async function checkQueries(verdicts: Verdicts, chart: RenderedChart, prometheus
   const evaluated = await prometheus.rules();
   for (const { alert, expr } of chart.rules) {
     const { health, lastError = "" } = evaluated.find(({ name }) => name === alert) ?? {};
-    // A healthy cluster has other reasons, and the rule cases cover those.
+    // Drop the `reason` matcher, because a healthy cluster reports other reasons. The rule cases cover the matchers.
     const counts = await Promise.all(
       selectorsOf(expr).map((selector) => prometheus.count(selector.replace(/, reason[=!~]+"[^"]*"/, ""))),
     );

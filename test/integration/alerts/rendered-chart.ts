@@ -13,7 +13,7 @@ export interface Endpoint {
   readonly relabelings?: readonly Readonly<Record<string, unknown>>[];
 }
 
-/** The monitoring objects as `helm template` prints them. */
+/** Returns the monitoring objects that `helm template` renders. */
 export function renderedChart(...values: readonly string[]) {
   const enabled =
     "crds.install=false,podMonitor.enabled=true,prometheusRule.enabled=true,grafanaDashboard.enabled=true";

@@ -6,12 +6,12 @@ export interface RuleCase {
   readonly series: Series;
   /** Chart values other than the defaults. */
   readonly values?: string;
-  /** All that fire after half an hour, each with its labels beside namespace, cluster and severity. */
+  /** The alerts that fire after half an hour, each with its labels other than namespace, cluster and severity. */
   readonly firing: readonly {
     readonly alert: string;
     readonly labels?: Readonly<Record<string, string>>;
     readonly summary: string;
-    /** Only where the rule's description is a template. */
+    /** Set only if the rule's description is a template. */
     readonly description?: string;
   }[];
 }

@@ -26,7 +26,7 @@ function renderCopy(values: readonly string[], change: (chart: string) => void):
   try {
     cpSync(CHART, chart, { recursive: true });
     change(chart);
-    // The definitions are the same in every form, and most of the work for the API server.
+    // Skip the CRDs. They are the same in every variant, and they cause most of the API server's work.
     return template(["crds.install=false", ...values], chart);
   } finally {
     rmSync(chart, { recursive: true, force: true });

@@ -6,10 +6,10 @@ import type { KubectlResult } from "../../support/bare-api-server.ts";
 
 export const CHART = join(repositoryRoot, "charts/kvorum");
 export const NAMESPACE = "kvorum-system";
-/** Without this flag Helm assumes a version of its own. */
+/** Without this flag, Helm assumes its own default Kubernetes version. */
 export const KUBE_VERSION = `--kube-version=${KUBERNETES_MINOR}.0`;
 
-/** Runs Helm. The text holds its standard error only if it failed. */
+/** Runs Helm. The returned text includes standard error only if Helm failed. */
 export function helm(...args: readonly string[]): KubectlResult {
   const { status, stdout, stderr, error } = spawnSync(kubernetesBinary("helm"), args, { encoding: "utf8" });
   if (error) throw error;

@@ -22,7 +22,7 @@ function kvorum(args: readonly string[], { input = "", env = {} } = {}) {
   return status === 0 ? stdout : `exit ${String(status)}: ${stdout}${stderr}`;
 }
 
-/** One member, started with `kvorum etcd`. */
+/** Starts one member with `kvorum etcd` and returns its client URL. */
 async function startMember(scheme = "http", ...flags: readonly string[]) {
   const [client, peer] = await freePorts(2);
   const url = `${scheme}://127.0.0.1:${String(client)}`;

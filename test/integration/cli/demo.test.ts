@@ -3,7 +3,10 @@ import { expect, test } from "vitest";
 import { standInPrograms } from "../../support/stand-in-programs.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** The demo as far as Helm, which fails. Always `--on kind`: a real cluster on this machine is not to be touched. */
+/**
+ * Runs the demo up to the Helm step, which fails. Always passes `--on kind`, so that a real cluster on this machine is
+ * never touched.
+ */
 function demo(cache: string, scripts: Readonly<Record<string, string>>, ...args: readonly string[]): string {
   const helm = 'echo "helm got $1 and $KUBECONFIG"; exit 1';
   const env = {

@@ -14,7 +14,7 @@ const MEMBER_TIMEOUT_MS = 30_000;
 const REGISTRY = "/registry/";
 const REGISTRY_END = "/registry0";
 
-/** What was compared for one resource. */
+/** The result of comparing one resource. */
 export interface Comparison {
   readonly resource: string;
   readonly objects: number;
@@ -22,8 +22,9 @@ export interface Comparison {
 }
 
 /**
- * A watcher's state, a list at a quorum and a list from the watch cache. What still changes, as leases do, is compared again:
- * an object that one of them has lost or never heard of stays different.
+ * Compares a watcher's state and a list from the watch cache with a quorum list. Some objects, such as leases, keep
+ * changing, so a comparison that finds differences is retried. An object that one view has lost or never received stays
+ * different.
  */
 export async function compareWatcher(api: KubeApi, { resource, state }: ResourceWatcher): Promise<Comparison> {
   for (let attempt = 1; ; attempt++) {
@@ -40,7 +41,10 @@ export async function compareWatcher(api: KubeApi, { resource, state }: Resource
   }
 }
 
-/** A list of the API, and the same resource's keys on each member at the list's revision: exactly equal, whatever is written. */
+/**
+ * Compares a list from the API with the same resource's keys on each member at the list's revision. They must be
+ * exactly equal, regardless of concurrent writes.
+ */
 export async function compareMembers(
   api: KubeApi,
   resource: WatchedResource,
@@ -58,7 +62,7 @@ export async function compareMembers(
   return { resource: resource.name, objects: expected.size, mismatches };
 }
 
-/** All keys of the API server on each member, by serializable reads at one revision. */
+/** Compares all of the API server's keys across the members, using serializable reads at one revision. */
 export async function compareAllKeys(members: readonly ClusterMember[], revision: bigint): Promise<Comparison> {
   const [first, ...others] = members;
   if (!first) throw new Error("there are no members");
@@ -71,7 +75,10 @@ export async function compareAllKeys(members: readonly ClusterMember[], revision
   return { resource: REGISTRY, objects: expected.size, mismatches };
 }
 
-/** The keys below a prefix with the revisions of their last change, read on this member alone once it has that revision. */
+/**
+ * Returns the keys under a prefix with their modification revisions. Reads from this member alone, once it has reached
+ * the revision.
+ */
 async function readKeysAtRevision(member: ClusterMember, revision: bigint, prefix: string): Promise<View> {
   const view = new Map<string, string>();
   const rangeEnd = prefix === REGISTRY ? bytes(REGISTRY_END) : bytes(`${prefix.slice(0, -1)}0`);

@@ -6,13 +6,13 @@ import { processIdentity } from "../../../tools/kubernetes/process-identity.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
 
-/** Every program that was started and has not ended: none outlives the run. */
+/** The programs that were started and have not exited. They are killed on exit, so that none outlives the run. */
 const running = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
 });
 
-/** One program, which must run from its start to `stop`. */
+/** A control plane process that must keep running until `stop` is called. */
 export class ControlPlaneProgram {
   readonly name: string;
   readonly logPath: string;
@@ -42,7 +42,7 @@ export class ControlPlaneProgram {
     return readFileSync(this.logPath, "utf8");
   }
 
-  /** Whether it is still the process that was started. */
+  /** Whether the process that was started is still running. */
   get isOriginal(): boolean {
     return !this.#hasExited && this.#identity !== undefined && processIdentity(this.pid) === this.#identity;
   }

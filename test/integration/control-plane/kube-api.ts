@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 const MAX_SOCKETS = 128;
 const CALL_TIMEOUT_MS = 20_000;
 
-/** What the run reads of any object. */
+/** The fields of a Kubernetes object that the run reads. */
 export interface KubeObject {
   readonly metadata: {
     readonly name: string;
@@ -34,7 +34,7 @@ export interface KubeEvent {
   readonly object: KubeObject & { readonly code?: number; readonly message?: string };
 }
 
-/** An answer that is none of 2xx; status 0 if there was no answer at all. */
+/** A response with a status other than 2xx. The status is 0 if no response arrived. */
 export class KubeFailure extends Error {
   readonly status: number;
 
@@ -43,20 +43,20 @@ export class KubeFailure extends Error {
     this.status = status;
   }
 
-  /** Whether the call may have been carried out all the same. */
+  /** Whether the call may have taken effect despite the failure. */
   get isUncertain(): boolean {
     return this.status === 0 || this.status >= 500;
   }
 }
 
-/** What goes with a call; the body is sent as JSON. */
+/** Options for one call. The body is sent as JSON. */
 export interface CallOptions {
   readonly body?: unknown;
   readonly contentType?: string;
   readonly timeoutMs?: number;
 }
 
-/** The plainest client of an API server: no cache, no retry, every failure is the caller's. */
+/** A minimal API server client. It has no cache and no retries, so the caller handles every failure. */
 export class KubeApi {
   readonly #url: string;
   readonly #token: string;
@@ -72,7 +72,7 @@ export class KubeApi {
     return JSON.parse(await this.text(method, path, options)) as T;
   }
 
-  /** The answer as it is. */
+  /** Sends a request and returns the unparsed response body. */
   async text(method: string, path: string, options: CallOptions = {}): Promise<string> {
     const signal = AbortSignal.timeout(options.timeoutMs ?? CALL_TIMEOUT_MS);
     try {
@@ -94,7 +94,7 @@ export class KubeApi {
     return this.call("PATCH", path, { body, contentType: "application/merge-patch+json" });
   }
 
-  /** The events of one watch, until the server ends it. */
+  /** Yields the events of one watch until the server closes it. */
   async *watch(path: string, signal: AbortSignal): AsyncGenerator<KubeEvent> {
     const response = await this.#send("GET", path, {}, signal);
     const status = response.statusCode ?? 0;
@@ -111,7 +111,7 @@ export class KubeApi {
     const body = options.body === undefined ? undefined : JSON.stringify(options.body);
     if (body !== undefined) {
       headers["content-type"] = options.contentType ?? "application/json";
-      // Node leaves it out of a DELETE by itself, and the server would take the body for none.
+      // Node omits this header from a DELETE, and the server would then treat the body as empty.
       headers["content-length"] = String(Buffer.byteLength(body));
     }
     return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** What an API server logs when its watches or its store are in trouble. */
+/** Patterns for the lines that an API server logs when its watches or its store have problems. */
 const PATTERNS = {
   "watch cache terminated its watchers": /Terminating all watchers from cacher/,
   "watch cache filled anew": /unexpected ListAndWatch error|watch of .* (?:ended|closed) with/,
@@ -16,7 +16,7 @@ const PATTERNS = {
 /** A kind of line that is counted. */
 export type LogKind = keyof typeof PATTERNS;
 
-/** How many lines of a log are of each kind; a line may be of several. */
+/** Counts the log lines of each kind. A line may match several kinds. */
 export function logCounts(log: string): Readonly<Record<LogKind, number>> {
   const counts = Object.fromEntries(Object.keys(PATTERNS).map((kind) => [kind, 0])) as Record<LogKind, number>;
   for (const line of log.split("\n")) {
@@ -26,7 +26,7 @@ export function logCounts(log: string): Readonly<Record<LogKind, number>> {
   return counts;
 }
 
-/** The first lines of one kind, to be read when it must not be there. */
+/** Returns the first lines of one kind, for use in a failure message. */
 export function matchingLines(log: string, kind: LogKind, limit = 3): readonly string[] {
   return log
     .split("\n")

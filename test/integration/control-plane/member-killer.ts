@@ -6,15 +6,18 @@ const DOWNTIME_MS = 10_000;
 const READY_TIMEOUT_MS = 60_000;
 const LEADER_TIMEOUT_MS = 30_000;
 
-/** One death of a member. */
+/** A record of one member kill. */
 export interface Kill {
   readonly member: string;
   readonly isLeader: boolean;
-  /** From its start to serving. */
+  /** The time from the member's restart until it was ready to serve. */
   readonly readyMs: number;
 }
 
-/** Kills a member with -9 each minute, every other time the leader, and starts it again ten seconds later. */
+/**
+ * Kills a member with SIGKILL at a fixed interval and restarts it ten seconds later. Every other kill targets the
+ * leader.
+ */
 export class MemberKiller {
   readonly #cluster: Cluster;
   readonly #everyMs: number;
@@ -34,11 +37,11 @@ export class MemberKiller {
 
   start(): void {
     this.#running = this.#run();
-    // It is awaited, and rejects, in `stop`; until then nobody may call it unhandled.
+    // `stop` awaits this promise and rethrows its error. Until then, a rejection must not count as unhandled.
     this.#running.catch(() => undefined);
   }
 
-  /** Kills no more; resolves when all members run, rejects if one did not come back. */
+  /** Stops killing members. Resolves when all members are running, and rejects if one failed to restart. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#running;
@@ -71,7 +74,7 @@ export class MemberKiller {
     );
   }
 
-  /** One that follows, if it is known who leads. */
+  /** Returns the next member in round-robin order, skipping the leader if it is known. */
   #nextFollower(leader: ClusterMember | undefined): ClusterMember {
     const { members } = this.#cluster;
     const victim = this.#cluster.member(this.#nextIndex++ % members.length);

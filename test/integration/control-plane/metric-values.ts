@@ -1,6 +1,6 @@
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
 
-/** One metric of a Prometheus page: its value by its labels as they are printed. */
+/** Returns the values of one metric on a Prometheus page, keyed by their labels as printed. */
 export function metricValues(page: string, name: string): ReadonlyMap<string, number> {
   const values = new Map<string, number>();
   for (const sample of sampleLines(page)) {
@@ -9,7 +9,7 @@ export function metricValues(page: string, name: string): ReadonlyMap<string, nu
   return values;
 }
 
-/** The sum of those whose labels hold a text. */
+/** Returns the sum of the values whose labels contain the string `label`. */
 export function metricSum(values: ReadonlyMap<string, number>, label = ""): number {
   return [...values].reduce((sum, [labels, value]) => (labels.includes(label) ? sum + value : sum), 0);
 }

@@ -13,21 +13,21 @@ type Kind = (typeof KINDS)[number];
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 
-/** Who writes how much, and where. */
+/** The number of writers, their pace, and the namespace that they write to. */
 export interface ChurnOptions {
   readonly api: KubeApi;
   readonly namespace: string;
   readonly seed: number;
   readonly writers: number;
-  /** Each writer's own: nobody else writes them. */
+  /** The number of objects that each writer owns. No other writer changes them. */
   readonly objectsPerWriter: number;
   readonly pauseMs: number;
   readonly times: WriteTimes;
 }
 
 /**
- * Writers that create, change and delete ConfigMaps and Secrets, each its own, and remember every answer. What an unanswered
- * write did is settled by a quorum read; at the end every object is read once more.
+ * Runs writers that create, update and delete their own ConfigMaps and Secrets, and records every response. A quorum
+ * read determines the outcome of a write that got no response. At the end, every object is read once more.
  */
 export class ObjectChurn {
   readonly #options: ChurnOptions;
@@ -42,7 +42,7 @@ export class ObjectChurn {
     this.#options = options;
   }
 
-  /** What no answer may say of an object that only its writer writes. */
+  /** The responses that are impossible for an object that has a single writer. */
   get violations(): readonly string[] {
     return this.#violations;
   }
@@ -61,7 +61,10 @@ export class ObjectChurn {
     await this.#running;
   }
 
-  /** Reads every object that was ever written, at a quorum, and lists what nobody wrote. */
+  /**
+   * Reads every object that was ever written with a quorum read, and returns the states and objects that no write
+   * explains.
+   */
   async verify(): Promise<{ readonly objects: number; readonly mismatches: readonly string[] }> {
     const { api, namespace } = this.#options;
     const mismatches: string[] = [];
@@ -84,7 +87,7 @@ export class ObjectChurn {
     while (!this.#isStopped) {
       const kind = KINDS[random.below(KINDS.length)] ?? "secrets";
       const key = `${kind}/churn-${String(writer)}-${String(random.below(objectsPerWriter))}`;
-      // An object that is there is deleted now and then.
+      // One change in four deletes the object, if it exists.
       await this.#change(key, kind, random.below(4) === 0);
       await sleep(pauseMs);
     }
@@ -105,7 +108,7 @@ export class ObjectChurn {
         this.#unanswered++;
         this.#model.recordUnanswered(key, desired);
       } else if (failure.status === NOT_FOUND || failure.status === CONFLICT) {
-        // Nobody else writes it and its state was known.
+        // This failure is a violation, because the object has no other writer and its state was known.
         this.#recordViolation(
           `${key}: ${desired === "absent" ? "its deletion" : "its write"} over ${JSON.stringify(current).slice(0, 80)} was refused: ${failure.message}`,
         );
@@ -131,14 +134,18 @@ export class ObjectChurn {
     return { content: desired.content, resourceVersion: written.metadata.resourceVersion };
   }
 
-  /** Reads what an unanswered write has left, and takes up from there: the next write names the version that was read. */
+  /**
+   * Reads the state that an unanswered write left behind and continues from it. The next write carries the version that
+   * was read.
+   */
   async #resolveUncertainWrite(key: string): Promise<void> {
     try {
       const found = await this.#read(key);
       const problem = this.#model.recordRead(key, found);
       if (problem !== undefined) this.#recordViolation(problem);
       if (this.#model.isCertain(key)) return;
-      // It may still take effect. A write over what was read decides: if it is acknowledged, the other one never will be.
+      // The unanswered write may still take effect. Overwrite the version that was read. Once that is acknowledged, the
+      // earlier write cannot succeed.
       await this.#overwrite(key, found);
     } catch (error) {
       if (!(error instanceof KubeFailure)) throw error;

@@ -1,25 +1,26 @@
-/** What an object may be: its content, which no other write ever had, and its version where it is known. */
+/** A possible state of an object: its content, which is unique to one write, and its version if that is known. */
 export interface ObjectState {
   readonly content: string;
   readonly resourceVersion?: string;
 }
-/** An object's state, or that there is none. */
+/** An object's state, or "absent" if the object does not exist. */
 export type StateOrAbsent = ObjectState | "absent";
 
 /**
- * What one writer knows of its objects from the answers that it got. After an answer there is one state; after a write
- * without one there are two, until a later answer or a read decides. Every write carries the version that it
- * changes, so a write whose answer was lost cannot take effect after the next acknowledged one.
+ * Tracks the possible states of a writer's objects, based on the responses that it received. After a response, an
+ * object has one possible state. After a write without a response it has two, until a later response or a read decides
+ * between them. Every write carries the version that it changes, so a write whose response was lost cannot take effect
+ * after the next acknowledged write.
  */
 export class ObjectModel {
   readonly #possible = new Map<string, readonly StateOrAbsent[]>();
 
-  /** Every object that was ever written. */
+  /** The keys of all objects that were ever written. */
   get keys(): readonly string[] {
     return [...this.#possible.keys()];
   }
 
-  /** What it may be; the newest last. */
+  /** Returns the object's possible states, oldest first. */
   possibleStates(key: string): readonly StateOrAbsent[] {
     return this.#possible.get(key) ?? ["absent"];
   }
@@ -28,17 +29,20 @@ export class ObjectModel {
     return this.possibleStates(key).length === 1;
   }
 
-  /** A write was acknowledged: this is what is there. */
+  /** Records an acknowledged write. Its state becomes the only possible one. */
   recordAcknowledged(key: string, state: StateOrAbsent): void {
     this.#possible.set(key, [state]);
   }
 
-  /** A write had no answer: this may be there as well. */
+  /** Records a write that got no response. Its state becomes possible in addition to the others. */
   recordUnanswered(key: string, state: StateOrAbsent): void {
     this.#possible.set(key, [...this.possibleStates(key), state]);
   }
 
-  /** A read found this. Gives what is wrong with it; what was possible before it is not any more. */
+  /**
+   * Records the result of a read and discards the older possible states. Returns a description of the problem if the
+   * result matches no possible state.
+   */
   recordRead(key: string, state: StateOrAbsent): string | undefined {
     const possible = this.possibleStates(key);
     const index = possible.findIndex((candidate) => isSame(candidate, state));

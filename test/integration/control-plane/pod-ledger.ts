@@ -1,7 +1,7 @@
-/** What is remembered of a pod whose status the API server acknowledged. */
+/** The recorded state of a pod whose status the API server acknowledged. */
 type PodState = "running" | "deleting" | "deleted";
 
-/** Every pod that was acknowledged as running, and what its kubelet asked for afterwards. */
+/** Records every pod that was acknowledged as running, and whether its kubelet later deleted it. */
 export class PodLedger {
   readonly #pods = new Map<string, { readonly name: string; readonly state: PodState }>();
 
@@ -9,27 +9,30 @@ export class PodLedger {
     return this.#pods.size;
   }
 
-  /** How many are gone for good. */
+  /** The number of pods whose final deletion was acknowledged. */
   get deletedCount(): number {
     return [...this.#pods.values()].filter(({ state }) => state === "deleted").length;
   }
 
-  /** The API server has acknowledged that it runs. */
+  /** Records that the API server acknowledged the pod as running. */
   recordRunning(uid: string, name: string): void {
     if (!this.#pods.has(uid)) this.#pods.set(uid, { name, state: "running" });
   }
 
-  /** Its final deletion is asked for: from now on it may be gone. */
+  /** Records that the pod's final deletion was requested. From this point on, the pod may be missing. */
   recordDeleting(uid: string, name: string): void {
     this.#pods.set(uid, { name, state: "deleting" });
   }
 
-  /** The deletion was acknowledged. */
+  /** Records that the deletion was acknowledged. */
   recordDeleted(uid: string, name: string): void {
     this.#pods.set(uid, { name, state: "deleted" });
   }
 
-  /** Pods that are not there though nobody finally deleted them, and pods that are there though they were deleted. */
+  /**
+   * Reports the pods that are missing although they were never deleted, and the pods that exist although they were
+   * deleted.
+   */
   verify(present: ReadonlySet<string>): readonly string[] {
     const problems: string[] = [];
     for (const [uid, { name, state }] of this.#pods) {

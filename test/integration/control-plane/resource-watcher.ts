@@ -5,14 +5,15 @@ import type { WatchedResource } from "./watched-resources.ts";
 import { WatchedState } from "./watched-state.ts";
 
 const RETRY_PAUSE_MS = 200;
-/** Each watch asks for another length, so that each is resumed many times and never all together. */
+/** Each watch requests a random timeout, so that the watches are resumed many times and never all at once. */
 const WATCH_SECONDS_MIN = 20;
 const WATCH_SECONDS_SPREAD = 40;
 const GONE = 410;
 
 /**
- * Follows one resource as an informer does: a list, then watches, each of which resumes where the one before ended. That a
- * watch has to be given up for a new list is allowed by the API and counted: it is what a watch cache that lost its place does.
+ * Follows one resource as an informer does: it lists once and then watches, and each watch resumes where the previous
+ * one ended. The API may force a relist. Relists are counted, because they indicate a watch cache that lost its
+ * position.
  */
 export class ResourceWatcher {
   readonly resource: WatchedResource;
@@ -40,12 +41,12 @@ export class ResourceWatcher {
     this.#onObject = options.onObject;
   }
 
-  /** How often it had to list anew. */
+  /** The number of lists after the first. */
   get relists(): number {
     return Math.max(0, this.#lists - 1);
   }
 
-  /** How often it began a watch. */
+  /** The number of watches started. */
   get watches(): number {
     return this.#watches;
   }

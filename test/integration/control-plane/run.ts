@@ -18,12 +18,12 @@ const WRITERS = 8;
 const OBJECTS_PER_WRITER = 40;
 const WRITER_PAUSE_MS = 150;
 
-/** How long, how much, how often. */
+/** The duration, size and intervals of a run. */
 export interface RunOptions {
   readonly minutes: number;
   readonly deployments: number;
   readonly rounds: number;
-  /** The most of one deployment. */
+  /** The maximum number of replicas of one deployment. */
   readonly replicas: number;
   readonly nodes: number;
   readonly compactionMs: number;
@@ -31,7 +31,7 @@ export interface RunOptions {
   readonly seed: number;
 }
 
-/** All that runs, from the start to the judgement. */
+/** The components of a run, from its start until it is verified. */
 export interface Run {
   readonly options: RunOptions;
   readonly cluster: Cluster;
@@ -46,11 +46,13 @@ export interface Run {
   readonly cachesAtStart: ReadonlyMap<string, number>;
 }
 
-/** Nodes, namespaces, deployments of size 0 and a watcher of every resource; nothing is killed yet. */
+/**
+ * Creates the nodes, the namespaces, deployments of size 0 and a watcher for every resource. No member is killed yet.
+ */
 export async function prepareRun(options: RunOptions, cluster: Cluster, plane: ControlPlane): Promise<Run> {
   const { api } = plane;
   const nodes = new SimulatedNodes(api, options.nodes);
-  // Two of them: how many watches there are must not decide the sizes of the rounds.
+  // Use two generators, so that the number of watches does not affect the deployment sizes.
   const [sizeRandom, watchTimeoutRandom] = [seededRandom(options.seed), seededRandom(options.seed + 1)];
   const watchers = WATCHED_RESOURCES.map((resource) => createWatcher(api, resource, watchTimeoutRandom, nodes));
   for (const watcher of watchers) watcher.start();
@@ -97,7 +99,7 @@ function createWatcher(api: KubeApi, resource: WatchedResource, random: Random, 
   return new ResourceWatcher(api, resource, { random, ...(resource.name === "pods" && { onObject }) });
 }
 
-/** How often each watch cache was filled. */
+/** Returns how many times each watch cache has been filled. */
 export async function cacheFills(api: KubeApi): Promise<ReadonlyMap<string, number>> {
   return metricValues(await api.text("GET", "/metrics"), "apiserver_watch_cache_initializations_total");
 }

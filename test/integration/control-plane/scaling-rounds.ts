@@ -8,17 +8,17 @@ import type { WriteTimes } from "./write-times.ts";
 const RETRY_PAUSE_MS = 200;
 const POLL_MS = 1000;
 const SETTLE_TIMEOUT_MS = 180_000;
-/** Deployments that are scaled at once. */
+/** The number of deployments that are scaled at once. */
 const PARALLEL = 5;
 const CONFLICT = 409;
 
-/** The deployments of one namespace: made once, then given random sizes, round by round. */
+/** Creates the deployments of one namespace, then scales them to random sizes in each round. */
 export class ScalingRounds {
   readonly #api: KubeApi;
   readonly #namespace: string;
   readonly #random: Random;
   readonly #times: WriteTimes;
-  /** The size that was acknowledged last. */
+  /** The last acknowledged size of each deployment. */
   readonly #desired = new Map<string, number>();
 
   constructor(options: {
@@ -33,7 +33,7 @@ export class ScalingRounds {
     this.#times = options.times;
   }
 
-  /** How many pods run when all is settled. */
+  /** The number of pods that run once all deployments have settled. */
   get pods(): number {
     return [...this.#desired.values()].reduce((sum, replicas) => sum + replicas, 0);
   }
@@ -48,7 +48,9 @@ export class ScalingRounds {
     }
   }
 
-  /** Gives every deployment another size; resolves when all have it, with the milliseconds that it took. */
+  /**
+   * Scales every deployment to a random size and waits until all have reached it. Returns the duration in milliseconds.
+   */
   async round(maxReplicas: number): Promise<number> {
     const startMs = performance.now();
     const names = [...this.#desired.keys()];
@@ -61,7 +63,7 @@ export class ScalingRounds {
     return performance.now() - startMs;
   }
 
-  /** Resolves when every deployment is as it was acknowledged last and its pods run. */
+  /** Resolves when every deployment has its last acknowledged size and its pods are running. */
   async settled(): Promise<void> {
     let reasons: readonly string[] = [];
     try {
@@ -95,7 +97,6 @@ export class ScalingRounds {
     return `/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
   }
 
-  /** Until it is acknowledged. */
   async #retryUntilAcknowledged(call: () => Promise<unknown>): Promise<void> {
     for (;;) {
       const startMs = performance.now();
@@ -105,7 +106,8 @@ export class ScalingRounds {
         return;
       } catch (error) {
         if (!(error instanceof KubeFailure)) throw error;
-        // A create whose answer was lost, or a change by a controller in between.
+        // A conflict means either that an earlier create succeeded but its response was lost, or that a controller
+        // changed the object concurrently.
         if (error.status === CONFLICT && error.message.includes("already exists")) return;
         if (!error.isUncertain && error.status !== CONFLICT) throw error;
         await sleep(RETRY_PAUSE_MS);

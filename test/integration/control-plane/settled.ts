@@ -1,9 +1,12 @@
 import type { KubeObject } from "./kube-api.ts";
 
-/** The label by which a deployment knows its pods. */
+/** The label by which a deployment selects its pods. */
 export const DEPLOYMENT_LABEL = "deployment";
 
-/** What a round of scaling still waits for; empty once every deployment is as wanted and its pods run. */
+/**
+ * Returns the reasons why a scaling round has not finished. The list is empty once every deployment has its desired
+ * size and its pods are running.
+ */
 export function unsettledReasons(
   desired: ReadonlyMap<string, number>,
   deployments: readonly KubeObject[],

@@ -5,15 +5,15 @@ import { PodLedger } from "./pod-ledger.ts";
 const LEASE_RENEWAL_MS = 10_000;
 const LEASE_SECONDS = 40;
 const RETRY_PAUSE_MS = 200;
-/** Pods that are acted on at once; the others wait. */
+/** The number of pods that are processed at once. The others wait. */
 const MAX_ACTIONS = 32;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
 
 /**
- * Nodes without a machine: they renew their leases, say of each pod that is bound to them that it runs, and finally delete
- * the one that is to go. What was acknowledged is kept in the ledger.
+ * Simulates nodes that have no machine. They renew their leases, report each pod that is bound to them as running, and
+ * complete the deletion of terminating pods. The ledger records the acknowledged changes.
  */
 export class SimulatedNodes {
   readonly ledger = new PodLedger();
@@ -39,14 +39,14 @@ export class SimulatedNodes {
     this.#leases = this.#renewLeases();
   }
 
-  /** Begins nothing any more; resolves when nothing is under way. */
+  /** Stops starting new work, and resolves when the work in progress has finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#leases;
     while (this.#active > 0) await sleep(RETRY_PAUSE_MS);
   }
 
-  /** The newest state of a pod, as its watcher has it. */
+  /** Records the latest state of a pod, as reported by the pod watcher. */
   observe(pod: KubeObject, isDeleted: boolean): void {
     const { uid } = pod.metadata;
     if (isDeleted) {
@@ -75,7 +75,7 @@ export class SimulatedNodes {
       else if (action === "delete") await this.#deletePod(pod);
     } catch (error) {
       if (!(error instanceof KubeFailure)) throw error;
-      // What is gone or another pod by now has no need of it; otherwise again, with what is newest then.
+      // A pod that was deleted or replaced needs no action. After any other failure, retry with the pod's latest state.
       if (error.status !== NOT_FOUND && error.status !== CONFLICT) {
         await sleep(RETRY_PAUSE_MS);
         if (this.#pods.has(pod.metadata.uid)) this.#waiting.add(pod.metadata.uid);
@@ -104,7 +104,7 @@ export class SimulatedNodes {
     for (let round = 0; !this.#isStopped; round++) {
       for (const name of this.#names) {
         if (this.#isStopped) return;
-        // One that fails is renewed in the next round; a node is lost after several.
+        // A failed renewal is retried in the next round. A node is considered lost only after several failures.
         await this.#api.mergePatch(`${LEASES}/${name}`, { spec: leaseSpec(name) }).catch(() => undefined);
         await sleep(LEASE_RENEWAL_MS / this.#names.length);
       }

@@ -10,7 +10,7 @@ import { KubeApi } from "./kube-api.ts";
 
 const START_TIMEOUT_MS = 120_000;
 
-/** Everybody who speaks to the API server, with the groups that say what they may do. */
+/** The API server's users, with the groups that grant their permissions. */
 const USERS = {
   admin: "system:masters",
   "system:kube-controller-manager": "",
@@ -18,16 +18,16 @@ const USERS = {
 } as const;
 type User = keyof typeof USERS;
 
-/** Where the store is, and what its client has to show. */
+/** The store's URLs and client certificate, and other settings of the control plane. */
 export interface ControlPlaneOptions {
-  /** Certificates, keys and logs are written there. */
+  /** The folder for certificates, keys and logs. */
   readonly folder: string;
   readonly storeUrls: readonly string[];
   readonly storeTls: ClientTls;
   readonly compactionMs: number;
 }
 
-/** kube-apiserver, kube-controller-manager and kube-scheduler on loopback, over a store that speaks TLS only. */
+/** kube-apiserver, kube-controller-manager and kube-scheduler on loopback, backed by a store that accepts only TLS. */
 export interface ControlPlane {
   readonly api: KubeApi;
   readonly apiServer: ControlPlaneProgram;
@@ -35,14 +35,14 @@ export interface ControlPlane {
   readonly scheduler: ControlPlaneProgram;
 }
 
-/** One certificate for the members and their clients. */
+/** Creates one certificate that the members and their clients share. */
 export async function makeStoreCertificate(folder: string): Promise<ClientTls> {
   const ca = await TestCA.make(folder, "store");
   const files = await ca.issue("member", ["127.0.0.1", "localhost"]);
   return { caFile: ca.caFile, ...files };
 }
 
-/** Resolves once it is ready. */
+/** Starts kube-apiserver and resolves once it is ready. */
 export async function startApiServer(options: ControlPlaneOptions, flags: readonly string[] = []) {
   const { folder } = options;
   const [port = 0] = await freePorts(1);
@@ -68,7 +68,7 @@ export async function startApiServer(options: ControlPlaneOptions, flags: readon
   return { api, apiServer, kubeconfig, accountKey, caFile: ca.caFile };
 }
 
-/** Starts all three; resolves once the API server is ready. */
+/** Starts all three programs and resolves once the API server is ready. */
 export async function startControlPlane(options: ControlPlaneOptions): Promise<ControlPlane> {
   const { folder } = options;
   const { api, apiServer, kubeconfig, accountKey, caFile } = await startApiServer(options);
@@ -79,7 +79,7 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
     `--root-ca-file=${caFile}`,
     "--leader-elect=false",
     "--secure-port=0",
-    // Its usual 20 calls a second would make a round of scaling a matter of its own patience.
+    // With the default of 20 requests per second, this rate limit would determine how long a scaling round takes.
     "--kube-api-qps=200",
     "--kube-api-burst=400",
   ]);
@@ -112,12 +112,13 @@ function apiServerFlags(
     `--etcd-certfile=${storeTls.certFile}`,
     `--etcd-keyfile=${storeTls.keyFile}`,
     `--etcd-compaction-interval=${String(compactionMs)}ms`,
-    // Short, so that leases of the store end within the run and take their events with them.
+    // The TTL is short, so that the store's leases expire during the run and their events are deleted.
     "--event-ttl=60s",
     // A fallback from RangeStream is logged at this level only.
     "--vmodule=watcher=4,store=4",
     "--bind-address=127.0.0.1",
-    // Of the range for documentation: it is written into an Endpoints object, and a loopback address is refused there.
+    // This address is from the documentation range. It is written into an Endpoints object, which rejects loopback
+    // addresses.
     "--advertise-address=192.0.2.1",
     `--token-auth-file=${join(folder, "tokens.csv")}`,
     "--authorization-mode=Node,RBAC",

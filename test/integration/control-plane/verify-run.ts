@@ -9,10 +9,12 @@ import { cacheFills, type Run } from "./run.ts";
 import { WATCHED_RESOURCES } from "./watched-resources.ts";
 
 const MINUTE_MS = 60_000;
-/** Consistency checks of the API server's own come every 5 to 7.5 minutes. */
+/**
+ * A run of this length must include one of the API server's own consistency checks, which occur every 5 to 7.5 minutes.
+ */
 const CONSISTENCY_CHECK_MINUTES = 10;
 
-/** Everything that can be judged while the API server still runs and nobody writes any more. */
+/** Runs the checks that need the API server to be running and all writes to have stopped. */
 export async function verifyRun(verdicts: Verdicts, run: Run): Promise<void> {
   await verifyNoObjectLost(verdicts, run);
   await verifyWatchesAgree(verdicts, run);
@@ -23,12 +25,12 @@ export async function verifyRun(verdicts: Verdicts, run: Run): Promise<void> {
   verifyLog(verdicts, run.plane.apiServer.log);
 }
 
-/** Whether a program is the process that it was at the start. */
+/** Checks that a program is still the process that was started. */
 export function verifyNoRestart(verdicts: Verdicts, { name, pid, isOriginal }: ControlPlaneProgram): void {
   verdicts.check(isOriginal, `${name} ran from the start to the end, process ${String(pid)}`);
 }
 
-/** Whether the members, which ask for certificates, turn away who has none. */
+/** Checks that a member, which requires client certificates, rejects a client that has none. */
 export async function verifyClientCertificateRequired(verdicts: Verdicts, { cluster }: Run): Promise<void> {
   const unauthenticatedClient = new EtcdClient(cluster.member(0).clientUrl);
   const isAccepted = await unauthenticatedClient.status().then(
@@ -39,7 +41,7 @@ export async function verifyClientCertificateRequired(verdicts: Verdicts, { clus
   verdicts.check(!isAccepted, "a client without a certificate is turned away");
 }
 
-/** Whether the sizes of the last round are there after the last death, too. */
+/** Checks that the deployments still have the sizes of the last round after the last member kill. */
 export async function verifyDeploymentSizes(verdicts: Verdicts, { scaling }: Run): Promise<void> {
   const reason = await scaling.settled().then(
     () => "",
@@ -48,7 +50,10 @@ export async function verifyDeploymentSizes(verdicts: Verdicts, { scaling }: Run
   verdicts.check(reason === "", `in the end every deployment has the size that was acknowledged last${reason}`);
 }
 
-/** Ends the killing and tells whom it met. */
+/**
+ * Stops killing members, checks that there were enough kills, including a leader, and reports which members were
+ * killed.
+ */
 export async function stopAndVerifyKills(verdicts: Verdicts, { killer, options }: Run): Promise<void> {
   await killer.stop();
   const { kills } = killer;
@@ -62,7 +67,7 @@ export async function stopAndVerifyKills(verdicts: Verdicts, { killer, options }
   );
 }
 
-/** What is no verdict: how much was done and how long it took. */
+/** Prints counts and latencies. They are informational and do not affect the result. */
 export function printStats({ times, churn, watchers, nodes }: Run): void {
   const events = watchers.map(({ resource, state }) => `${resource.name} ${String(state.events)}`).join(", ");
   console.log(
@@ -153,7 +158,7 @@ async function verifyCompaction(verdicts: Verdicts, { cluster, options }: Run): 
   const { client } = cluster.member(0);
   const { kvs } = await client.range({ key: bytes("compact_rev_key") });
   const { compactRevision } = await client.hashKv(0n, 30_000);
-  // The first turn only remembers the revision that the second one compacts to.
+  // The first round only records the revision that the second round compacts to.
   const expected = Math.max(1, Math.floor((options.minutes * MINUTE_MS) / options.compactionMs) - 1);
   const compactionRounds = Number(kvs[0]?.version ?? 0n);
   verdicts.check(

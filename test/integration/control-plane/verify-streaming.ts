@@ -4,7 +4,7 @@ import type { KubeApi } from "./kube-api.ts";
 import { matchingLines } from "./log-counts.ts";
 import { metricSum, metricValues } from "./metric-values.ts";
 
-/** Whether the API server reads by KV/RangeStream: it would fall back to pages without an error. */
+/** Checks that the API server reads through KV/RangeStream. A fallback to paginated reads would cause no error. */
 export async function verifyStreaming(verdicts: Verdicts, api: KubeApi, log: string): Promise<void> {
   if (KUBERNETES_MINOR === "1.34") return console.log("     Kubernetes 1.34 does not stream");
   const requests = metricValues(await api.text("GET", "/metrics"), "etcd_requests_total");

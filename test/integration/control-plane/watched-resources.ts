@@ -1,4 +1,4 @@
-/** A resource of the API: where it is listed and watched, and where the API server keeps it in its store. */
+/** An API resource, with the path to list and watch it and its key prefix in the API server's store. */
 export interface WatchedResource {
   readonly name: string;
   readonly path: string;
@@ -11,7 +11,7 @@ const watchedResource = (name: string, group = "/api/v1", registry = name): Watc
   registry: `/registry/${registry}/`,
 });
 
-/** Everything that the run changes; events have no watch cache, so their watch is one of the store itself. */
+/** The resources that the run changes. Events have no watch cache, so a watch on them goes directly to the store. */
 export const WATCHED_RESOURCES: readonly WatchedResource[] = [
   watchedResource("pods"),
   watchedResource("nodes", "/api/v1", "minions"),

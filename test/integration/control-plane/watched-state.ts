@@ -3,10 +3,13 @@ import type { KubeEvent, KubeList, KubeObject } from "./kube-api.ts";
 /** Objects by `namespace/name` (or `name`), each with its resourceVersion. */
 export type View = ReadonlyMap<string, string>;
 
-/** No run that goes wrong needs more of them to be understood. */
+/** This many violations are enough to diagnose a failed run. */
 const MAX_VIOLATIONS = 100;
 
-/** What a cache knows that began with a list and heard every event since; an event that does not fit is a violation. */
+/**
+ * The state of a cache that starts from a list and applies every later event. An event that is inconsistent with the
+ * state is recorded as a violation.
+ */
 export class WatchedState {
   readonly #objects = new Map<string, string>();
   readonly #violations: string[] = [];
@@ -21,17 +24,20 @@ export class WatchedState {
     return this.#violations;
   }
 
-  /** How many changes were seen. */
+  /** The number of changes received. */
   get events(): number {
     return this.#events;
   }
 
-  /** From where a watch that ended goes on. */
+  /** The version from which the next watch resumes. */
   get resourceVersion(): string {
     return String(this.#last.resourceVersion);
   }
 
-  /** Starts over. A newer list than the last one, or time would have gone back. */
+  /**
+   * Replaces the state with a list. A list that is older than the last seen version is a violation, because time would
+   * have gone backward.
+   */
   list({ metadata, items }: KubeList): void {
     const resourceVersion = Number(metadata.resourceVersion);
     if (resourceVersion < this.#last.resourceVersion)
@@ -41,7 +47,7 @@ export class WatchedState {
     for (const item of items) this.#objects.set(keyOf(item), item.metadata.resourceVersion);
   }
 
-  /** Takes one event of a watch that began at `resourceVersion`. */
+  /** Applies one event of a watch that started at `resourceVersion`. */
   event({ type, object }: KubeEvent): void {
     if (type === "ERROR") return;
     this.#checkOrder(type, Number(object.metadata.resourceVersion));
@@ -57,7 +63,10 @@ export class WatchedState {
     else this.#objects.set(key, object.metadata.resourceVersion);
   }
 
-  /** Versions grow. Only a lease that ends deletes several objects at once: those events share one. */
+  /**
+   * Checks that versions increase. Only an expiring lease deletes several objects at once, and those events share one
+   * version.
+   */
   #checkOrder(type: KubeEvent["type"], resourceVersion: number): void {
     const last = this.#last;
     const mayBeEqual = type === "BOOKMARK" || (type === "DELETED" && last.type === "DELETED");
@@ -73,17 +82,17 @@ export class WatchedState {
   }
 }
 
-/** The name of an object within its resource. */
+/** Returns the key that identifies an object within its resource. */
 export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-/** A list as a view. */
+/** Converts a list to a view. */
 export function viewOf({ items }: KubeList): View {
   return new Map(items.map((item) => [keyOf(item), item.metadata.resourceVersion]));
 }
 
-/** Where two views differ, in words; `names` say whose they are. */
+/** Describes each difference between two views. `names` labels the views in the messages. */
 export function differences(left: View, right: View, names: readonly [left: string, right: string]): readonly string[] {
   const keys = [...new Set([...left.keys(), ...right.keys()])].toSorted();
   const versionIn = (view: View, key: string): string => view.get(key) ?? "nothing";

@@ -1,4 +1,4 @@
-/** When writes were acknowledged and how long each took. */
+/** Tracks the latency of acknowledged writes and the gaps between them. */
 export class WriteTimes {
   readonly #durationsMs: number[] = [];
   #lastMs: number | undefined;
@@ -13,14 +13,14 @@ export class WriteTimes {
     return this.#longestGapMs;
   }
 
-  /** A write that began then was acknowledged now. */
+  /** Records a write that started at `startMs` and was acknowledged at `nowMs`. */
   record(startMs: number, nowMs: number): void {
     this.#durationsMs.push(nowMs - startMs);
     if (this.#lastMs !== undefined) this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#lastMs);
     this.#lastMs = nowMs;
   }
 
-  /** The time that this share of the writes did not exceed. */
+  /** Returns the latency that the given fraction of the writes did not exceed. */
   percentile(fraction: number): number {
     const sorted = this.#durationsMs.toSorted((a, b) => a - b);
     return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? Number.NaN;

@@ -15,16 +15,19 @@ import { bytes, details, type EtcdClient } from "../../support/etcd-client.ts";
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 
-/** A request that is well-formed, allowed, and dear. */
+/** A request that is well-formed and allowed, but expensive. */
 export interface ExpensiveRequest {
   readonly name: string;
-  /** Resolves with what came of it, in a word or the server's own. `url` is that of the client's member. */
+  /**
+   * Sends the request and resolves with its outcome: a short summary or the server's error message. `url` is the URL of
+   * the client's member.
+   */
   send(client: EtcdClient, url: string): Promise<string>;
 }
 
-/** Keys that are there before the first request. */
+/** The number of keys that exist before the first request. */
 export const KEYS = 50_000;
-/** Of them, those that hang on a lease. */
+/** The number of those keys that are attached to a lease. */
 const LEASED_KEYS = 20_000;
 const LEASE = 77n;
 const TIMEOUT_MS = 120_000;
@@ -33,7 +36,7 @@ const VALUE = "v".repeat(100);
 
 const allKeys = { key: bytes("key/"), rangeEnd: bytes("key0") };
 
-/** Puts the keys, a hundred a transaction. */
+/** Writes the initial keys, 100 per transaction. */
 export async function fill(cluster: Cluster): Promise<void> {
   const { client } = await cluster.leader();
   await client.call(Lease.method.leaseGrant, { ID: LEASE, TTL: 3600n });
@@ -52,7 +55,7 @@ function keyPut(index: number): Operation {
   return put(`key/${String(index).padStart(6, "0")}`, VALUE, index < LEASED_KEYS ? LEASE : 0n);
 }
 
-/** In their order: the last ones leave no keys. */
+/** Returns the requests in the order in which they must run, because the last ones delete the keys. */
 export function expensiveRequests(): readonly ExpensiveRequest[] {
   const everyValue = {
     ...allKeys,
@@ -100,7 +103,7 @@ export function expensiveRequests(): readonly ExpensiveRequest[] {
   ];
 }
 
-/** They differ only at their ends. */
+/** Puts long keys that differ only in their last characters on one lease, and then revokes the lease. */
 async function leaseLongKeys(client: EtcdClient, count: number, length: number): Promise<void> {
   const { ID } = await client.call(Lease.method.leaseGrant, { TTL: 3600n }, TIMEOUT_MS);
   for (let index = 0; index < count; index += 10) {
@@ -110,17 +113,20 @@ async function leaseLongKeys(client: EtcdClient, count: number, length: number):
   await client.call(Lease.method.leaseRevoke, { ID }, TIMEOUT_MS);
 }
 
-/** A transaction as such a request. */
+/** Wraps a transaction as an `ExpensiveRequest`. */
 export function txn(name: string, request: Txn): ExpensiveRequest {
   return call(name, (client) => client.call(KV.method.txn, request, TIMEOUT_MS));
 }
 
-/** Any call as one. */
+/** Wraps any call as an `ExpensiveRequest`. */
 export function call(name: string, send: (client: EtcdClient) => Promise<unknown>): ExpensiveRequest {
   return { name, send: (client) => send(client).then(() => "answered", details) };
 }
 
-/** A tree of transactions with so many branches at each level, and so many operations in each of the last. */
+/**
+ * Builds a tree of transactions. `levels` gives the number of branches at each level, and `leaves` the number of
+ * operations in each innermost transaction.
+ */
 function nested(levels: readonly number[], leaves: number, leaf: (index: number) => Operation): Operation[] {
   let index = 0;
   const build = ([width, ...deeper]: readonly number[]): Operation[] =>

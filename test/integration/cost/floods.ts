@@ -6,8 +6,8 @@ const CONNECTIONS = 60;
 const FLOOD_MS = 3000;
 
 /**
- * Sixty connections that say the same small thing over HTTP, each again as soon as it is answered. Alone it takes a millisecond
- * or two; together they must not take every turn of the event loop.
+ * Returns floods in which 60 connections each repeat the same small HTTP request as soon as the response arrives. One
+ * request takes a millisecond or two. Together they must not monopolize the event loop.
  */
 export function floods(): readonly ExpensiveRequest[] {
   return [

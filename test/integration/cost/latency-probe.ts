@@ -1,14 +1,17 @@
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { EtcdClient } from "../../support/etcd-client.ts";
 
-/** How far apart its calls begin, and how long it goes on after the request: what comes later may still be held up by it. */
+/**
+ * The interval between the probe's calls, and how long it continues after the expensive request, which may still delay
+ * later calls.
+ */
 const INTERVAL_MS = 20;
 const LINGER_MS = 500;
 const TIMEOUT_MS = 120_000;
 
 /**
- * A client that minds its own business: it puts and gets a key through each member in turn, and measures how long it waits. It has
- * a thread of its own, so that only the servers can keep it waiting.
+ * An independent client that puts and gets a key through the members in round-robin order, and measures its latency. It
+ * runs in its own thread, so that only the servers can delay it.
  */
 export class LatencyProbe {
   readonly #worker: Worker;
@@ -17,7 +20,7 @@ export class LatencyProbe {
     this.#worker = new Worker(import.meta.filename, { workerData: urls });
   }
 
-  /** The longest wait of all its calls, in ms. */
+  /** Stops the probe and returns the longest latency of all its calls, in milliseconds. */
   stop(): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#worker.once("message", resolve);
@@ -40,7 +43,7 @@ if (!isMainThread && parentPort) {
     const key = Buffer.from("neighbour");
     const response =
       index % 2 === 0 ? client.put("neighbour", String(index), TIMEOUT_MS) : client.range({ key }, TIMEOUT_MS);
-    // A call that fails has waited for that long, too.
+    // The duration of a failed call counts too.
     await response.catch(() => undefined);
     longestMs = Math.max(longestMs, performance.now() - startMs);
   };

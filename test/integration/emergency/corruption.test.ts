@@ -11,13 +11,13 @@ import { bytes, details } from "../../support/etcd-client.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** Three members with some keys, of which one that does not lead is stopped and damaged. */
+/** Starts three members and writes some keys, then stops one follower and damages its store. */
 async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; damaged: ClusterMember; id: bigint }> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   for (let i = 0; i < 20; i++) {
-    // Again, if the leader has just changed.
+    // Retry in case the leader has just changed.
     await waitUntil("a key is written", () => cluster.member(0).client.put(`key${String(i)}`, `value${String(i)}`));
   }
   const leader = await cluster.leader();

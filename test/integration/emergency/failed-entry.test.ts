@@ -6,7 +6,10 @@ import { details } from "../../support/etcd-client.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** Three members; those named, or all, have a bug that keeps them from applying a put of "poison". */
+/**
+ * Starts three members with an injected bug that makes a put of "poison" fail to apply. The bug affects the named
+ * member, or all members if none is named.
+ */
 async function clusterWithBug(member?: string): Promise<Cluster> {
   const { command, ...binary } = serverBinary("source");
   const preloadUrl = `file://${join(repositoryRoot, "test/support/planted-failure.ts")}`;
@@ -44,7 +47,7 @@ test("an entry that no member can apply changes nothing, is answered so, and all
 test("a member that is alone with it ends and has written nothing of it, and the others go on", async () => {
   const cluster = await clusterWithBug("m1");
   const { client } = cluster.member(0);
-  // Through whoever leads then, if it was the one that ends.
+  // Retry, because the member that exits may have been the leader.
   await waitUntil("the key is written", () => client.put("poison", "1").catch(() => undefined), { timeoutMs: 60_000 });
   const faultyMember = cluster.member(1);
   await faultyMember.ended();

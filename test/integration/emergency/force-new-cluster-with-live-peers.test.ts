@@ -35,14 +35,14 @@ test("--force-new-cluster is refused beside a majority; one that was out of reac
   await forced.ended();
   expect(forced.exit).toBe(1);
   expect(forced.lastLog(1)).toContain("the cluster still works");
-  // It cannot know of a majority that does not answer.
+  // The forced member cannot detect a majority that does not respond.
   for (const member of [second, third]) member.signal("SIGSTOP");
   forced.start("--force-new-cluster");
   await forced.ready();
   for (const member of [second, third]) member.signal("SIGCONT");
   await Promise.all([second, third].map((member) => member.logged(DISPUTED_REMOVAL_LOG, 20_000)));
   await second.kill();
-  // Longer than a member without a leader has patience.
+  // Wait longer than the grace period that a member without a leader allows before it exits as removed.
   await new Promise((resolve) => setTimeout(resolve, 6000));
   expect(third.isRunning).toBe(true);
   second.start();

@@ -21,7 +21,7 @@ async function expectExitAsRemoved(members: readonly ClusterMember[]): Promise<v
   }
 }
 
-// A cluster that has just been founded would refuse a member for its first seconds.
+// With the strict check, a newly bootstrapped cluster would refuse to add a member for its first few seconds.
 const FLAGS = ["--strict-reconfig-check=false"];
 
 test("two of three that ended as removed and start first after a blackout elect nobody, unless a person deletes their marks", async () => {

@@ -6,9 +6,12 @@ import { SYNC_CALLS, systemCalls } from "../../support/system-calls.ts";
 
 const WRITES = 50;
 
-/** Writes one after the other and kills the process; says how often the log was synced and what is there afterwards. */
+/**
+ * Writes keys sequentially, then kills and restarts the process. Returns the number of WAL syncs and the number of keys
+ * that survived.
+ */
 async function writeAndKill(...flags: string[]): Promise<{ readonly syncs: number; readonly found: bigint }> {
-  // -D: the tracer is the child, so that the server is who is killed.
+  // With -D, the tracer runs as the child, so the kill hits the server and not strace.
   const trace = ["strace", "-D", "-f", "-y", "-e", `trace=${SYNC_CALLS}`, "-o"];
   const cluster = await Cluster.create({
     binary: serverBinary("source"),

@@ -10,7 +10,7 @@ const VALUE = "v".repeat(16 * 1024);
 const WRITERS = 16;
 const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
-/** A defragmentation finds no room for what it writes: its caller hears of it, and the member goes on. */
+/** Checks that a defragmentation that runs out of disk space returns an error, and that the member keeps running. */
 export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
   const label = "a defragmentation without room";
   const member = cluster.member(0);

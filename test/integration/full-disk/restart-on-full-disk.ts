@@ -4,7 +4,9 @@ import { fillDisk, removeFiller, mount } from "./small-disk.ts";
 
 const DISK_MIB = 100;
 
-/** Somebody else fills the disk, and the machine is started again: the member lives on what it has kept for itself. */
+/**
+ * Checks that a member restarts on a disk that another program has filled, using the space that it reserved for itself.
+ */
 export async function checkRestartOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
   const label = "a start on a disk that others have filled";
   const member = cluster.member(0);

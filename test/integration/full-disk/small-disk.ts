@@ -6,23 +6,23 @@ import type { ClusterMember } from "../../support/cluster.ts";
 export const MIB = 1024 * 1024;
 const FILLER_FILE = "somebody-elses-file";
 
-/** Data dirs that are mounted. */
+/** The data directories that are currently mounted. */
 const mounted = new Set<string>();
 process.on("exit", unmountAll);
 
-/** Puts a member's data dir on a file system of its own. */
+/** Mounts a separate tmpfs on a member's data directory. */
 export function mount({ dataDir }: ClusterMember, sizeMib: number): void {
   mkdirSync(dataDir, { recursive: true });
   execFileSync("mount", ["-t", "tmpfs", "-o", `size=${String(sizeMib)}m,mode=0700`, "tmpfs", dataDir]);
   mounted.add(dataDir);
 }
 
-/** Gives it another size. */
+/** Resizes the member's file system. */
 export function resize({ dataDir }: ClusterMember, sizeMib: number): void {
   execFileSync("mount", ["-o", `remount,size=${String(sizeMib)}m`, dataDir]);
 }
 
-/** Leaves room for so many more files. */
+/** Limits the member's file system to `count` more files. */
 export function leaveInodes({ dataDir }: ClusterMember, count: number): void {
   const { files, ffree } = statfsSync(dataDir);
   execFileSync("mount", ["-o", `remount,nr_inodes=${String(files - ffree + count)}`, dataDir]);
@@ -38,7 +38,10 @@ export function freeMib({ dataDir }: ClusterMember): number {
   return (bavail * bsize) / MIB;
 }
 
-/** Somebody else fills the disk up to a rest, while the member writes, too: in steps, as long as one fits. */
+/**
+ * Fills the disk until `leaveMib` remain, as another program might. The member may be writing too, so this writes small
+ * chunks and stops when one does not fit.
+ */
 export function fillDisk(member: ClusterMember, leaveMib: number): void {
   const file = openSync(join(member.dataDir, FILLER_FILE), "a");
   const chunk = new Uint8Array(MIB / 4);
@@ -51,7 +54,7 @@ export function fillDisk(member: ClusterMember, leaveMib: number): void {
   }
 }
 
-/** And makes room again. */
+/** Frees the space that `fillDisk` used. */
 export function removeFiller({ dataDir }: ClusterMember): void {
   rmSync(join(dataDir, FILLER_FILE), { force: true });
 }

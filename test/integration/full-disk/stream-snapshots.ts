@@ -8,16 +8,19 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { fillDisk, freeMib, mount } from "./small-disk.ts";
 
 const DISK_MIB = 400;
-/** What was received and what is made of it do not fit side by side: 64 MB each. */
+/** Too small to hold both the received snapshot and the store that is built from it, which take 64 MB each. */
 const FOLLOWER_DISK_MIB = 120;
 const KEYS = 4000;
 const VALUE = "v".repeat(16 * 1024);
 const WRITERS = 16;
-/** Less than the database has, by far. */
+/** Far less than the size of the database. */
 const FREE_MIB = 24;
 const DISCONNECTING_CLIENTS = 12;
 
-/** Databases leave members whose disks have no room for them: to a follower that was away, to clients, to clients that hang up. */
+/**
+ * Checks that members without free space for a copy of their database can still stream snapshots: to a follower that
+ * was down, to a client, and to clients that disconnect.
+ */
 export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
   const label = "members without room for a copy of their database";
   for (const member of cluster.members.slice(0, 2)) mount(member, DISK_MIB);
@@ -53,7 +56,7 @@ export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdi
   );
 }
 
-/** The exit status of etcdctl; it is killed after a while if that is given. */
+/** Runs `etcdctl snapshot save` and returns its exit code. Kills it after `killAfterMs`, if that is set. */
 function save(member: ClusterMember, file: string, killAfterMs?: number): Promise<number | null> {
   const args = ["--endpoints", member.clientUrl, "snapshot", "save", file];
   const child = spawn(join(etcdBinaries(), "etcdctl"), args, { stdio: "ignore" });

@@ -11,13 +11,16 @@ import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 const METHODS: readonly DescMethod[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election].flatMap(
   ({ methods }) => methods,
 );
-/** What anybody may do while authentication is on, as at etcd: sent only if it cannot be read. */
+/**
+ * Methods that need no credentials even when authentication is enabled, as in etcd. They are sent only undecodable
+ * messages.
+ */
 const UNAUTHENTICATED_METHODS = new Set(["LeaseGrant", "LeaseKeepAlive", "Alarm", "Lock", "Campaign", "Authenticate"]);
 const CONCURRENCY = 64;
-/** A stream that goes on has answered all that it has to by then. */
+/** How long a streaming call stays open. The server has sent its responses by then. */
 const STREAM_MS = 30;
 const TIMEOUT_MS = 20_000;
-/** Headers that a client should not send; one call in so many has one of them. */
+/** Headers that a client should not send. One call in `UNUSUAL_HEADER_ONE_IN` includes one of them. */
 const UNUSUAL_HEADERS: readonly Readonly<Record<string, string>>[] = [
   { "grpc-timeout": "-1S" },
   { "grpc-timeout": "99999999H" },
@@ -34,10 +37,10 @@ const UNUSUAL_HEADERS: readonly Readonly<Record<string, string>>[] = [
   { "content-type": "text/plain" },
 ];
 const UNUSUAL_HEADER_ONE_IN = 8;
-/** One in so many has a frame around its message that lies. */
+/** One call in this many also has its gRPC frame mutated. */
 const CORRUPT_FRAME_ONE_IN = 10;
 
-/** Calls every method with messages that are wrong in some way, over gRPC's frames. */
+/** Calls every gRPC method with mutated messages. */
 export async function fuzzGrpc(url: string, count: number, random: Random): Promise<FuzzStats> {
   const stats = new FuzzStats();
   let session: ClientHttp2Session | undefined;

@@ -11,7 +11,7 @@ export interface PlainRequest {
   readonly body: Uint8Array;
 }
 
-/** Sends requests over connections that are kept, and notes what is answered. */
+/** Sends requests over keep-alive connections and records their outcomes. */
 export class PlainSender {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
   readonly #url: URL;
@@ -22,7 +22,7 @@ export class PlainSender {
     this.#stats = stats;
   }
 
-  /** Streams are left after `patienceMs`, whatever they have said. */
+  /** Sends one request. A stream is closed after `streamTimeoutMs`, regardless of what it has returned. */
   send({ method, path, headers = {}, body }: PlainRequest, streamTimeoutMs?: number): Promise<void> {
     const stats = this.#stats;
     stats.sent++;

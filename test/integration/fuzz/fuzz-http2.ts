@@ -6,10 +6,13 @@ import { mutate } from "./mutate.ts";
 import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const CONCURRENCY = 48;
-/** Whatever there is to say has been said by then. */
+/** How long a connection stays open. The server has sent any response by then. */
 const RESPONSE_WAIT_MS = 15;
 
-/** Opens connections whose first bytes are HTTP/2 with mistakes: in one frame, in all, or in the preface. */
+/**
+ * Opens connections that start with malformed HTTP/2. The mutation affects one frame, the whole byte stream, or the
+ * preface.
+ */
 export async function fuzzHttp2(url: string, count: number, random: Random): Promise<FuzzStats> {
   const stats = new FuzzStats();
   const { hostname, port } = new URL(url);

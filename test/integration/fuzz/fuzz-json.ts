@@ -8,7 +8,9 @@ import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const CONCURRENCY = 32;
 const STREAM_MS = 30;
-/** Methods by their path; those that anybody may use to change something are left to the other kinds. */
+/**
+ * The gateway's methods by path. Methods that let an unauthenticated client change state are left to the other fuzzers.
+ */
 const PATHS: readonly (readonly [path: string, method: DescMethod])[] = [
   ["kv/range", KV.method.range],
   ["kv/put", KV.method.put],
@@ -34,7 +36,7 @@ const PATHS: readonly (readonly [path: string, method: DescMethod])[] = [
   ["auth/role/add", Auth.method.roleAdd],
   ["auth/role/grant", Auth.method.roleGrantPermission],
 ];
-/** Texts that are put into the middle of one. */
+/** Fragments that are inserted at a random position of a request body. */
 const FRAGMENTS = [
   "[".repeat(5000),
   '{"a":'.repeat(2000),
@@ -48,7 +50,7 @@ const FRAGMENTS = [
   "9".repeat(400),
 ];
 
-/** Posts JSON that is wrong in some way to the gateway. */
+/** Posts mutated JSON to the gateway. */
 export async function fuzzJson(url: string, count: number, random: Random): Promise<FuzzStats> {
   const stats = new FuzzStats();
   const sender = new PlainSender(url, stats);

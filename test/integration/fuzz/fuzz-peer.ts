@@ -19,7 +19,10 @@ const TYPES = [
   MessageType.Snap,
 ] as const;
 
-/** Asks a member's peer port what only a broken peer, or a stranger, would ask. Messages of raft that can be read are left out. */
+/**
+ * Sends requests to a member's peer port that only a broken or unknown peer would send. Raft messages that still decode
+ * are skipped.
+ */
 export async function fuzzPeer(
   url: string,
   { selfId, clusterId }: { readonly selfId: NodeId; readonly clusterId: ClusterId },
@@ -78,7 +81,7 @@ function sampleRaftMessage(to: NodeId, random: Random): Message {
   });
 }
 
-/** A length of eight bytes, the message, a database. */
+/** Builds a snapshot request body: an eight-byte length, the message, and the snapshot data. */
 function snapshotBody(message: Uint8Array, random: Random): Uint8Array {
   const length = Buffer.alloc(8);
   length.writeBigUInt64BE(BigInt(random.below(4) === 0 ? random.below(2 ** 31) : message.length));
@@ -100,7 +103,7 @@ function brokenHeaders(headers: Readonly<Record<string, string>>, random: Random
   return { ...headers, [name]: mutatedText(headers[name] ?? hexId(0n), random) };
 }
 
-/** Such as Node's client lets pass. */
+/** Mutates a string and escapes it, so that Node's HTTP client accepts it. */
 function mutatedText(text: string, random: Random): string {
   return encodeURIComponent(Buffer.from(mutate(Buffer.from(text), random)).toString("latin1")).slice(0, 200);
 }

@@ -1,9 +1,9 @@
-/** What became of the inputs of one kind. */
+/** Counts the outcomes of one fuzzer's inputs. */
 export class FuzzStats {
   sent = 0;
-  /** Valid after all, and not to be sent: they could change something without anybody's right to do so. */
+  /** Inputs that were not sent because they were still valid and could have changed state without authentication. */
   skipped = 0;
-  /** Not even the beginning of an answer in time. */
+  /** Requests that timed out. */
   unanswered = 0;
   readonly #outcomes = new Map<string, number>();
 
@@ -11,7 +11,7 @@ export class FuzzStats {
     this.#outcomes.set(outcome, (this.#outcomes.get(outcome) ?? 0) + 1);
   }
 
-  /** Such as "grpc-status 13: 400, grpc-status 3: 20". */
+  /** A summary that includes the count of each outcome, such as "grpc-status 13: 400, grpc-status 3: 20". */
   get text(): string {
     const parts = [...this.#outcomes]
       .toSorted(([, a], [, b]) => b - a)
@@ -20,7 +20,7 @@ export class FuzzStats {
   }
 }
 
-/** Runs `count` cases, so many at a time. */
+/** Runs `count` cases, `concurrency` at a time. */
 export async function inParallel(count: number, concurrency: number, run: () => Promise<void>): Promise<void> {
   let remaining = count;
   const worker = async (): Promise<void> => {

@@ -16,7 +16,7 @@ const KEYS = 100;
 const PASSWORD = "root's";
 const TIMEOUT_MS = 60_000;
 
-/** A member with some data and authentication on: whoever comes without a token can change nothing. */
+/** A member with some data and with authentication enabled, so that a client without a token cannot change anything. */
 export class GuardedMember {
   readonly #client: Client;
 
@@ -24,11 +24,11 @@ export class GuardedMember {
     this.#client = new Client(new URL(url).host, credentials.createInsecure());
   }
 
-  /** Fills it, and locks it. */
+  /** Writes the data and enables authentication. */
   async prepare(): Promise<void> {
     for (let i = 0; i < KEYS; i++) await this.put(`key ${String(i)}`, `value ${String(i)}`);
     await this.#call(Lease.method.leaseGrant, { ID: 7n, TTL: 100_000n });
-    // Anybody may revoke a lease that holds no key.
+    // Attach a key, because any client may revoke a lease that has none.
     await this.#call(KV.method.put, { key: bytes("leased"), lease: 7n });
     await this.#call(Auth.method.userAdd, { name: "root", password: PASSWORD });
     await this.#call(Auth.method.roleAdd, { name: "root" });
@@ -40,7 +40,7 @@ export class GuardedMember {
     await this.#call(KV.method.put, { key: bytes(key), value: bytes(value) });
   }
 
-  /** All that may not change, as text: data, leases, members, alarms, users, roles. */
+  /** Returns the state that must not change, as a string: data, leases, members, alarms, users and roles. */
   async state(): Promise<string> {
     const responses = [
       [KV.method.range, await this.#call(KV.method.range, { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) })],
@@ -56,12 +56,12 @@ export class GuardedMember {
       responses
         .map(([method, message]) => JSON.stringify(toJson(method.output as DescMessage, message)))
         .join("\n")
-        // Who leads may have been elected anew; that is no change of what is stored.
+        // Ignore the term, because a new election does not change the stored state.
         .replaceAll(/"raftTerm":"\d+",?/g, "")
     );
   }
 
-  /** Who it is, for those who pretend to be its peers. */
+  /** Returns the member ID and the cluster ID, which the peer fuzzer needs to pose as a peer. */
   async identity(): Promise<{ readonly selfId: bigint; readonly clusterId: bigint }> {
     const { header } = await this.#call(Maintenance.method.status, {});
     return { selfId: header?.memberId ?? 0n, clusterId: header?.clusterId ?? 0n };
@@ -71,7 +71,7 @@ export class GuardedMember {
     this.#client.close();
   }
 
-  /** With a token as soon as one can be had. */
+  /** Calls a method, with a token if authentication is already enabled. */
   async #call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,

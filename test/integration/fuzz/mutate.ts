@@ -1,7 +1,7 @@
 import { concatBytes } from "../../../server/base/bytes.ts";
 import type { Random } from "../../../server/base/prng.ts";
 
-/** Numbers at which decoders go wrong: lengths, counts and signs. */
+/** Boundary values for lengths, counts and signs, which decoders often mishandle. */
 const BOUNDARY_VALUES = [
   "00",
   "01",
@@ -14,7 +14,7 @@ const BOUNDARY_VALUES = [
   "ffffffffffffffff7f",
   "8080808080808080808001",
 ];
-/** How often one input is changed, at most. */
+/** The maximum number of changes to one input. */
 const MAX_CHANGES = 4;
 
 type Change = (bytes: Uint8Array, random: Random) => Uint8Array;
@@ -57,7 +57,7 @@ const repeat: Change = (bytes, random) => {
 
 const CHANGES: readonly Change[] = [flipBit, setByte, insert, insertBoundaryValue, truncate, drop, repeat];
 
-/** A valid input made wrong, or not: one to four changes, each from the seed. */
+/** Applies one to four seeded random changes to a valid input. The result may still be valid. */
 export function mutate(bytes: Uint8Array, random: Random): Uint8Array {
   let changed = bytes;
   for (let remaining = 1 + random.below(MAX_CHANGES); remaining > 0; remaining--) {

@@ -2,17 +2,17 @@ import { fromJson, type DescField, type DescMessage, type JsonValue, type Messag
 import { ScalarType } from "@bufbuild/protobuf";
 import type { Random } from "../../../server/base/prng.ts";
 
-/** Messages within messages, at most. */
+/** The maximum nesting depth of messages. */
 const MAX_DEPTH = 4;
 const INTEGERS = ["0", "1", "-1", "7", "1000", "9223372036854775807", "-9223372036854775808"];
 const STRINGS = ["", "a", "root", "http://127.0.0.1:9", "é\u{1f600}", "x".repeat(300)];
 
-/** A valid message with some of its fields set, the rest left out. */
+/** Returns a valid message with a random subset of its fields set. */
 export function sampleMessage(desc: DescMessage, random: Random): Message {
   return fromJson(desc, sampleJson(desc, random, 0), { ignoreUnknownFields: true });
 }
 
-/** The same as JSON. */
+/** Returns the JSON form of a random valid message. */
 export function sampleJson(desc: DescMessage, random: Random, depth: number): JsonValue & object {
   const fields = desc.members.flatMap((member) => {
     const field = member.kind === "oneof" ? member.fields[random.below(member.fields.length)] : member;

@@ -6,7 +6,7 @@ import { openFiles } from "../../support/open-files.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** More than all buffers on the way hold, so that a member which does not read it never sees what follows. */
+/** Larger than all the socket buffers together, so a member that does not read it never sees the bytes that follow. */
 const PADDING = " ".repeat(300_000);
 const ELECTION_BODY = '{"name":"YQ=="}';
 const VERSION_REQUEST = "GET /version HTTP/1.1\r\nHost: a\r\n\r\n";
@@ -20,7 +20,7 @@ function upgrade(path: string): string {
   return `GET /v3/${path} HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${key}\r\n\r\n`;
 }
 
-/** A WebSocket's frame for a short text, with a mask of zeros. */
+/** Builds a WebSocket frame for a short text, with a mask of zeros. */
 function frame(text: string): string {
   return `\u0081${String.fromCodePoint(0x80 + text.length)}\0\0\0\0${text}`;
 }
@@ -44,7 +44,7 @@ describe("with a running member", () => {
     return openFiles(cluster.member(0).pid).filter((target) => target.startsWith("socket:"));
   }
 
-  /** Sends the first text, and the second when an answer has come. */
+  /** Sends `first`, and then sends `second` once a response has arrived. */
   async function sendRequests(first: string, second = ""): Promise<{ socket: Socket; statuses: () => string[] }> {
     const port = Number(new URL(cluster.member(0).clientUrl).port);
     const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true }).on("error", () => undefined);

@@ -1,11 +1,15 @@
-/** Loaded before a server: from SIGUSR2 on its first thread makes garbage, until V8 has done a major collection in its own way. */
+/**
+ * Preloaded into a server. After SIGUSR2, the main thread allocates garbage until V8 runs a major collection on its
+ * own.
+ */
 import { constants } from "node:perf_hooks";
 import { isMainThread } from "node:worker_threads";
 
 if (isMainThread) process.on("SIGUSR2", provokeCollection);
 
 function provokeCollection() {
-  // Kept, so that it gets old. Nobody writes to it, so it takes no memory.
+  // The buffers are retained so that they reach the old generation. They are never written to, so they use no physical
+  // memory.
   const garbage = [];
   const timer = setInterval(() => garbage.push(new ArrayBuffer(1024 * 1024)), 5);
   const observer = new PerformanceObserver((list) => {

@@ -13,7 +13,7 @@ import { call, txn, type ExpensiveRequest } from "../cost/expensive-requests.ts"
 const TIMEOUT_MS = 120_000;
 const LOGINS = 300;
 
-/** What is dear because of so many filled keys, in its order. */
+/** Returns the requests that are expensive on a store with `keys` keys, in the order in which they must run. */
 export function largeWorkloads(keys: number): readonly ExpensiveRequest[] {
   const comparedRange = { key: filledKey(0), rangeEnd: filledKey(keys / 20) };
   const deletedRange = { key: filledKey(0), rangeEnd: filledKey(keys / 5) };
@@ -33,7 +33,7 @@ export function largeWorkloads(keys: number): readonly ExpensiveRequest[] {
   ];
 }
 
-/** It switches auth on, so it comes last. */
+/** Returns a request that logs in many users at once. It enables authentication, so it must run last. */
 export function logins(): ExpensiveRequest {
   return call(`${String(LOGINS)} logins at once`, async (client) => {
     const [password, names] = ["secret", Array.from({ length: LOGINS }, (_, index) => `user ${String(index)}`)];

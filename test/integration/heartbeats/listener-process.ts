@@ -4,14 +4,17 @@ import { MessageType } from "../../../server/proto/raft-message.ts";
 import { isLinkHeartbeat, MessageDecoder } from "../../../server/transport/message-codec.ts";
 
 /*
- * Opens a learner's stream to a leader and times the heartbeats on it. It is to be started by `fork`, with the stream's URL and
- * headers. It says "ready" at the first heartbeat, and answers every message with what it has heard since the last one.
+ * This process opens a learner's stream to a leader and times the heartbeats on it. Start it with `fork`, passing the
+ * stream's URL and headers. It sends "ready" at the first heartbeat, and replies to every message with the statistics
+ * since the previous one.
  */
 export interface HeartbeatStats {
   readonly longestGapMs: number;
-  /** How long this process itself did not run at most: the machine stood still. */
+  /** The longest time for which this process itself did not run, which indicates a pause of the whole machine. */
   readonly ownDelayMs: number;
-  /** In how many terms heartbeats have come since the start. A leader that loses its office sends none. */
+  /**
+   * The number of terms in which heartbeats have arrived since the start. A member that loses leadership sends none.
+   */
   readonly terms: number;
 }
 
@@ -39,7 +42,7 @@ get(url, { headers: JSON.parse(headers) as Record<string, string> }, (response) 
 
 delay.enable();
 process.on("message", () => {
-  // One that never ends counts, too.
+  // Count the current gap too, because the next heartbeat may never arrive.
   endGap();
   const ownDelayMs = Math.max(0, delay.max / NANOSECONDS_PER_MS - RESOLUTION_MS);
   process.send?.({ longestGapMs, ownDelayMs, terms: terms.size } satisfies HeartbeatStats);

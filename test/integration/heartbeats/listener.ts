@@ -9,10 +9,10 @@ import { raisePriority } from "../../support/raise-priority.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { HeartbeatStats } from "./listener-process.ts";
 
-/** Nobody listens there: the learner never answers, so it is sent nothing but heartbeats. */
+/** No server listens at this URL. The learner never responds, so the leader sends it only heartbeats. */
 const PEER_URL = "http://127.0.0.1:1";
 
-/** A learner that only listens to its leader's heartbeats, in a process of its own. */
+/** A learner that only listens to its leader's heartbeats, in a separate process. */
 export class Listener {
   readonly #process: ChildProcess;
 
@@ -36,7 +36,7 @@ export class Listener {
     return new Listener(child);
   }
 
-  /** What it has heard since it was last asked. */
+  /** Returns the heartbeat statistics since the previous call. */
   async takeStats(): Promise<HeartbeatStats> {
     const response = once(this.#process, "message");
     this.#process.send("what have you heard?");

@@ -8,7 +8,7 @@ import type { ExpensiveRequest } from "../cost/expensive-requests.ts";
 const FLOOD_MS = 3000;
 const WATCHERS = 18_000;
 
-/** Connections that send as fast as they can and read nothing, and then hang up. */
+/** Returns floods in which connections send as fast as they can, read nothing, and then disconnect. */
 export function unreadFloods(): readonly ExpensiveRequest[] {
   const progress = rawCall(Watch.method.watch, { requestUnion: { case: "progressRequest", value: {} } });
   return [

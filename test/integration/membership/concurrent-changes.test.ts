@@ -7,7 +7,10 @@ import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-/** Whoever is connected for less does not count when a change is judged (etcd's HealthInterval). */
+/**
+ * A member that has been connected for less time does not count as healthy when a change is validated (etcd's
+ * HealthInterval).
+ */
 const HEALTHY_AFTER_MS = 5500;
 const CALL_TIMEOUT_MS = 15_000;
 const { memberAdd, memberRemove } = ClusterService.method;
@@ -57,7 +60,7 @@ test.each([
         .then(() => "added", details),
     ),
   );
-  // Three that run are a quorum of five, and none of six.
+  // Three running members are a quorum of five, but not of six.
   expect(results.filter((result) => result === "added").length, results.join("; ")).toBe(2);
   await cluster.member(0).client.put("after", "");
 });

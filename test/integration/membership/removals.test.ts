@@ -7,10 +7,13 @@ import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { timeLimit } from "../../support/time-limit.ts";
 
-/** An election takes one second at least, and a request that is lost ends after seven. */
+/** An election takes at least one second, and a lost request times out after seven. */
 const MAX_LATENCY_MS = timeLimit(2000);
 const CALL_TIMEOUT_MS = 12_000;
-/** Whoever is connected for less does not count when a removal is judged (etcd's HealthInterval). */
+/**
+ * A member that has been connected for less time does not count as healthy when a removal is validated (etcd's
+ * HealthInterval).
+ */
 const HEALTHY_AFTER_MS = 5000;
 
 let cluster: Cluster;
@@ -31,7 +34,9 @@ function remove(member: ClusterMember, id: bigint): Promise<unknown> {
   return member.client.call(memberRemove, { ID: id }, CALL_TIMEOUT_MS);
 }
 
-/** Everybody writes all the time while something is done; says which writes at those who stay failed or took long. */
+/**
+ * Writes continuously through the remaining members while `run` executes. Returns the writes that failed or were slow.
+ */
 async function findSlowWrites(
   remaining: readonly ClusterMember[],
   run: () => Promise<unknown>,

@@ -3,11 +3,11 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expressionsIn } from "../../support/prometheus.ts";
 
-/** The job under which members are scraped; the mixin takes every one with "etcd" in its name. */
+/** The job under which members are scraped. The mixin matches every job with "etcd" in its name. */
 export const JOB = "etcd";
-/** What Grafana writes into queries, and what it stands for here. */
+/** The variables that Grafana substitutes in queries, with their values for this test. */
 const VARIABLES = { $cluster: JOB, $__rate_interval: "30s", $__interval: "30s" } as const;
-/** As much of the library of dashboards as the queries of etcd's need. */
+/** A stub of the dashboard library, with only the functions that etcd's queries need. */
 const QUERIES_ONLY = `{
   query: { prometheus: {
     new(datasource, expr): { expr: expr },
@@ -34,7 +34,7 @@ export class Mixin {
     this.#folder = options.folder;
   }
 
-  /** Writes the rules as a file; JSON is YAML. */
+  /** Writes the rules to a file and returns its path. JSON is valid YAML. */
   writeRules(): string {
     const path = join(this.#folder, "rules.yaml");
     writeFileSync(path, JSON.stringify(this.#render('(import "mixin.libsonnet").prometheusAlerts')));
@@ -48,7 +48,7 @@ export class Mixin {
     return groups.flatMap(({ rules }) => rules.map(({ alert, expr }) => ({ origin: `alert ${alert}`, text: expr })));
   }
 
-  /** Of the present dashboard and of the one for older Grafanas. */
+  /** The queries of the current dashboard and of the one for older Grafana versions. */
   get queries(): readonly MixinExpression[] {
     const library = join(this.#folder, DASHBOARD_LIBRARY);
     mkdirSync(library, { recursive: true });

@@ -19,9 +19,15 @@ import {
   WATCH,
 } from "./greedy-clients.ts";
 
-/** What clients may hold there, and the garbage of a heap that knows of no such limit. */
+/**
+ * Allows for the clients' memory budget on the small machine, plus garbage, because V8's heap is unaware of the
+ * simulated limit.
+ */
 const MAX_GROWTH_MEGABYTES = 500;
-/** How long a busy member is watched, in its own CPU time: a loaded machine sees as much as an idle one. */
+/**
+ * How long a busy member is observed. This is the member's CPU time, so a loaded machine observes as much work as an
+ * idle one.
+ */
 const WATCHED_CPU_SECONDS = 10;
 
 async function startSmallMember(greedyAddress?: string) {
@@ -39,7 +45,7 @@ async function startSmallMember(greedyAddress?: string) {
   return { member, host };
 }
 
-/** The most memory that a process takes until it comes to rest, or has worked for long enough. */
+/** Returns a process's peak memory until it becomes idle or has used `WATCHED_CPU_SECONDS` of CPU time. */
 async function measurePeakMemory(pid: number): Promise<number> {
   const start = processCpuSeconds(pid);
   const cpuSamples: number[] = [];
@@ -114,7 +120,7 @@ test("watchers that read get every event beside those that do not, though it is 
   expect(new Set(await Promise.all(results))).toEqual(new Set(["2>3 3>4 4>5"]));
 });
 
-/** The revisions of a watch's first events, each after that of its previous value. */
+/** Watches for `count` events and formats each as the revision of its previous value, `>`, and its own revision. */
 async function watchRevisions(session: ClientHttp2Session, count: number): Promise<string> {
   const stream = session.request({ ":method": "POST", ":path": WATCH.path, "content-type": "application/grpc" });
   stream.write(WATCH.body);

@@ -14,7 +14,9 @@ export const WATCH = rawCall(Watch.method.watch, {
 
 type Loads = Readonly<Record<string, (host: GreedyHost, client: EtcdClient) => void | Promise<void>>>;
 
-/** Ways to make a member hold a gigabyte or more in answers that can wait until there is room. */
+/**
+ * Loads that would make a member hold a gigabyte or more in responses, which it can defer until memory is available.
+ */
 export const DEFERRABLE_LOADS: Loads = {
   async "unread watches with previous values"(host, client) {
     host.call(16, 100, WATCH);
@@ -33,7 +35,7 @@ export const DEFERRABLE_LOADS: Loads = {
           requestUnion: { case: "createRequest", value: { key: Buffer.from(key), startRevision: 1n } },
         }).body,
     );
-    // One after the other: they share no pass.
+    // Open the streams one at a time, so that they do not share a scan of the history.
     for (let stream = 0; stream < 16; stream++) {
       host.call(1, 1, { path: WATCH.path, body: Buffer.concat(creations) });
       await sleep(200);
@@ -61,7 +63,7 @@ export const DEFERRABLE_LOADS: Loads = {
   },
 };
 
-/** Ways to make it hold as much in what cannot wait. */
+/** Loads that would make a member hold a gigabyte or more in data that it cannot defer. */
 export const NON_DEFERRABLE_LOADS: Loads = {
   async "small unread answers on many connections"(host, client) {
     await client.put("key", "x".repeat(60_000));
@@ -96,7 +98,7 @@ export const NON_DEFERRABLE_LOADS: Loads = {
   async "idle streams that had one request of many parts"(host) {
     const message = Buffer.alloc(60_000, "7800", "hex");
     const body = Buffer.concat([messagePrefix(message.length), message]);
-    // One after the other: each has been handled before the next comes.
+    // Open the streams one at a time, so that each request is handled before the next arrives.
     for (let stream = 0; stream < 30; stream++) {
       host.call(1, 1, { path: rawCall(Lease.method.leaseKeepAlive, {}).path, body });
       await sleep(100);
@@ -114,7 +116,7 @@ export const NON_DEFERRABLE_LOADS: Loads = {
   },
 };
 
-/** Gives the key so many values of a megabyte, one after the other. */
+/** Writes `count` values of one megabyte to the same key, one at a time. */
 export async function putLarge(client: EtcdClient, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await client.put("key", "x".repeat(MEGABYTE), 60_000);
 }
@@ -129,5 +131,5 @@ async function addLargeRole(client: EtcdClient): Promise<void> {
     );
 }
 
-/** The member believes that it runs in a container of 256 MiB: its limits are reached sooner. */
+/** Makes the member detect a container limit of 256 MiB, so that it reaches its memory limits sooner. */
 export const SMALL_MACHINE = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28";

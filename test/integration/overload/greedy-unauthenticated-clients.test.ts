@@ -11,7 +11,7 @@ import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const ADDRESS = { host: "127.0.0.1", localAddress: "127.0.0.2" };
 const record = (content: Buffer): Buffer => Buffer.concat([Buffer.from("1603014000", "hex"), content]);
-/** 112 KiB of a hello that is said to have 128. */
+/** The first 112 KiB of a TLS ClientHello that declares a length of 128 KiB. */
 const INCOMPLETE_HELLO = Buffer.concat([
   record(Buffer.concat([Buffer.from("0101ff00", "hex")], 16_384)),
   ...Array.from({ length: 6 }, () => record(Buffer.alloc(16_384))),

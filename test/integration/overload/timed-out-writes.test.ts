@@ -18,7 +18,7 @@ async function readValue(member: ClusterMember, key: string): Promise<string> {
   return new TextDecoder().decode(kvs[0]?.value);
 }
 
-/** Writes with the members that run until one succeeds. */
+/** Retries a put on the given members until one of them succeeds. */
 function putWithRetry(members: readonly ClusterMember[], key: string, value: string): Promise<unknown> {
   return waitUntil(`${key} is written`, async () => {
     for (const { client } of members) {
@@ -31,7 +31,7 @@ function putWithRetry(members: readonly ClusterMember[], key: string, value: str
 test("a write that failed while its member was alone is not done later, over a newer one", async () => {
   const [isolated, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
   for (const other of others) other.signal("SIGSTOP");
-  // It may still have had a leader for the first of them; that one went to a log, or into a socket.
+  // The member may still have a leader during the first put, so that put may reach a log or a socket buffer.
   for (let i = 0; i < 4; i++)
     await expect(isolated.client.put("x", `old ${String(i)}`, 1000)).rejects.toThrow("DEADLINE");
   isolated.signal("SIGSTOP");

@@ -9,7 +9,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 const MEBIBYTE = 1024 * 1024;
 const KEYS = 32;
 const CLIENTS = 100;
-/** All that is stored: "\0" to "\0" in both forms. */
+/** A range request for all keys ("\0" to "\0"), as JSON and as a gRPC message. */
 const ALL_KEYS_REQUEST = {
   json: `{"key":"AA==","range_end":"AA=="}`,
   call: Buffer.from("00000000060a010012 0100".replace(" ", ""), "hex"),
@@ -25,7 +25,7 @@ async function startFilledMember() {
   return member;
 }
 
-/** Asks by HTTP, from an address of its own, and reads nothing. */
+/** Sends the request over HTTP from a separate address, and never reads the response. */
 function requestOverHttp(url: URL): Socket {
   const socket = connect({ host: url.hostname, port: Number(url.port), localAddress: "127.0.0.2" });
   socket.on("error", () => undefined);
@@ -35,7 +35,7 @@ function requestOverHttp(url: URL): Socket {
   return socket;
 }
 
-/** Calls by gRPC, and never says that it takes more than HTTP/2's first 64 KiB. */
+/** Sends the request over gRPC, and never extends HTTP/2's initial flow-control window of 64 KiB. */
 function requestOverGrpc(url: URL): { destroy(): void } {
   const session = connectHttp2(url, { localAddress: "127.0.0.3" } as object);
   session.on("error", () => undefined);

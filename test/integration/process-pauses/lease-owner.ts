@@ -2,10 +2,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../../../server/client/client.ts";
 
 const RENEW_EVERY_MS = 400;
-/** Long enough for a member that has to find the next leader; a member that stands still answers nothing. */
+/** Long enough for a member to find the next leader. A paused member does not respond at all. */
 const RESPONSE_TIMEOUT_MS = 1500;
 
-/** Somebody who holds a lease and renews it through any member, one after the other, as clients with several endpoints do. */
+/** A client that holds a lease and renews it through each member in turn, as clients with several endpoints do. */
 export class LeaseOwner {
   readonly #clients: readonly Client[];
   readonly #ttlMs: number;
@@ -36,7 +36,10 @@ export class LeaseOwner {
     return undefined;
   }
 
-  /** Until the lease is gone: that must not be before its time has passed since it was renewed last. */
+  /**
+   * Renews the lease until it expires or the run ends. Records the lease as lost if it expires less than its TTL after
+   * the last renewal.
+   */
   async #hold(id: bigint, grantedMs: number): Promise<void> {
     let renewedMs = grantedMs;
     for (let attempt = 0; !this.#isOver(); attempt++) {
@@ -57,7 +60,7 @@ export class LeaseOwner {
   }
 }
 
-/** The TTL, 0 if there is no such lease, undefined if nobody answers. */
+/** Renews a lease and returns its TTL: 0 if the lease does not exist, or undefined if the member does not respond. */
 async function renew(client: Client, ID: bigint): Promise<bigint | undefined> {
   const stream = client.lease.leaseKeepAlive();
   const timer = setTimeout(() => stream.cancel(), RESPONSE_TIMEOUT_MS);
@@ -65,7 +68,7 @@ async function renew(client: Client, ID: bigint): Promise<bigint | undefined> {
     await stream.send({ ID });
     for await (const { TTL } of stream) return TTL;
   } catch {
-    // Another member is asked next.
+    // The caller tries another member next.
   } finally {
     clearTimeout(timer);
     stream.cancel();

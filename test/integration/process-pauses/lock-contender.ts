@@ -3,12 +3,12 @@ import { Client } from "../../../server/client/client.ts";
 import { bytes } from "../../support/etcd-client.ts";
 
 const NAME = bytes("the one lock");
-/** No lease ends while its lock is held: who holds it is certain. */
+/** Long enough that no lease expires while its lock is held, so the holder is always certain. */
 const LEASE_SECONDS = 600n;
 const LOCK_TIMEOUT_MS = 15_000;
 const HELD_MS = 50;
 
-/** Who holds the lock, as far as its holders know. */
+/** Records which clients believe that they hold the lock, and any overlap between them. */
 export class LockRecord {
   readonly #holders = new Set<string>();
   readonly overlaps: string[] = [];
@@ -25,7 +25,10 @@ export class LockRecord {
   }
 }
 
-/** Takes a lock again and again, through one member, and leaves it by ending its lease through any that answers. */
+/**
+ * Acquires the lock repeatedly, each time through one member. Releases it by revoking the lease through any member that
+ * responds.
+ */
 export async function contendForLock(
   name: string,
   endpoints: readonly string[],
@@ -53,7 +56,10 @@ export async function contendForLock(
   for (const client of clients) client.close();
 }
 
-/** Whoever failed may stand in line all the same, and would keep the others waiting. */
+/**
+ * Revokes a lease, retrying on each member in turn. A client whose lock request failed may still be queued for the
+ * lock, and would block the others.
+ */
 async function revokeLease(clients: readonly Client[], ID: bigint): Promise<void> {
   for (let attempt = 0; ; attempt++) {
     const revocation = clients[attempt % clients.length]?.lease.leaseRevoke({ ID }, { timeoutMs: 1000 });

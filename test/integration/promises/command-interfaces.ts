@@ -9,7 +9,7 @@ const UNLISTED = [
   ["etcd", "grpc-proxy"],
 ] as const;
 
-/** The commands of a built tree, their flags, and the server's defaults, as their help lists them. */
+/** Returns the commands of a built tree, their flags, and the server's defaults, as listed in their help output. */
 export async function commandInterfaces(root: string): Promise<readonly string[]> {
   const programs = readdirSync(join(root, "dist/bin")).map((name) => [name]);
   return (await Promise.all([...programs, ...UNLISTED].map((words) => commandLines(root, words)))).flat();

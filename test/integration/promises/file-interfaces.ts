@@ -4,7 +4,7 @@ import ts from "typescript";
 import { parse } from "yaml";
 import { isMapping } from "../../../server/base/is-mapping.ts";
 
-/** No other npm script is promised. */
+/** The only npm scripts that the compatibility promise covers. */
 const SCRIPTS = ["build", "test", "demo", "cluster", "bench"];
 
 /** The part of JSON Schema that CRDs and the chart use for their structure. */
@@ -30,7 +30,7 @@ interface Package {
   readonly exports?: Readonly<Record<string, string | { readonly types: string; readonly default: string }>>;
 }
 
-/** The npm scripts, chart values, CRD fields and client exports of a built tree. */
+/** Lists the npm scripts, chart values, CRD fields and client exports of a built tree. */
 export async function fileInterfaces(root: string): Promise<readonly string[]> {
   const { scripts = {} } = read(root, "package.json") as Package;
   return [
@@ -81,7 +81,7 @@ async function clientLines(folder: string): Promise<readonly string[]> {
   return lines;
 }
 
-/** The exported types and classes with their own public members. */
+/** Lists the exported types and classes with their public members. */
 function typeLines(declarations: string): readonly string[] {
   const options = { module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
   const program = ts.createProgram([declarations], options);
@@ -92,7 +92,7 @@ function typeLines(declarations: string): readonly string[] {
   return checker.getExportsOfModule(module).flatMap((exported) => {
     const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
     const members = checker.getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol)).map(({ name }) => name);
-    // Private fields, and symbols such as the iterator, whose names hold a counter.
+    // Drop private fields. Normalize the names of symbols such as the iterator, because they contain a counter.
     const named = members.filter((name) => !name.startsWith("#")).map((name) => name.replace(/^__@(\w+)@\d+$/, "[$1]"));
     return [`type ${exported.name}`, ...named.map((name) => `type ${exported.name}.${name}`)];
   });

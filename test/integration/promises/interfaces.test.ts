@@ -6,7 +6,10 @@ import { forAll } from "../../support/lifetime.ts";
 import { brokenPromises, interfacesOf, listFile } from "./interfaces.ts";
 import { RELEASES } from "./releases.ts";
 
-/** The short form: compares the current build with the committed lists. `test/package/releases.test.ts` builds the releases. */
+/**
+ * This quick test compares the current build with the committed lists. `test/package/releases.test.ts` builds the
+ * releases.
+ */
 const current = forAll(() => interfacesOf(repositoryRoot));
 
 function isUndefinedFlag(...args: readonly string[]): boolean {

@@ -12,7 +12,7 @@ const DELIBERATE: readonly RegExp[] = [
   /^(?:metric|label) member etcd_debugging_store_/,
 ];
 
-/** Everything that users can rely on in a built tree, one sorted line each. */
+/** Lists every interface that users can rely on in a built tree, as sorted lines. */
 export async function interfacesOf(root: string): Promise<readonly string[]> {
   const lines = [
     ...(await servedInterfaces(root)),
@@ -22,12 +22,12 @@ export async function interfacesOf(root: string): Promise<readonly string[]> {
   return [...new Set(lines)].toSorted();
 }
 
-/** The committed list of a release's interfaces. */
+/** Returns the path of the committed list of a release's interfaces. */
 export function listFile({ name }: Release): string {
   return join(import.meta.dirname, `interfaces-${name}.txt`);
 }
 
-/** The interfaces of a release that are gone, and the inputs that have become required since. */
+/** Returns the interfaces of a release that have been removed, and the inputs that have since become required. */
 export function brokenPromises(released: readonly string[], current: readonly string[]): readonly string[] {
   const [before, now] = [new Set(released), new Set(current)];
   const removed = released.filter((line) => !now.has(line) && !line.includes(" requires "));

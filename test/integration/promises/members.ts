@@ -33,7 +33,7 @@ export async function runningMember(
   return member;
 }
 
-/** The settings of pods that run the `kvorum member` of a built tree. */
+/** Returns the settings for pods that run the `kvorum member` of a built tree. */
 export function podCluster(root: string, { signer }: ManualOperator): PodCluster {
   const command = [join(root, "dist/bin/kvorum")];
   const lacksProbePorts = !readFileSync(join(root, "server/cli/member.ts"), "utf8").includes("--health-port");

@@ -20,7 +20,9 @@ export async function writeSample(client: EtcdClient, name: string): Promise<voi
   await client.call(KV.method.put, { key: keyOf(1), lease }, TIMEOUT_MS);
 }
 
-/** What clients can see of the data: keys now and earlier, their hash, leases, users and roles. */
+/**
+ * Reads the client-visible data: the keys at the current and an earlier revision, their hash, leases, users and roles.
+ */
 export async function readContents(client: EtcdClient): Promise<unknown> {
   const { header, kvs } = await client.call(KV.method.range, EVERY_KEY, TIMEOUT_MS);
   const revision = header?.revision ?? 0n;

@@ -17,7 +17,7 @@ const COMPOSED_PATHS = ["/health", "/livez", "/readyz", "/livez/serializable_rea
 const ROUTE_TIMEOUT_MS = 30_000;
 const UNIMPLEMENTED = "12";
 
-/** The routes, gRPC methods and metrics that the programs of a built tree serve, found by running them. */
+/** Runs the programs of a built tree and lists the routes, gRPC methods and metrics that they serve. */
 export async function servedInterfaces(root: string): Promise<readonly string[]> {
   const paths = findPaths(root);
   const [methods, routes] = [paths.filter(isMethod), paths.filter((path) => !isMethod(path))];
@@ -37,7 +37,10 @@ export async function servedInterfaces(root: string): Promise<readonly string[]>
   ];
 }
 
-/** Every string in the sources that looks like a path. Only the answers of the programs say which of them are routes. */
+/**
+ * Returns every string in the sources that looks like a path. Only the programs' responses show which of them are
+ * routes.
+ */
 function findPaths(root: string): readonly string[] {
   const sources = globSync(["server/**/*.ts", "operator/observability/*.ts"], { cwd: root });
   const found = sources.flatMap(
@@ -50,7 +53,10 @@ function isMethod(path: string): boolean {
   return /^\/[\w.]+\.[A-Z]\w*\/[A-Z]\w*$/.test(path);
 }
 
-/** The bodies are malformed, so no route changes anything. A watch responds only to a valid request. */
+/**
+ * Lists the paths that a port serves. The request bodies are malformed, so that no route changes anything. The watch
+ * route gets a valid body, because it does not respond otherwise.
+ */
 async function routeLines(port: string, url: string, paths: readonly string[]): Promise<readonly string[]> {
   const lines: string[] = [];
   for (const path of paths) {
@@ -78,7 +84,7 @@ async function methodLines(url: string, methods: readonly string[]): Promise<rea
     });
     let status: unknown;
     const recordStatus = (headers: IncomingHttpHeaders): void => void (status ??= headers["grpc-status"]);
-    // One message of one byte, which no decoder accepts.
+    // Send a one-byte message, which no decoder accepts.
     call
       .on("response", recordStatus)
       .on("trailers", recordStatus)
@@ -91,7 +97,10 @@ async function methodLines(url: string, methods: readonly string[]): Promise<rea
   return lines;
 }
 
-/** Names and types, and the labels that show in a short run. Which of the runtime's metrics have samples is up to chance. */
+/**
+ * Lists the names and types of the metrics, and the labels that appear in a short run. Labels of runtime metrics are
+ * skipped, because those metrics have samples only by chance.
+ */
 async function metricLines(program: string, url: string): Promise<readonly string[]> {
   const text = await (await fetch(url)).text();
   const lines = Array.from(text.matchAll(/^# TYPE (.*)$/gm), ([, family]) => `metric ${program} ${String(family)}`);
@@ -113,7 +122,9 @@ function startProxy(root: string, endpoint: string): Promise<string> {
   ]);
 }
 
-/** An operator whose API server is a stub that is never ready. It serves its probes and metrics all the same. */
+/**
+ * Starts an operator against a stub API server that is never ready. The operator still serves its probes and metrics.
+ */
 async function startOperator(root: string): Promise<string> {
   const api = createServer((_, response) => response.writeHead(503).end()).listen(0, "127.0.0.1");
   atEnd(() => api.close());
@@ -140,7 +151,7 @@ async function startOperator(root: string): Promise<string> {
   ]);
 }
 
-/** Resolves with the program's URL once it answers there. */
+/** Starts a program and resolves with its URL once it responds there. */
 async function startProgram(command: (address: string, folder: string) => readonly string[]): Promise<string> {
   const [address, folder] = [`127.0.0.1:${String((await freePorts(1))[0])}`, tempFolder()];
   const url = `http://${address}`;

@@ -6,18 +6,21 @@ import { openFiles } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { sendAndDisconnect, exchanges } from "./truncated-exchanges.ts";
 
-/** Cuts of each exchange, unless `KVORUM_HANG_UPS=all` asks for one after every byte. */
+/**
+ * The number of random offsets at which each exchange is truncated. `KVORUM_HANG_UPS=all` truncates it after every byte
+ * instead.
+ */
 const SAMPLED_OFFSETS = 6;
 const SEED = 1;
 const CONCURRENCY = 32;
-/** What a client could leave behind, by its metric, and what may be there with nobody around. */
+/** The metrics that would reveal a leak caused by a client, with their expected values when no client is connected. */
 const IDLE_METRICS = {
   etcd_debugging_mvcc_watch_stream_total: 0,
   etcd_debugging_mvcc_watcher_total: 0,
   etcd_server_proposals_pending: 0,
   kvorum_bugs_total: 0,
 } as const;
-/** Open files that are the member's own: the event loops of threads that hash passwords, and what the store holds. */
+/** Open files that are unrelated to clients: the event loops of the password hashing threads, and the store's files. */
 const INTERNAL_FILE = /^anon_inode:|^pipe:|\.(?:ldb|log)$/;
 
 async function metrics(endpoint: string): Promise<ReadonlyMap<string, number>> {
@@ -52,6 +55,6 @@ test("a client may hang up after any byte: the member lives, and holds nothing o
       return Object.fromEntries(Object.keys(IDLE_METRICS).map((name) => [name, current.get(name)]));
     })
     .toEqual(IDLE_METRICS);
-  // Our own questions for the metrics keep a connection or two.
+  // The test's own metrics requests keep a connection or two open.
   await expect.poll(countOpenFiles).toBeLessThan(filesBefore + 5);
 });

@@ -45,7 +45,7 @@ async function collectStream(request: Request): Promise<readonly RangeResponse[]
 
 const UNSUPPORTED = "RangeStream does not support";
 
-// The answers of etcd 3.7.4.
+// The errors that etcd 3.7.4 returns.
 const REFUSED: readonly (readonly [words: string, request: Request, refusal: string])[] = [
   ["no key", { sortOrder: SortOrder.DESCEND }, `${Code.INVALID_ARGUMENT} etcdserver: key is not provided`],
   [

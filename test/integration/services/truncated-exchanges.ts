@@ -14,14 +14,14 @@ const PROBES = ["/health", "/livez", "/readyz", "/version", "/metrics", "/debug/
 const PEER_PATHS = ["/members", "/version", "/raft/probing", "/downgrade/enabled", "/members/hashkv"];
 const PEER_POSTS = ["/raft", "/raft/snapshot", "/leases", "/leases/internal", "/members/promote/1"];
 
-/** What a client sends to be answered, by what it asks for. */
+/** The bytes that a client sends to make one request, with a name for that request. */
 export interface Exchange {
   readonly name: string;
   readonly port: "client" | "peer";
   readonly bytes: Uint8Array;
 }
 
-/** A valid exchange for every path of both ports, every kind of WebSocket, and every method over gRPC. */
+/** Returns a valid exchange for every path of both ports, every kind of WebSocket, and every gRPC method. */
 export function exchanges(): readonly Exchange[] {
   return [
     ...[...GATEWAY_ROUTES.keys()].map((path) => clientExchange(`POST ${path}`, http("POST", path, '{"key":"Zm9v"}'))),
@@ -43,7 +43,7 @@ function peerExchange(name: string, bytes: Uint8Array): Exchange {
   return { name, port: "peer", bytes };
 }
 
-/** Sends the beginning of an exchange and hangs up: with an end, or without a word. */
+/** Sends the first bytes of an exchange and disconnects, with either a normal close or a TCP reset. */
 export async function sendAndDisconnect(port: number, bytes: Uint8Array, shouldReset: boolean): Promise<void> {
   await new Promise<void>((resolve) => {
     const socket = connect(port, "127.0.0.1", () => {
@@ -65,7 +65,7 @@ function webSocket(path: string): Uint8Array {
   const headers = ["Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13"];
   const key = `Sec-WebSocket-Key: ${randomBytes(16).toString("base64")}`;
   const request = Buffer.from('{"create_request":{"key":"Zm9v"}}');
-  // A mask of zeros leaves the text as it is.
+  // A mask of zeros leaves the payload unchanged.
   const text = concatBytes([Buffer.from([0x81, 0x80 | request.length, 0, 0, 0, 0]), request]);
   return concatBytes([
     Buffer.from(["GET " + path + " HTTP/1.1", "Host: a", ...headers, key, "", ""].join("\r\n")),
@@ -73,7 +73,7 @@ function webSocket(path: string): Uint8Array {
   ]);
 }
 
-/** A call with the empty request, which is legal for all of them. */
+/** Builds a gRPC call with an empty request, which is well-formed for every method. */
 function grpc(path: string): Uint8Array {
   return concatBytes([
     PREFACE,

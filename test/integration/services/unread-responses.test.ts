@@ -12,7 +12,7 @@ import {
 import { startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Far more than a member takes from a client that does not read its answers. */
+/** Far more requests than a member reads from a client that does not read its responses. */
 const REQUESTS = 1_000_000;
 const MAX_REQUESTS_READ = 100_000;
 
@@ -59,7 +59,7 @@ test("a client that pings a WebSocket and reads no answer is not read any furthe
   socket.write(["GET /v3/watch HTTP/1.1", "Host: a", ...upgrade, "", ""].join("\r\n"));
   const ping = Buffer.concat([Buffer.from([0x89, 0xfd, 0, 0, 0, 0]), Buffer.alloc(125)]);
   const pings = Buffer.concat(Array.from({ length: 8000 }, () => ping));
-  // The system's buffers take some megabytes on both sides; of hundreds most has to wait here.
+  // The kernel buffers a few megabytes on each side. Most of these 200 MB must stay queued in this process.
   for (let i = 0; i < 200; i++) socket.write(pings);
   let previous = -1;
   let unsentBytes = socket.writableLength;

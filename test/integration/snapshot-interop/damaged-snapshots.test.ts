@@ -17,7 +17,7 @@ const GOLDENS = ["empty", "keys100", "compacted", "auth", "tree3"];
 const VARIANTS = 120;
 const CLUSTER = { selfName: "a", token: "t", members: [{ name: "a", peerUrls: ["http://127.0.0.1:1"] }] };
 
-/** A golden cut short, with a bit turned over, or with a piece of it overwritten. */
+/** Yields copies of a golden snapshot that are truncated, have one bit flipped, or are partly overwritten. */
 function* damagedVariants(name: string): Generator<{ readonly description: string; readonly bytes: Uint8Array }> {
   const original = goldenFile(`snapshots/${name}.db`);
   const random = seededRandom(original.length);
@@ -66,7 +66,7 @@ test.each(GOLDENS)(
         disk: nodeDisk,
       };
       const options = { ...target, openStore: openLeveldownStore, file, cluster: CLUSTER, bumpRevision: 0 };
-      // Every damage shows in the hash.
+      // The hash check detects every kind of damage.
       expect(await outcome(() => restoreSnapshot({ ...options, skipHashCheck: false })), description).toBe("refused");
       expect(readdirSync(folder), description).toEqual(["damaged.db"]);
       const unchecked = await outcome(() => restoreSnapshot({ ...options, skipHashCheck: true }));

@@ -12,7 +12,7 @@ async function createCluster(size: number, flags: readonly string[] = []): Promi
   return cluster;
 }
 
-/** As a snapshot of its volume does. */
+/** Copies the data directory while the member is paused, like a volume snapshot. */
 async function copy(member: ClusterMember, to: string): Promise<void> {
   member.signal("SIGSTOP");
   await expect.poll(() => readFileSync(`/proc/${String(member.pid)}/status`, "utf8")).toContain("(stopped)");
@@ -94,7 +94,7 @@ test("--force-new-cluster on a copy is refused beside a member that has joined s
   await newcomer.ready();
   await Promise.all([copied.kill(), former.kill()]);
   restoreCopy(backup, copied);
-  // Members listen for longer where their peers are not on loopback; a busy machine needs that time.
+  // A member listens for its peers for longer if its own peer URL is not on loopback. A busy machine needs that time.
   copied.start("--force-new-cluster", "--initial-advertise-peer-urls=http://192.0.2.1:2380");
   await expect(copied.ready()).rejects.toThrow(`the member at ${newcomer.peerUrl} has applied`);
 });
@@ -123,7 +123,7 @@ test("a member catches up on an older copy, without its volume, and on that volu
   await copy(follower, backup);
   mkdirSync(empty);
   const other = cluster.members.find((member) => member !== leader && member !== follower)!;
-  // The other one never sees the volume before it comes back.
+  // The other follower is wiped too, so it has no record of the older copy when that copy returns.
   for (const [member, disk] of [
     [follower, backup],
     [follower, empty],

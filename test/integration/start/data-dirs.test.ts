@@ -10,12 +10,15 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** LevelDB writes its own files anew when it is opened. */
+/** Returns a folder's contents without LevelDB's own files, which LevelDB rewrites whenever it is opened. */
 function contents(folder: string): string {
   return folderContents(folder, (name) => /store-\w+\/(LOG|LOCK|MANIFEST|CURRENT|\d+\.(log|ldb))/.test(name));
 }
 
-/** A member's two folders, with `before` in a copy of them and `after` in the state that they are left in. */
+/**
+ * Creates a member's data and WAL directories. They hold the keys `before` and `after`, and their `.old` copies hold
+ * only `before`.
+ */
 async function createDataAndWalDirs(folder: string, name: string) {
   const [data, wal] = [join(folder, name), join(folder, `${name}-wal`)];
   const flag = `--wal-dir=${wal}`;

@@ -10,10 +10,10 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 const MAIN = join(import.meta.dirname, "../../../server/cli/etcd-main.ts");
 
-/** With 50 ms between them: a start that hangs is given up. */
+/** The number of attempts, 50 ms apart, before the test gives up on a member that hangs at startup. */
 const MAX_TRIES = 1000;
 
-/** A member of our own as a child of this process, which it does not outlive. */
+/** Starts a member as a child process, which is killed when the test finishes. */
 function start(flags: readonly string[], env: NodeJS.ProcessEnv = {}, openFilesMax = 4096): ChildProcess {
   const command = [process.execPath, "--no-warnings", MAIN, ...flags];
   const member = spawn("sh", ["-c", `ulimit -n ${String(openFilesMax)} && exec "$@"`, "sh", ...command], {
@@ -25,7 +25,9 @@ function start(flags: readonly string[], env: NodeJS.ProcessEnv = {}, openFilesM
   return member;
 }
 
-/** The status of an answer over a port or a socket in the file system; the member may still be starting. */
+/**
+ * Returns the HTTP status of a request to a port or a Unix socket. Retries, because the member may still be starting.
+ */
 async function fetchStatus(
   path: string,
   options: { readonly port?: number; readonly socketPath?: string },
@@ -128,7 +130,7 @@ describe("a member", () => {
       `--initial-advertise-peer-urls=${peerUrl}`,
       `--initial-cluster=default=${peerUrl}`,
     ];
-    // Probes are answered before there is a leader.
+    // A member responds to probes before it has a leader, so wait for status 200.
     const waitUntilHealthy = (): Promise<void> =>
       vi.waitFor(async () => expect(await fetchStatus("/health", { socketPath })).toBe(200), { timeout: 10_000 });
     const first = start(flags);

@@ -6,7 +6,9 @@ import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-/** Every member has the key "old" on its disk, and which logs the others have. */
+/**
+ * Starts a cluster and waits until every member has stored the key "old" and has recorded which WALs its peers have.
+ */
 async function startCluster(size: number): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size });
   onTestFinished(() => cluster.destroy());
@@ -23,7 +25,7 @@ function recordedPeerLogs({ dataDir }: ClusterMember): readonly string[] {
   return Object.keys(known.first);
 }
 
-/** Its disk is replaced; its flags stay. */
+/** Simulates a replaced disk. The member's flags stay the same. */
 function wipe(member: ClusterMember): void {
   rmSync(member.dataDir, { recursive: true });
 }
@@ -39,7 +41,7 @@ async function expectDifferentDiskExit(member: ClusterMember): Promise<void> {
   expect(member.exit).toBe(1);
 }
 
-/** They agree, and have these keys. */
+/** Checks that the members have exactly these keys and the same HashKV. */
 async function expectKeys(members: readonly ClusterMember[], keys: readonly string[]): Promise<void> {
   const states = await Promise.all(
     members.map(async ({ client }) => {
@@ -67,7 +69,7 @@ test("a founder with an empty disk never serves beside its cluster; if it comes 
   await start(others);
   await expectDifferentDiskExit(initialMember);
   await expectKeys(others, ["old"]);
-  // It is the only member that its own log knows.
+  // Its new log lists no other member, but it must still wait for its former peers.
   for (const member of others) await member.kill();
   initialMember.start();
   await initialMember.logged("until they are reachable again");
@@ -121,7 +123,7 @@ test.each([2, 3])(
     await wiped.ready();
     await wiped.client.put("after", "", 10_000);
     await expectKeys([wiped, ...others], ["after", "old"]);
-    // It counts as any other does: the next one may go.
+    // The rejoined member counts as a normal voter, so another member can restart.
     await others[0]?.kill();
     others[0]?.start();
     await others[0]?.ready();

@@ -1,6 +1,9 @@
 import { Violation, type History } from "./history.ts";
 
-/** Every value is written by one call only: a value that appears at two revisions was applied twice. */
+/**
+ * Checks that no write was applied twice. Every call writes a unique value, so a value must not appear at two
+ * revisions.
+ */
 export function checkAppliedOnce(history: History): void {
   const revisionByValue = new Map<string, number>();
   for (let revision = 1; revision <= history.lastRevision; revision++) {

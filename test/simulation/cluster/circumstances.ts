@@ -1,10 +1,13 @@
 import type { Random } from "../../../server/base/prng.ts";
 
-/** What differs from run to run besides the course of events: some bugs need much peace, others little. */
+/**
+ * The settings that vary from run to run. Some bugs only appear after a long period without faults, and others only
+ * when faults are frequent.
+ */
 export interface Circumstances {
   readonly members: number;
   readonly maxFaultIntervalMs: number;
-  /** How many of a hundred faults are standstills. */
+  /** The percentage of faults that are process pauses. */
   readonly pausePercent: number;
   readonly strictReconfigCheck: boolean;
   readonly preVote: boolean;
@@ -14,7 +17,7 @@ export interface Circumstances {
   readonly savedIndexRecords: number;
 }
 
-/** One of each kind. */
+/** Picks a random value for each setting. */
 export function randomCircumstances(random: Random): Circumstances {
   const pick = <T>(choices: readonly [T, ...T[]]): T => choices[random.below(choices.length)] ?? choices[0];
   return {

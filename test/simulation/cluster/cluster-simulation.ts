@@ -21,23 +21,26 @@ import { WatchChecker } from "./watch-checker.ts";
 import { Workload } from "./workload.ts";
 
 const CLIENTS = 4;
-/** With everything mended the cluster must be whole again after this long. */
+/** The time in which the cluster must fully recover once all faults have been repaired. */
 const RECOVERY_MS = 90_000;
-/** A lease that is not renewed is gone after its TTL, what elections add to it, and the lessor's ticks. */
+/**
+ * How long a lease that is not renewed may outlive its TTL. Elections extend leases, and the lessor only expires them
+ * on a tick.
+ */
 const EXPIRY_SLACK_MS = 20_000;
 
 export interface SimulationOptions {
   readonly seed: number;
-  /** How long things go wrong. */
+  /** How long the simulation injects faults. */
   readonly lengthMs?: number;
   readonly planted?: PlantedFaults;
-  /** Instead of what the seed would draw. */
+  /** Overrides for the settings that the seed would select. */
   readonly circumstances?: Partial<Circumstances>;
-  /** Told every line that a member logs, and what happens to it. */
+  /** Receives every line that a member logs, and a line for each member start. */
   readonly trace?: (line: string) => void;
 }
 
-/** What happened in a run, to see that it was worth its time. */
+/** The counters of one run. They show whether the run exercised enough behavior to be useful. */
 export interface SimulationStats {
   readonly events: number;
   readonly operations: number;
@@ -50,7 +53,10 @@ export interface SimulationStats {
   readonly details: Readonly<Record<string, number>>;
 }
 
-/** A whole cluster in one process, on virtual time, with clients, faults and an administrator; one seed, one course of events. */
+/**
+ * Runs a whole cluster in one process on virtual time, with clients, injected faults and membership changes. The seed
+ * determines the entire run.
+ */
 export class ClusterSimulation {
   readonly #options: SimulationOptions;
   readonly #random: Random;
@@ -90,7 +96,7 @@ export class ClusterSimulation {
     this.#workload = new Workload({ time, random, history, members, ...checkers });
   }
 
-  /** Runs to the end or to the first violation. */
+  /** Runs the simulation to its end, or throws at the first violation. */
   async run(): Promise<SimulationStats> {
     const { members, maxFaultIntervalMs, pausePercent } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
@@ -177,7 +183,10 @@ export class ClusterSimulation {
     );
   }
 
-  /** Violations inside of a member's turn must not be taken for the member's own failure. */
+  /**
+   * Runs a check and saves its error for later. The check is called from a member's code, where a thrown violation
+   * would be mistaken for a failure of the member.
+   */
   #captureViolation(check: () => void): void {
     try {
       check();
@@ -193,7 +202,10 @@ export class ClusterSimulation {
     });
   }
 
-  /** Everything is mended: soon all members run, have the same log and take writes. */
+  /**
+   * Waits for the cluster to recover after all faults have been repaired. All members must run and apply the same log,
+   * and the cluster must accept a write.
+   */
   async #waitForRecovery(driver: MembershipDriver): Promise<void> {
     const deadlineMs = this.#time.nowMs + RECOVERY_MS;
     await this.#advance(EXPIRY_SLACK_MS, driver);

@@ -9,7 +9,10 @@ interface AppliedConfiguration {
   readonly memberName: string;
 }
 
-/** All members see the same configurations, and never does a joint one follow another joint one. */
+/**
+ * Checks that all members apply the same configurations, and that a joint configuration never directly follows a
+ * different joint configuration.
+ */
 export class ConfigurationChecker {
   readonly #applied = new Map<Index, AppliedConfiguration>();
 
@@ -21,7 +24,7 @@ export class ConfigurationChecker {
     return [...this.#applied.values()].filter(({ outgoing }) => outgoing !== "").length;
   }
 
-  /** What a member logs when it has applied a change. */
+  /** Records a configuration change from the fields that a member logs when it applies the change. */
   observe(memberName: string, fields: LogFields): void {
     const index = fields["index"] as Index;
     const applied: AppliedConfiguration = {

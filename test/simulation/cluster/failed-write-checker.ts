@@ -1,17 +1,23 @@
 import type { Revision } from "../../../server/base/ids.ts";
 import { Violation, type History } from "./history.ts";
 
-/** A proposal may be on its way to the leader when its caller is told that it failed: in a slow network, or in its sockets. */
+/**
+ * How long a proposal may still be in flight to the leader after its caller has seen it fail. It can be delayed in a
+ * slow network or in socket buffers.
+ */
 const MAX_IN_FLIGHT_MS = 2500;
 
 /**
- * What failed may have happened, but it does not begin later: a write that was called well after that, and acknowledged,
- * comes after it. Were the order of the two another, the older one was proposed when its caller had long been told.
+ * Checks that a write is not proposed after it has failed.
+ *
+ * A failed write may still take effect. However, it must be ordered before any acknowledged write that was issued well
+ * after the failure. The opposite order means that the failed write was proposed long after its caller received the
+ * error.
  */
 export class FailedWriteChecker {
-  /** When the writer of a value was told that it failed. */
+  /** The time at which each failed write returned to its caller, by the value written. */
   readonly #failedMs = new Map<string, number>();
-  /** When the call was made that was acknowledged at a revision. */
+  /** The time at which each acknowledged write was issued, by its revision. */
   readonly #calledMs = new Map<Revision, number>();
 
   recordFailure(value: string, nowMs: number): void {

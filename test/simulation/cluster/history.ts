@@ -4,7 +4,7 @@ import { Event_EventType as EventType, type Event } from "../../../server/proto/
 /** One change of one key. */
 export interface Change {
   readonly key: string;
-  /** Undefined: deleted. */
+  /** The new value, or undefined if the key was deleted. */
   readonly value: string | undefined;
 }
 
@@ -14,14 +14,14 @@ export interface KeyState {
   readonly modRevision: Revision;
 }
 
-/** Something that one of the checkers found; it ends the run. */
+/** An error that a checker throws when a guarantee is broken. It stops the run. */
 export class Violation extends Error {
   override readonly name = "Violation";
 }
 
 const decoder = new TextDecoder();
 
-/** Events as plain changes. */
+/** Converts watch events to changes with string keys and values. */
 export function eventsToChanges(events: readonly Event[]): readonly Change[] {
   return events.map((event) => ({
     key: decoder.decode(event.kv?.key),
@@ -29,7 +29,7 @@ export function eventsToChanges(events: readonly Event[]): readonly Change[] {
   }));
 }
 
-/** `12: a=1 b deleted` */
+/** Formats the changes of a revision, for example `12: a=1 b deleted`. */
 export function formatChanges(revision: Revision, changes: readonly Change[] | undefined): string {
   const texts = changes?.map(({ key, value }) =>
     value === undefined ? `${key} deleted` : `${key}=${value.slice(0, 12)}`,
@@ -38,8 +38,8 @@ export function formatChanges(revision: Revision, changes: readonly Change[] | u
 }
 
 /**
- * What the cluster says has happened, revision by revision, as watchers of all keys on all members have seen it. Two
- * members, or one before and after a crash, that disagree about a revision have lost or invented a write.
+ * The changes of each revision, as reported by the watchers of all keys on all members. If two members disagree about a
+ * revision, or one member disagrees with itself after a crash, a write was lost or fabricated.
  */
 export class History {
   readonly #revisions = new Map<Revision, readonly Change[]>();
@@ -51,12 +51,12 @@ export class History {
     return this.#lastRevision;
   }
 
-  /** A number for each moment at which something was called or answered. */
+  /** Advances the logical clock that orders requests and responses, and returns its new value. */
   nextTimestamp(): number {
     return ++this.#logicalClock;
   }
 
-  /** Undefined if nobody has seen it: it was compacted too early. */
+  /** Returns the changes of a revision, or undefined if it was compacted before any watcher saw it. */
   changes(revision: Revision): readonly Change[] | undefined {
     return this.#revisions.get(revision);
   }
@@ -79,7 +79,9 @@ export class History {
     );
   }
 
-  /** Visits the state after every revision in order. `isExact` is false after a revision that nobody has seen. */
+  /**
+   * Visits the state after every revision, in order. `isExact` is false from the first revision that no watcher saw.
+   */
   replay(visit: (revision: Revision, state: ReadonlyMap<string, KeyState>, isExact: boolean) => void): void {
     const state = new Map<string, KeyState>();
     let isExact = true;

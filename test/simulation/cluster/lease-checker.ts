@@ -1,17 +1,20 @@
 import type { LeaseId } from "../../../server/base/ids.ts";
 import { Violation, type History } from "./history.ts";
 
-/** Members' clocks run this much too fast at most, and leases are counted in whole ticks of the lessor. */
+/**
+ * The fraction of its TTL that a lease must survive. The margin allows for member clocks that run fast, and for the
+ * lessor counting time in whole ticks.
+ */
 const MIN_TTL_FRACTION = 0.95;
 
 interface TrackedLease {
   readonly ttlMs: number;
-  /** When the last renewal that was answered had been asked for. */
+  /** The time at which the last acknowledged renewal was requested. */
   renewedMs: number;
   wasRevoked: boolean;
 }
 
-/** Whatever hangs on a lease stays as long as its owner was promised. */
+/** Checks that a lease and its attached key live as long as the TTL promises. */
 export class LeaseChecker {
   readonly #leases = new Map<LeaseId, TrackedLease>();
 
@@ -24,7 +27,7 @@ export class LeaseChecker {
     if (lease) lease.renewedMs = Math.max(lease.renewedMs, calledMs);
   }
 
-  /** It may go from now on. */
+  /** Records that a client is about to revoke the lease, so it may disappear at any time. */
   recordRevokeRequest(id: LeaseId): void {
     const lease = this.#leases.get(id);
     if (lease) lease.wasRevoked = true;
@@ -34,13 +37,13 @@ export class LeaseChecker {
     return `lease/${String(id)}`;
   }
 
-  /** Only its lease deletes such a key. To be called whenever something was seen to be deleted. */
+  /** Must be called for every observed deletion. A lease's key is only ever deleted together with the lease. */
   recordKeyDeletion(key: string, nowMs: number): void {
     const id = /^lease\/(\d+)$/.exec(key)?.[1];
     if (id !== undefined) this.#checkNotExpiredEarly(BigInt(id), "went", nowMs);
   }
 
-  /** A member said that there is no such lease. */
+  /** Records that a member reported the lease as not found. */
   recordNotFound(id: LeaseId, nowMs: number): void {
     this.#checkNotExpiredEarly(id, "was not found", nowMs);
   }
@@ -56,7 +59,9 @@ export class LeaseChecker {
     }
   }
 
-  /** At the end, when nobody has renewed for long: expired leases are gone. */
+  /**
+   * Checks that the keys of expired leases have been deleted. Call it at the end of a run, long after the last renewal.
+   */
   checkExpired(history: History, nowMs: number, slackMs: number): void {
     history.replay((revision, state) => {
       if (revision !== history.lastRevision) return;

@@ -1,27 +1,28 @@
 import type { Revision } from "../../../server/base/ids.ts";
 import { formatChanges, Violation, type Change, type History, type KeyState } from "./history.ts";
 
-/** A call that was answered. Its revision is the store's right after it. */
+/** A call that received a response. Its revision is the store's revision right after the call. */
 export interface CompletedCall {
   readonly caller: string;
   readonly calledAt: number;
   readonly revision: Revision;
-  /** What it says that it has changed; nothing, if it only read. */
+  /** The changes that the response reported. Empty if the call only read. */
   readonly changes: readonly Change[];
-  /** What it says that was there at its revision, before its own changes. */
+  /** The values that the call observed at its revision, before its own changes. */
   readonly saw: readonly { readonly key: string; readonly value: string | undefined }[];
-  /** What it says that was not there. */
+  /** The values that the call observed a key not to have, as in a failed comparison. */
   readonly sawNot: readonly { readonly key: string; readonly value: string }[];
 }
 
 /**
- * The revisions are an order of all writes; so calls are linearizable if each one fits into that order where it says it
- * does, and if no call comes before one that had been answered when it was made.
+ * Checks that calls are linearizable. Revisions give a total order of all writes, so two conditions suffice. Each call
+ * must be consistent with the history at the revision that it reports. No call may be ordered before a call that had
+ * already completed when it was issued.
  */
 export class LinearizabilityChecker {
   readonly #history: History;
   readonly #completedCalls: CompletedCall[] = [];
-  /** The highest revision that anybody had been told at a moment; moments ascend. */
+  /** The highest revision returned to any client up to each logical timestamp, in ascending order of time. */
   readonly #highestRevisions: { readonly moment: number; readonly revision: Revision }[] = [];
 
   constructor(history: History) {
@@ -32,7 +33,7 @@ export class LinearizabilityChecker {
     return this.#completedCalls.length;
   }
 
-  /** To be called in the moment of the answer. */
+  /** Records a completed call. Must be called at the moment when the response arrives. */
   recordResponse(call: CompletedCall): void {
     const highestSeen = this.#highestRevisionBefore(call.calledAt);
     const minRevision = call.changes.length > 0 ? highestSeen + 1 : highestSeen;
@@ -46,7 +47,7 @@ export class LinearizabilityChecker {
     this.#highestRevisions.push({ moment: this.#history.nextTimestamp(), revision: highest });
   }
 
-  /** At the end: is what was acknowledged what happened, and what was read what was there? */
+  /** Checks, at the end of a run, that every acknowledged write and every read matches the history. */
   check(): void {
     const byRevision = Map.groupBy(this.#completedCalls, ({ revision }) => revision);
     for (const revision of byRevision.keys()) {

@@ -1,7 +1,10 @@
 import { Violation } from "./history.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 
-/** The members of the cluster as its leader knows them, and whether they all run and have the same log. */
+/**
+ * Returns the members in the leader's member list, and whether they are all running and have applied the leader's
+ * committed log.
+ */
 export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
   readonly isSettled: boolean;
   readonly reason: string;
@@ -13,7 +16,7 @@ export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
   const members: SimulatedMember[] = [];
   for (const { id, name, peerUrls } of leader.members.list()) {
     const member = allMembers.find((candidate) => candidate.id === id && candidate.isAlive);
-    // A machine that was never given to a member that was added: it cannot have data.
+    // Skip a member that was added but never got a machine, because it cannot have any data.
     if (!member && name === "" && !allMembers.some(({ peerUrl }) => peerUrls.includes(peerUrl))) continue;
     if (!member?.node) return { isSettled: false, reason: `${name || String(id)} does not run`, members };
     const { appliedIndex } = member.node.raftStatus;
@@ -26,7 +29,7 @@ export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
   return { isSettled: true, reason: "", members };
 }
 
-/** All members are at the same revision and have the same HashKV there. */
+/** Checks that all members are at the same revision and have the same HashKV at that revision. */
 export async function checkMembersEqual(members: readonly SimulatedMember[]): Promise<void> {
   const states = await Promise.all(
     members.map(async ({ name, node }) => {

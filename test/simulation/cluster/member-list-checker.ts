@@ -2,7 +2,10 @@ import type { NodeId } from "../../../server/base/ids.ts";
 import type { Member } from "../../../server/cluster/member.ts";
 import { Violation } from "./history.ts";
 
-/** Whoever was told that a member was added, promoted or removed finds it so in every linearizable list from then on. */
+/**
+ * Checks that once an addition, promotion or removal has been acknowledged, every later linearizable member list
+ * reflects it.
+ */
 export class MemberListChecker {
   readonly #added = new Set<NodeId>();
   readonly #promoted = new Set<NodeId>();
@@ -17,7 +20,7 @@ export class MemberListChecker {
     this.#promoted.add(id);
   }
 
-  /** It may go from now on. */
+  /** Records that a removal was requested, so the member may disappear from the list at any time. */
   recordRemovalRequest(id: NodeId): void {
     this.#leaving.add(id);
   }
@@ -26,7 +29,7 @@ export class MemberListChecker {
     this.#removed.add(id);
   }
 
-  /** To be called when a list is asked for; what it returns judges the answer. */
+  /** Must be called when a member list is requested. Returns a function that checks the response. */
   beginRead(caller: string): (list: readonly Member[]) => void {
     const [added, promoted, removed] = [[...this.#added], [...this.#promoted], [...this.#removed]];
     return (list) => {

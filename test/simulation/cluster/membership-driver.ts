@@ -18,11 +18,14 @@ export interface MembershipDriverOptions {
   readonly random: Random;
   readonly members: () => readonly SimulatedMember[];
   readonly lists: MemberListChecker;
-  /** A new machine with an empty disk. */
+  /** Starts a new machine with an empty disk. */
   readonly addMachine: (peerUrl: string, cluster: () => readonly InitialMember[]) => void;
 }
 
-/** An administrator who adds, promotes, replaces and removes members, and gives each new one a machine. */
+/**
+ * Acts as an administrator that adds, promotes, replaces and removes members, and provisions a machine for each new
+ * member.
+ */
 export class MembershipDriver {
   readonly #options: MembershipDriverOptions;
   #isStopped = false;
@@ -120,7 +123,7 @@ export class MembershipDriver {
     this.counts[kind] = (this.counts[kind] ?? 0) + 1;
   }
 
-  /** Also for members whose addition was not answered. */
+  /** Starts a machine for each new member that has none, even if the request that added the member got no response. */
   provisionMachines(): void {
     const { members, addMachine } = this.#options;
     for (const { peerUrls, name } of this.#currentMembers()) {
@@ -130,13 +133,13 @@ export class MembershipDriver {
     }
   }
 
-  /** The flags of a member that joins: all that are there, and itself. */
+  /** Returns the `--initial-cluster` value for a joining member: all existing members and the member itself. */
   #initialCluster(selfUrl: string): readonly InitialMember[] {
     const urls = this.#currentMembers().map(({ peerUrls }) => peerUrls[0] ?? "");
     return [...new Set([...urls, selfUrl])].map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
   }
 
-  /** As the member with the longest log knows it. */
+  /** Returns the member list of the running member with the highest applied index. */
   #currentMembers(): readonly Member[] {
     const [mostRecent] = this.#options
       .members()
@@ -150,7 +153,7 @@ export class MembershipDriver {
   }
 }
 
-/** `http://n3:2380` → `n3` */
+/** Returns the member name for a peer URL, for example `n3` for `http://n3:2380`. */
 export function memberNameFromUrl(peerUrl: string): string {
   return new URL(peerUrl).hostname;
 }

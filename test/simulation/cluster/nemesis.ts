@@ -15,11 +15,11 @@ export interface NemesisOptions {
   readonly network: SimulatedNetwork;
   readonly members: () => readonly SimulatedMember[];
   readonly maxFaultIntervalMs: number;
-  /** How many of a hundred faults are standstills. */
+  /** The percentage of faults that are process pauses. */
   readonly pausePercent: number;
 }
 
-/** Whatever can go wrong outside of the members goes wrong, and is mended after a while. */
+/** Injects random faults into the members' environment, and repairs each one after a while. */
 export class Nemesis {
   readonly #options: NemesisOptions;
   #isStopped = false;
@@ -125,7 +125,7 @@ export class Nemesis {
     });
   }
 
-  /** A process that does not run while time goes on; half of the time the one that leads. */
+  /** Pauses a process while time continues. Half of the pauses target the leader. */
   #pauseProcess(): void {
     const { random } = this.#options;
     const lengthMs = MIN_PAUSE_MS + random.below(MAX_PAUSE_MS - MIN_PAUSE_MS);
@@ -147,7 +147,7 @@ export class Nemesis {
     );
   }
 
-  /** A supervisor: what is down is started again sooner or later. */
+  /** Restarts dead members after a random delay, as a process supervisor would. */
   #restartDead(): void {
     const { time, random, members } = this.#options;
     for (const member of members()) {

@@ -8,7 +8,7 @@ import type { VirtualTime } from "./virtual-time.ts";
 import { WatchRecord, type WatchChecker } from "./watch-checker.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), noPut: false, noDelete: false };
-/** A slow watcher refuses one delivery in so many, and then everything for a while. */
+/** After one in this many deliveries, the slow watcher stops accepting events for a while. */
 const BACKPRESSURE_ONE_IN = 5;
 const MAX_BACKPRESSURE_MS = 400;
 
@@ -20,7 +20,11 @@ export interface ObserversOptions {
   readonly leases: LeaseChecker;
 }
 
-/** Watchers on every member: one that tells the history, and a slow one of some keys that takes up where it was on the last member. */
+/**
+ * Runs the simulation's watchers. Every member has a watcher of all keys, which records the history. A single slow
+ * watcher covers some of the keys. When its member dies, it resumes from the same revision on the next member that
+ * starts.
+ */
 export class Observers {
   readonly #options: ObserversOptions;
   #slowWatcherRevision: Revision = 1;
@@ -31,7 +35,7 @@ export class Observers {
   }
 
   onStarted(member: SimulatedMember, node: Node): void {
-    // All that it has, from the first revision on: what it recovered must be what was there before.
+    // Watch from the first revision, to check that the data that the member recovered matches the earlier history.
     this.#watchAllKeys(member, node, 1);
     if (this.#slowWatcherMember?.isAlive !== true) this.#startSlowWatcher(member, node);
   }
@@ -89,7 +93,6 @@ export class Observers {
   }
 }
 
-/** What the slow watcher watches. */
 function isInSlowWatcherRange(key: string): boolean {
   return key >= "k2" && key < "k4";
 }

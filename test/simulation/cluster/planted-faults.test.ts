@@ -8,7 +8,10 @@ import type { PlantedFaults } from "./simulated-member.ts";
 
 const SEEDS = 25;
 
-/** What the checkers say to the first seeds with a fault, once one of them says this; if none does, what was said last. */
+/**
+ * Runs the first seeds with a planted fault, and returns the first violation message that contains `expected`. If none
+ * does, returns the last violation message.
+ */
 async function findViolation(planted: PlantedFaults, expected = "", circumstances = {}): Promise<string | undefined> {
   let lastMessage: string | undefined;
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -23,7 +26,7 @@ async function findViolation(planted: PlantedFaults, expected = "", circumstance
   return lastMessage;
 }
 
-/** The same node with one method changed. */
+/** Returns a proxy of the node with some methods replaced. */
 function withOverrides(node: Node, overrides: Partial<Node>): Node {
   return new Proxy(node, {
     get(target, name) {
@@ -46,7 +49,10 @@ const skipSomeEntries = (node: Node): Node => {
 
 const isPartialRange = ({ key }: Parameters<Node["watch"]>[0]): boolean => key[0] !== 0;
 
-/** Only from watchers of some keys: what all keys' watchers see is the history that the others are compared with. */
+/**
+ * Drops events, but only for watchers of a partial key range. The watchers of all keys record the history that the
+ * others are compared with.
+ */
 const dropWatchEvents = (node: Node): Node =>
   withOverrides(node, {
     watch: (target, from, sink) =>
@@ -62,7 +68,7 @@ const dropWatchEvents = (node: Node): Node =>
       }),
   });
 
-/** Knows the members that there were when it was first asked. */
+/** Makes the node always return the first non-empty member list that it returned. */
 const freezeMemberList = (node: Node): Node => {
   const { members } = node;
   const list = members.list.bind(members);
@@ -71,7 +77,7 @@ const freezeMemberList = (node: Node): Node => {
   return node;
 };
 
-/** Now and then tells a caller that its write has failed, and begins it seconds later. */
+/** Fails every 20th write with a timeout, and then proposes it seconds later. */
 const proposeAfterFailure = (node: Node): Node => {
   let writes = 0;
   return withOverrides(node, {
@@ -83,7 +89,7 @@ const proposeAfterFailure = (node: Node): Node => {
   });
 };
 
-/** Takes itself for the leader that it was before it stood still. */
+/** Makes a leader assume that it still leads after a process pause. */
 const skipLeaderConfirmation = (node: Node): Node => {
   const { leadership } = node;
   Object.defineProperty(leadership, "isConfirmedLeader", { get: () => leadership.isLeader });

@@ -1,13 +1,13 @@
 import type { Disk, DiskFile, DiskLock } from "../../../server/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
-/** What a disk may be made to do wrong, to see that the checkers notice. */
+/** Faults that can be planted in a disk, to verify that the checkers detect them. */
 export interface DiskFaults {
-  /** `datasync` says that it is done and has done nothing. */
+  /** Whether `datasync` reports success without syncing anything. */
   readonly doesSyncLie: boolean;
 }
 
-/** The disk as one process sees it: after its death no call reaches the platter. */
+/** Wraps a disk for one process. Once the process has died, none of its calls reaches the disk. */
 export function processDisk(disk: Disk, process: SimulatedProcess, faults: DiskFaults): Disk {
   const beforeIo = (operation: string, path: string): Promise<void> => process.beforeIo(operation, path);
   return {
@@ -55,7 +55,7 @@ function processFile(file: DiskFile, process: SimulatedProcess, faults: DiskFaul
     },
     async writeSynced(bytes, position) {
       await process.beforeIo("write", path);
-      // A crash may come between the two halves.
+      // Write and sync separately, so that a crash can occur between the two.
       await file.write([bytes], position);
       await process.beforeIo("datasync", path);
       if (!faults.doesSyncLie) await file.writeSynced(bytes, position);

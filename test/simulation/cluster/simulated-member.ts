@@ -19,15 +19,15 @@ import type { VirtualTime } from "./virtual-time.ts";
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
 
-/** Faults that no member must have; each has to be found by a checker. */
+/** Deliberate bugs that a correct member never has. A checker must detect each of them. */
 export interface PlantedFaults {
   readonly doesDiskSyncLie?: boolean;
   readonly doesStoreSyncLie?: boolean;
-  /** Changes a started node for the worse. */
+  /** Adds a bug to a node that has started. */
   readonly injectBug?: (node: Node) => Node;
 }
 
-/** What all members share. */
+/** The environment that all members share. */
 export interface MemberWorld {
   readonly time: VirtualTime;
   readonly random: Random;
@@ -37,12 +37,12 @@ export interface MemberWorld {
   /** Replaces settings of the usual configuration. */
   readonly config?: Partial<NodeConfig>;
   readonly onLog: (member: SimulatedMember, message: string, fields: LogFields) => void;
-  /** A run ended that nobody ended: a bug. */
+  /** Called when a member exits although the simulation did not stop it, which indicates a bug. */
   readonly onFatal: (member: SimulatedMember, error: unknown) => void;
   readonly onStarted: (member: SimulatedMember, node: Node) => void;
 }
 
-/** One member's machine: its disk, its clock and the process that runs on it just now. */
+/** One member's machine: its disk, its clock and the process that currently runs on it. */
 export class SimulatedMember {
   readonly name: string;
   readonly peerUrl: string;
@@ -56,9 +56,9 @@ export class SimulatedMember {
   #node: Node | undefined;
   #callsUntilCrash = Infinity;
   #isCrashPowerCut = false;
-  /** Which call it was that a crash came at, to see that all kinds are hit. */
+  /** The I/O call at which the last crash occurred. It shows whether crashes hit all kinds of calls. */
   lastCrash = "";
-  /** It was told to go: it is not started again. */
+  /** Whether the member was removed from the cluster. A removed member is not restarted. */
   isRemoved = false;
   starts = 0;
 
@@ -66,7 +66,7 @@ export class SimulatedMember {
     readonly name: string;
     readonly peerUrl: string;
     readonly world: MemberWorld;
-    /** As the flags name the members when it starts. */
+    /** Returns the members that the `--initial-cluster` flag lists when this member starts. */
     readonly cluster: () => readonly InitialMember[];
     readonly clusterState: "new" | "existing";
   }) {
@@ -79,7 +79,7 @@ export class SimulatedMember {
     this.#skew = { rate: 0.97 + random.below(60) / 1000, unixOffsetMs: random.below(120_000) - 60_000 };
   }
 
-  /** The node, if it has started and lives. */
+  /** The node, if it has started and its process is alive. */
   get node(): Node | undefined {
     return this.#process?.isAlive === true ? this.#node : undefined;
   }
@@ -121,25 +121,24 @@ export class SimulatedMember {
     );
   }
 
-  /** Ends the process at once; what it wrote stays. */
+  /** Kills the process immediately. Everything that it wrote stays on the disk. */
   kill(): void {
     this.#process?.kill();
   }
 
-  /** Ends the process and takes from the disk what was not synced. */
+  /** Kills the process and simulates the loss of unsynced writes. */
   cutPower(): void {
     this.kill();
     this.#disk = this.#disk.cutPower(this.#world.random);
     this.#stores.cutPower(this.#world.random);
   }
 
-  /** The process ends at one of its next calls to the disk, whatever that is. */
+  /** Makes the process crash after the given number of disk calls, regardless of their kind. */
   scheduleCrash(calls: number, isPowerCut: boolean): void {
     this.#callsUntilCrash = calls;
     this.#isCrashPowerCut = isPowerCut;
   }
 
-  /** Nothing will happen to it any more. */
   cancelScheduledCrash(): void {
     this.#callsUntilCrash = Infinity;
   }
@@ -243,7 +242,10 @@ export class SimulatedMember {
   }
 }
 
-/** A member that joins while nobody can tell it who it is: it ends, and is started again. */
+/**
+ * Checks whether a joining member failed because it could not get its identity from any peer. Such a member exits and
+ * is restarted.
+ */
 function isNotYetReachable(error: unknown): boolean {
   return (
     error instanceof Error && error.name === "BootstrapError" && !error.message.includes("already been bootstrapped")

@@ -18,7 +18,10 @@ interface ConnectedListener extends Listener {
   readonly peers: Set<NodeId>;
 }
 
-/** How unreliable the network is just now, in parts of a thousand. */
+/**
+ * How unreliable the network currently is. `dropped` and `late` are rates per thousand messages, and `latestMs` limits
+ * the extra delay of a late message.
+ */
 export interface NetworkConditions {
   dropped: number;
   late: number;
@@ -27,12 +30,15 @@ export interface NetworkConditions {
 
 const LINK_MS = 3;
 
-/** All the members' connections: messages are late, overtake each other and get lost; members are cut off. */
+/** The network between all members. It delays, reorders and drops messages, and can partition members. */
 export class SimulatedNetwork {
   readonly #time: VirtualTime;
   readonly #random: Random;
   readonly #listeners = new Map<NodeId, ConnectedListener>();
-  /** Since when the member with the first URL reaches the one with the second; Infinity: it does not. */
+  /**
+   * The time since which each directed link has been up, keyed by the URLs of its two ends. Infinity means that the
+   * link is down.
+   */
   readonly #links = new Map<string, number>();
   readonly conditions: NetworkConditions = { dropped: 0, late: 0, latestMs: 0 };
   sent = 0;
@@ -44,7 +50,7 @@ export class SimulatedNetwork {
     this.#random = random;
   }
 
-  /** Cuts or mends the way from one member to another, by their first peer URLs. */
+  /** Cuts or restores the link from one member to another. Members are identified by their first peer URL. */
   setLink(from: string, to: string, isUp: boolean): void {
     const link = `${from} ${to}`;
     if (isUp && this.#links.get(link) === Infinity) this.#links.set(link, this.#time.nowMs);
@@ -85,7 +91,7 @@ export class SimulatedNetwork {
     };
   }
 
-  /** Peer calls of a process, which may not listen yet. */
+  /** Returns the peer client for a process, which does not have to be listening yet. */
   calls(process: SimulatedProcess, ownUrls: readonly string[]): PeerCalls {
     const context = {
       get isCancelled() {
@@ -114,7 +120,7 @@ export class SimulatedNetwork {
     };
   }
 
-  /** Two members that reach each other both learn of it. */
+  /** Notifies both members of their connection, if the peer is reachable. */
   async #openStreams(caller: ConnectedListener, id: NodeId): Promise<void> {
     await this.#time.sleep(this.#delayMs());
     const callee = this.#listeners.get(id);
@@ -168,20 +174,22 @@ export class SimulatedNetwork {
       return;
     }
     this.#time.after(this.#delayMs(), () => {
-      // One that was restarted meanwhile has the message too: it may have waited in the network.
+      // Look up the target again. A member that has restarted in the meantime also receives the message, which may have
+      // been delayed in the network.
       const target = this.#listeners.get(message.to);
       target?.process.run(() => this.#deliver(from, target, message));
     });
   }
 
   #deliver(from: ConnectedListener, target: ConnectedListener, message: Message): void {
-    // Not always who wrote the message: what is passed on to the leader keeps its author.
+    // The sender can differ from `message.from`, because a message that is forwarded to the leader keeps its original
+    // author.
     const sender = from.handlers.selfId;
     if (target.handlers.isRemoved(sender)) {
       from.process.run(() => from.handlers.onRemoved(message.to));
       return;
     }
-    // Who is heard can be answered, as long as the log has not told the members.
+    // Allow replies to any sender, because the target may not have learned the membership from the log yet.
     target.peers.add(sender);
     target.handlers.onMessage(message);
   }
@@ -217,7 +225,7 @@ export class SimulatedNetwork {
           await to?.process.waitUntilRunning();
           checkConnection();
           if (chunk.done === true) return;
-          // In small pieces, so that a crash comes in the middle.
+          // Send small chunks, so that a crash can occur in the middle of the transfer.
           for (let offset = 0; offset < chunk.value.length; offset += 8192) {
             await delay();
             await to?.process.waitUntilRunning();

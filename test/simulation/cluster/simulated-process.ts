@@ -3,13 +3,13 @@ import type { Clock, Timer } from "../../../server/ports/clock.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-/** One call in so many takes a while; the others are done in the same turn. */
+/** One in this many I/O calls is delayed. The others complete in the same event-loop iteration. */
 const SLOW_ONE_IN = 6;
 const MAX_CALL_DELAY_MS = 8;
 
 /** How a process's clock differs from the simulation's. */
 export interface ClockSkew {
-  /** Its seconds are this much longer or shorter. */
+  /** The speed of the process's clock relative to the simulation's. */
   readonly rate: number;
   readonly unixOffsetMs: number;
 }
@@ -18,18 +18,18 @@ export interface ProcessOptions {
   readonly time: VirtualTime;
   readonly random: Random;
   readonly skew: ClockSkew;
-  /** Asked at every call to a port: true ends the process there and then. */
+  /** Called for every I/O call. Returning true kills the process at that point. */
   readonly diesAt: (operation: string, path: string) => boolean;
 }
 
-/** One run of a member: once it is dead none of its timers runs and none of its calls to the world comes back. */
+/** One run of a member's process. Once it is dead, none of its timers fires and none of its I/O calls returns. */
 export class SimulatedProcess implements Clock {
   readonly #options: ProcessOptions;
   readonly #startMs: number;
   readonly #death = Promise.withResolvers<never>();
   #isAlive = true;
   #pausedUntilMs = 0;
-  /** What came while it stood still, in its order. */
+  /** The tasks that arrived while the process was paused, in order of arrival. */
   readonly #queuedTasks: (() => void)[] = [];
 
   constructor(options: ProcessOptions) {
@@ -42,23 +42,26 @@ export class SimulatedProcess implements Clock {
     return this.#isAlive;
   }
 
-  /** In the simulation's time. */
+  /** The time at which the process started, on the simulation's clock. */
   get startMs(): number {
     return this.#startMs;
   }
 
-  /** Rejects when the process ends: what those who are connected to it see. */
+  /** A promise that rejects when the process dies, with the error that its connected peers and clients see. */
   get death(): Promise<never> {
     return this.#death.promise;
   }
 
-  /** Nothing of it runs for so long, while time and everybody else go on: SIGSTOP, a paused machine, a long collection. */
+  /**
+   * Pauses the process while time and all other processes continue. This models SIGSTOP, a suspended machine or a long
+   * garbage collection.
+   */
   pause(lengthMs: number): void {
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#options.time.nowMs + lengthMs);
     this.#drainQueueAfter(lengthMs);
   }
 
-  /** Its standstill is over. */
+  /** Ends a pause early. */
   resume(): void {
     this.#pausedUntilMs = this.#options.time.nowMs;
     this.#drainQueueAfter(0);
@@ -68,13 +71,16 @@ export class SimulatedProcess implements Clock {
     return this.#options.time.nowMs < this.#pausedUntilMs;
   }
 
-  /** Runs something in this process: now, or after its standstill and all else that came meanwhile; never once it is dead. */
+  /**
+   * Runs a task in this process. During a pause, the task is queued behind the tasks that arrived earlier. A dead
+   * process runs no tasks.
+   */
   run(task: () => void): void {
     if (this.#mustQueue) this.#queuedTasks.push(task);
     else if (this.#isAlive) task();
   }
 
-  /** Resolves when it runs. */
+  /** Resolves once the process is not paused and has run the tasks queued earlier. */
   waitUntilRunning(): Promise<void> {
     return this.#mustQueue ? new Promise((resolve) => this.run(resolve)) : Promise.resolve();
   }
@@ -83,7 +89,7 @@ export class SimulatedProcess implements Clock {
     return this.isPaused || this.#queuedTasks.length > 0;
   }
 
-  /** What waits happens one by one: the promises of each settle before the next. */
+  /** Runs the queued tasks one at a time, so that the promises of each task settle before the next one starts. */
   #drainQueueAfter(delayMs: number): void {
     this.#options.time.after(delayMs, () => {
       if (this.isPaused) return;
@@ -99,7 +105,7 @@ export class SimulatedProcess implements Clock {
     this.#death.reject(new PeerCallError("connection reset by peer"));
   }
 
-  /** To be passed before an effect: does not come back in a dead process, and takes its time now and then. */
+  /** Must be awaited before each I/O effect. It occasionally adds a delay, and never resolves in a dead process. */
   async beforeIo(operation: string, path: string): Promise<void> {
     const { time, random, diesAt } = this.#options;
     if (this.#isAlive && random.below(SLOW_ONE_IN) === 0) await time.sleep(random.below(MAX_CALL_DELAY_MS));
@@ -112,7 +118,7 @@ export class SimulatedProcess implements Clock {
     return this.#toProcessTime(this.#options.time.nowMs);
   }
 
-  /** A moment of the simulation on this process's monotonic clock. */
+  /** Converts a simulation time to this process's monotonic clock. */
   #toProcessTime(timeMs: number): number {
     return 1000 + (timeMs - this.#startMs) * this.#options.skew.rate;
   }

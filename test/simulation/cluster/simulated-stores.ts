@@ -6,19 +6,22 @@ import type { Store, StoreOperation, StoreRange, StoreScan } from "../../../serv
 import type { Disk } from "../../../server/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
-/** The file in a store's folder that says which store it is; so the folder can be renamed, removed and lost like a real one. */
+/**
+ * The file in a store's folder that holds the store's ID. It lets the folder be renamed, removed and lost like a real
+ * one.
+ */
 const ID_FILE = "CURRENT";
 
-/** What is left of a store when its process has ended. */
+/** The data of a store that outlives its process. */
 interface StoreData {
   readonly rows: Map<string, Uint8Array>;
-  /** Batches that a power cut may take, oldest first. */
+  /** The batches that a power cut may lose, oldest first. */
   unsynced: (readonly StoreOperation[])[];
 }
 
-/** How a store may be made to fail, to see that the checkers notice. */
+/** Faults that can be planted in a store, to verify that the checkers detect them. */
 export interface StoreFaults {
-  /** A synced batch is not. */
+  /** Whether a synced write reports success without making the batch durable. */
   readonly doesSyncLie: boolean;
 }
 
@@ -26,7 +29,7 @@ export interface StoreFaults {
 export class SimulatedStores {
   readonly #stores = new Map<number, StoreData>();
 
-  /** Of the batches that were not synced a power cut leaves the first few. */
+  /** Simulates a power cut, which keeps only a random prefix of the unsynced batches. */
   cutPower(random: Random): void {
     for (const data of this.#stores.values()) {
       const survivingBatches = data.unsynced.slice(0, random.below(data.unsynced.length + 1));
@@ -45,7 +48,7 @@ export class SimulatedStores {
     const data = this.#stores.get(id);
     if (!data) throw new Error(`no store ${String(id)} in ${folder}`);
     for (const operations of data.unsynced) applyOperations(data.rows, operations);
-    // They are in the log of the store that was opened again, which rewrites it.
+    // The unsynced batches become durable here, because a store rewrites its log when it is reopened.
     data.unsynced = [];
     const memory = new MemoryStore();
     await memory.write(

@@ -20,7 +20,7 @@ const LIMITS = {
   memory: { dataMemoryBytes: 64 * 1024 },
 } satisfies Record<string, Partial<NodeConfig>>;
 
-/** Members that flush rarely, so that a crash makes them replay much of their log. */
+/** A cluster whose members flush rarely, so that a crash makes them replay much of their log. */
 class SmallCluster {
   readonly members: readonly SimulatedMember[];
   readonly #time = new VirtualTime();
@@ -98,7 +98,7 @@ class SmallCluster {
       await this.write({ alarm: { action: AlarmAction.DEACTIVATE, memberID, alarm } });
   }
 
-  /** Writes until the cluster refuses. */
+  /** Writes until the cluster rejects a write for lack of space. */
   async fill(random: Random): Promise<void> {
     let fault: string | undefined;
     while (fault === undefined) fault = await this.write(randomPut(random));
@@ -186,7 +186,7 @@ test("a member that catches up does not raise an alarm that the cluster has alre
   cluster.members[2]!.kill();
   await cluster.advance(4000);
   await cluster.write(PUT_LAST_KEY);
-  // A proposal skips the check of the member that makes it, so the log holds a write that did not fit.
+  // A direct proposal bypasses the proposing member's space check, so the log gets a write that does not fit.
   while ((await cluster.runToCompletion(cluster.node().propose(randomPut(random)))).fault === undefined);
   await cluster.deleteAll();
   await cluster.compact();

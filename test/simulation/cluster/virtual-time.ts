@@ -9,8 +9,8 @@ interface ScheduledEvent {
 }
 
 /**
- * The only time there is: what is scheduled happens in order of its time, then of its scheduling. After each happening
- * all promises settle before the next one, so that a run depends on its seed alone.
+ * The simulation's only source of time. Events run in order of their due time, and then in the order in which they were
+ * scheduled. All promises settle between two events, so a run depends only on its seed.
  */
 export class VirtualTime {
   readonly #queue = new Heap<ScheduledEvent>(
@@ -20,7 +20,7 @@ export class VirtualTime {
   #eventCount = 0;
   nowMs = 0;
 
-  /** How many things have happened. */
+  /** The number of events that have run. */
   get eventCount(): number {
     return this.#eventCount;
   }
@@ -41,7 +41,7 @@ export class VirtualTime {
     });
   }
 
-  /** Lets time pass. `check` is asked after every happening and may throw. */
+  /** Advances time to `untilMs`. `check` is called after every event and may throw. */
   async run(untilMs: number, check: () => void): Promise<void> {
     await flushMicrotasks();
     for (let next = this.#queue.peek(); next && next.dueMs <= untilMs; next = this.#queue.peek()) {
@@ -57,7 +57,7 @@ export class VirtualTime {
   }
 }
 
-/** All promise jobs run before the event loop's next turn. */
+/** Waits for the next event-loop iteration, by which time all pending promise jobs have run. */
 function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);

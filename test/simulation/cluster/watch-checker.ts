@@ -1,14 +1,14 @@
 import type { Revision } from "../../../server/base/ids.ts";
 import { formatChanges, Violation, type Change, type History } from "./history.ts";
 
-/** What one watcher was given, without an interruption that it was told of. */
+/** The events delivered to one watcher, up to the first interruption that it was notified of. */
 export class WatchRecord {
   readonly watcherName: string;
   readonly from: Revision;
   readonly matchesKey: (key: string) => boolean;
   readonly watchesAllKeys: boolean;
   readonly deliveries: { readonly revision: Revision; readonly changes: readonly Change[] }[] = [];
-  /** It has seen everything up to here, even if that is nothing. */
+  /** The revision up to which the watcher must have received all matching events, even if there were none. */
   lastRevision: Revision;
 
   constructor(watcherName: string, from: Revision, matchesKey?: (key: string) => boolean) {
@@ -28,7 +28,7 @@ export class WatchRecord {
   }
 }
 
-/** Every watcher is given each event that it wants exactly once, in order, without a gap. */
+/** Checks that every watcher receives each matching event exactly once, in order and without gaps. */
 export class WatchChecker {
   readonly #records: WatchRecord[] = [];
 
@@ -48,7 +48,7 @@ export class WatchChecker {
         const actualChanges = history.changes(revision);
         const next = deliveries[position]?.revision === revision ? deliveries[position++] : undefined;
         if (!actualChanges) {
-          // Every revision has an event, so who wants all of them was given less than there was.
+          // Every revision has an event, so a watcher of all keys must have missed this one.
           if (watchesAllKeys && revision > 1)
             throw new Violation(`${watcherName}: was given nothing of revision ${String(revision)}`);
           continue;

@@ -21,7 +21,10 @@ const MAX_VALUE_PADDING = 400;
 const CLIENT_TIMEOUT_MS = 4000;
 const MAX_CALL_INTERVAL_MS = 120;
 const RETAINED_REVISIONS = 15;
-/** Owners of leases renew them as real ones do, whatever the other clients wait for. */
+/**
+ * The renewal interval. Like real lease owners, the simulated ones renew on a timer, even while the other clients are
+ * blocked.
+ */
 const RENEW_EVERY_MS = 700;
 
 export interface WorkloadOptions {
@@ -41,13 +44,13 @@ interface Call {
   readonly calledAt: number;
   readonly calledMs: number;
   readonly canReceiveResponse: () => boolean;
-  /** Whether the client waits no more, as the member's services know it. */
+  /** The request context, through which the member sees whether the client has stopped waiting. */
   readonly context: RequestContext;
-  /** Values that it has sent and of which it has heard nothing yet. */
+  /** The values that the call has sent and that have not been acknowledged yet. */
   readonly pending: Set<string>;
 }
 
-/** Clients that write, read, compact and hold leases through any member, until they are told to stop. */
+/** Simulated clients that write, read, compact and hold leases through random members until they are stopped. */
 export class Workload {
   readonly #options: WorkloadOptions;
   #isStopped = false;
@@ -71,7 +74,7 @@ export class Workload {
     this.#isStopped = true;
   }
 
-  /** Resolves when a write was acknowledged, false if it was not in time. */
+  /** Writes one key. Resolves to true if the write was acknowledged in time, and to false otherwise. */
   async writeOnce(member: SimulatedMember): Promise<boolean> {
     const before = this.counts["put"] ?? 0;
     await this.#call("the last writer", member, (call) => this.#put(call));
@@ -114,7 +117,7 @@ export class Workload {
     return running[this.#options.random.below(running.length)];
   }
 
-  /** An answer that no client expects, or a violation. */
+  /** The first error that no client expects, or the first violation. */
   unexpectedError: unknown;
 
   async #call(clientName: string, member: SimulatedMember, operation: (call: Call) => Promise<void>): Promise<void> {
@@ -179,7 +182,7 @@ export class Workload {
     );
   }
 
-  /** Compares with a value that it has heard of, which is often there. */
+  /** Compares against a recently written value, so that the comparison often succeeds. */
   async #compareAndPut(call: Call): Promise<void> {
     const key = this.#randomKey();
     const expected = this.#recentValues.get(key) ?? "none";
@@ -227,7 +230,7 @@ export class Workload {
     if (!call.canReceiveResponse()) return;
     this.#heldLeases.push(id);
     if (this.#heldLeases.length > 5) this.#heldLeases.shift();
-    // Whoever was granted a lease can ask for it at once, wherever that was.
+    // A client must be able to renew a lease immediately after the grant, regardless of which member granted it.
     await this.#renewLease(call, id);
     if (!call.canReceiveResponse()) return;
     const key = leases.leaseKey(id);
@@ -304,7 +307,7 @@ export class Workload {
     return keyName(this.#options.random.below(KEYS));
   }
 
-  /** No two are alike. */
+  /** Returns a unique value and records it as pending for the call. */
   #newValue({ pending }: Call): string {
     const value = `${String(++this.#valueCount)}-`.padEnd(13 + this.#options.random.below(MAX_VALUE_PADDING), "x");
     pending.add(value);

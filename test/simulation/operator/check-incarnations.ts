@@ -2,7 +2,10 @@ import { incarnationView, isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import type { World } from "./world.ts";
 
-/** One name, one cluster: clients of the Service never come to two of them, whoever is late, and nobody votes in two. */
+/**
+ * Checks that at most one incarnation serves, so that clients of the Service never reach two clusters however late a
+ * pod stops. Also checks that no disk backs members of two incarnations.
+ */
 export function checkIncarnations(world: World): void {
   const incarnations = [world.recorded.incarnation, ...world.otherIncarnations.map(({ incarnation }) => incarnation)];
   const voters = incarnations.flatMap((incarnation) =>
@@ -14,7 +17,7 @@ export function checkIncarnations(world: World): void {
   mustHold(serving.length <= 1, `lives ${serving.join(" and ")} serve at once`);
 }
 
-/** What a restore in place is to replace stays until the restored data serve. */
+/** Checks that the data that an in-place restore replaces is kept until the restored cluster serves. */
 export function checkFormerDataKept(world: World, claimUid: string): void {
   const ordinal = world.slots.findIndex(({ claim }) => claim?.uid === claimUid);
   const disk = world.slots[ordinal]?.claim?.disk;

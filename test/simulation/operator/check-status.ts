@@ -5,8 +5,8 @@ import { mustHold } from "./violation.ts";
 import type { World } from "./world.ts";
 
 /**
- * What the status says of objects that are not as they should be. It is written at every look, so whatever holds here holds
- * as soon as the operator has looked.
+ * Checks that the status reports objects that differ from their desired state, and rejected writes. The operator writes
+ * the status in every reconcile, so these rules hold as soon as it has observed the cluster.
  */
 export function checkStatus(world: World, observation: Observation, decision: Decision): void {
   const { isDrifted, template, applied, replicas, backedOff } = world;

@@ -21,21 +21,23 @@ import {
   slotAt,
 } from "./world.ts";
 
-/** Something that Kubernetes or raft does of its own accord. */
+/** An event that Kubernetes or Raft causes without the operator, and the resulting state. */
 export interface ModelEvent {
   readonly label: string;
   readonly world: World;
 }
 
 /**
- * What happens next if nobody interferes: the first thing that is possible, in a fixed order. Other orders come about by
- * nodes that are down for a while, which is a fault, and by the operator, which acts before or after any of this.
+ * Returns the next event in the absence of faults: the first possible one, in a fixed order. Other orders arise when a
+ * node is temporarily down, which is a fault, and when the operator acts before or after any of these events.
  */
 export function nextEnvironmentEvent(world: World): ModelEvent | undefined {
   return nextRaftEvent(world) ?? nextSlotEvent(world) ?? nextJobEvent(world) ?? nextRecoveryEvent(world);
 }
 
-/** What a Job makes lies beside what is on the disk, and touches none of it. */
+/**
+ * Completes the restore Job. The Job writes its data next to the existing data on the disk, and leaves that unchanged.
+ */
 function nextJobEvent(world: World): ModelEvent | undefined {
   const { job, slots } = world;
   if (job?.state !== "Running" || !slots[0]?.claim || slots[0].isDown) return undefined;
@@ -72,7 +74,7 @@ function nextRaftEvent(world: World): ModelEvent | undefined {
   });
 }
 
-/** What goes, goes from the top, as it is told to; what comes, comes from the bottom. */
+/** Returns the next pod or claim event. Teardown starts at the highest ordinal, and startup at the lowest. */
 function nextSlotEvent(world: World): ModelEvent | undefined {
   const ordinals = world.slots.map((_, ordinal) => ordinal);
   for (const ordinal of ordinals.toReversed()) {
@@ -126,7 +128,7 @@ function isServingAt(world: World, ordinal: number): boolean {
   );
 }
 
-/** Once a member serves, nothing else on its volume is needed any more. */
+/** Removes the other data on a volume, which is unnecessary once its member serves. */
 function discardLeftovers(_: World, { claim }: Slot): void {
   if (claim) Object.assign(claim, { setAside: undefined, prepared: undefined });
 }
@@ -147,7 +149,7 @@ function start(_: World, { pod }: Slot): void {
   }
 }
 
-/** Founds the cluster, or joins it; a permit for a member that was removed leads nowhere. */
+/** Bootstraps or joins the cluster. A permit for a member that was removed has no effect. */
 function usePermit(world: World, { pod, claim }: Slot): void {
   if (claim?.disk.kind !== "Granted") return;
   const { memberId, incarnation } = claim.disk;
@@ -177,7 +179,7 @@ function bootstrap(world: World, incarnation: number, member: ModelMember): void
   }
   world.members = [member];
   world.leader = member.id;
-  // It was asked of members of another life.
+  // Any pending change was proposed to the members of another incarnation.
   world.pending = undefined;
 }
 

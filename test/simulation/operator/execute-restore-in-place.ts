@@ -4,7 +4,7 @@ import { RECOVERED_INCARNATION, requestVolumeBackups } from "./recovery-model.ts
 import { mustHold } from "./violation.ts";
 import { type OtherIncarnation, type World, slotAt } from "./world.ts";
 
-/** What a step between two lives writes into the status, having read it in `cached`. */
+/** Applies the status write of an in-place restore step. `cached` is the state that the operator read. */
 export function executeRestoreInPlace(world: World, step: InPlaceRestoreStep, cached: World): void {
   switch (step.kind) {
     case "BeginReplacement":
@@ -54,7 +54,7 @@ function rollBack(world: World): void {
   };
 }
 
-/** All lives but the one that is to come. */
+/** Returns all incarnations that precede the one about to begin, including the current one if it has members. */
 function formerIncarnations({
   otherIncarnations,
   members,
@@ -64,8 +64,8 @@ function formerIncarnations({
 }
 
 /**
- * The permit puts what was prepared in the place of the former data. These lie aside if their member was ever started, and
- * nothing does yet: whoever serves removes that.
+ * Models a permit that replaces the former data with the prepared data. The former data is set aside if its member was
+ * ever started and no data is set aside yet. A member removes that data once it serves.
  */
 export function replaceDisk(world: World, ordinal: number, podUid: string): void {
   const { claim } = slotAt(world, ordinal);

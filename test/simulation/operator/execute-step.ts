@@ -10,22 +10,28 @@ import { setBackup, setVolume, cancelRecovery } from "./recovery-model.ts";
 import { checkQuorumKept, checkBootstrap, checkJoin } from "./safety.ts";
 import { type Disk, type ModelPod, type Slot, type World, copyWorld, slotAt } from "./world.ts";
 
-/** How the execution of a decision may end. */
+/** The possible outcomes of executing a decision. */
 export interface Execution {
-  /** All of it was done. */
+  /** The state after the step has run to completion. */
   readonly done: World;
-  /** The operator ended between two effects: after the first, after the second … */
+  /** The states after a crash between two effects: after the first effect, after the second, and so on. */
   readonly crashes: readonly World[];
-  /** The change of members was proposed, the answer never came, and it is still on its way. */
+  /** The state in which a membership change was proposed and got no response, but may still take effect. */
   readonly late: World | undefined;
-  /** The API server did not take it, and goes on so; undefined for what goes elsewhere, or is refused already. */
+  /**
+   * The state in which the API server rejects the write and keeps rejecting it. Undefined if the step is not such a
+   * write, or is already being rejected.
+   */
   readonly refused: World | undefined;
 }
 
-/** One effect; false: it failed, and what comes after it is not done. */
+/** One effect of a step. Returns false if it failed, in which case the remaining effects are skipped. */
 type Effect = (world: World) => boolean;
 
-/** Executes as a controller does: write what is latched, then act. `cached`: the EtcdCluster as the operator has read it. */
+/**
+ * Executes a decision as a controller does: records the operation in the status, then acts. `cached` holds the
+ * EtcdCluster as the operator read it.
+ */
 export function executeStep(world: World, { step, operation }: Decision, cached: World = world): Execution {
   const isRefused = cached !== world && isConflict(cached, world);
   const effects: Effect[] = [];
@@ -78,7 +84,7 @@ function startRefusing(world: World, operation: Decision["operation"], step: Ste
   return next;
 }
 
-/** It is written down, then refused. */
+/** Returns the state in which the operation is recorded and its write is then rejected. */
 function withBackoff(world: World, operation: Decision["operation"], key: string): World {
   const next = copyWorld(world);
   next.recorded.operation = operation;
@@ -125,7 +131,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "ScaleStatefulSet":
       return [
         (world) => {
-          // A new one is made from the template of now.
+          // A new StatefulSet is created from the current template.
           if (world.replicas === undefined) applyTemplate(world, cached.recorded.incarnation);
           world.replicas = step.replicas;
           return true;
@@ -215,14 +221,17 @@ function recordSeedStarted({ recorded }: World): void {
   if (recorded.seed) recorded.seed = { ...recorded.seed, started: true };
 }
 
-/** Whom a permit is for. */
+/** The member that a permit is for. */
 interface Grantee {
   readonly incarnation: number;
-  /** Undefined: whoever founds the cluster. */
+  /** Undefined for the seed, which bootstraps the cluster. */
   readonly memberId: string | undefined;
 }
 
-/** What the server does with a permit: it is for that pod, and for a volume without data of its life. */
+/**
+ * Models how the server accepts a permit. The permit must be for that pod, and the volume must hold no data of its
+ * incarnation.
+ */
 function grant(world: World, podUid: string, { incarnation, memberId }: Grantee): boolean {
   const ordinal = ordinalOfPod(world, podUid);
   const { pod, claim, isDown } = world.slots[ordinal] ?? {};
@@ -239,7 +248,7 @@ function grant(world: World, podUid: string, { incarnation, memberId }: Grantee)
   return true;
 }
 
-/** What is on the disk is this life's from now on, whatever it is. */
+/** Assigns the disk's contents to the pod's incarnation, whatever they are. */
 function adopt(world: World, podUid: string): boolean {
   const { pod, claim, isDown } = world.slots[ordinalOfPod(world, podUid)] ?? {};
   if (!pod?.isUp || isDown || !claim || claim.disk.kind === "Empty" || claim.disk.incarnation === pod.incarnation)
@@ -255,7 +264,7 @@ function adoptClaim(world: World, uid: string): boolean {
 }
 
 function canAcceptPermit(disk: Disk, podUid: string, { incarnation, memberId }: Grantee): boolean {
-  // Whoever founds another life does so with restored data, and these are not there.
+  // The seed of a later incarnation starts from restored data, which an empty disk lacks.
   if (disk.kind === "Empty") return memberId !== undefined || incarnation === 0;
   if (disk.kind === "Owned" || disk.incarnation !== incarnation) return false;
   if (disk.kind === "Granted") return disk.podUid !== podUid;
@@ -279,13 +288,13 @@ function runChecked(world: World, step: Step, action: () => boolean): boolean {
   return isDone;
 }
 
-/** Whether what the operator read of the EtcdCluster is out of date, so that its writes are refused. */
+/** Checks whether the operator's copy of the EtcdCluster is stale, so that its writes are rejected. */
 export function isConflict(cached: World, world: World): boolean {
   if (cached.recovery?.isCurrent !== world.recovery?.isCurrent) return true;
   return cached.desiredSize !== world.desiredSize || JSON.stringify(cached.recorded) !== JSON.stringify(world.recorded);
 }
 
-/** The slot whose pod has that UID, now. */
+/** Returns the ordinal of the slot whose current pod has that UID, or -1. */
 export function ordinalOfPod(world: World, uid: string): number {
   return world.slots.findIndex((_, ordinal) => slotAt(world, ordinal).pod?.uid === uid);
 }

@@ -23,7 +23,10 @@ does not get to what is wanted once the faults are over. Without options: the lo
   --help          this text
 `;
 
-/** Minutes on one core, two gigabytes of memory; three members with three faults take ten minutes and eight gigabytes. */
+/**
+ * The default runs, which take minutes on one core and two gigabytes of memory. Three members with three faults would
+ * take ten minutes and eight gigabytes.
+ */
 const LONG_FORM: readonly (readonly [members: number, faults: number])[] = [
   [1, 5],
   [2, 3],

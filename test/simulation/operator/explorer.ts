@@ -14,7 +14,7 @@ import { worldKey } from "./world-key.ts";
 
 export interface Exploration extends FaultOptions {
   readonly starts: readonly World[];
-  /** How many things may go wrong in one course of events. */
+  /** The maximum number of faults in one sequence of events. */
   readonly faults: number;
   readonly plan: (observation: Observation) => Decision;
   readonly removed: RemovedMemberBehavior;
@@ -23,38 +23,39 @@ export interface Exploration extends FaultOptions {
 export interface ExplorationStats {
   readonly states: number;
   readonly transitions: number;
-  /** Events on the longest way that was taken to a state. */
+  /** The number of events on the longest path that was taken to a state. */
   readonly depth: number;
-  /** States that take no fault to reach, that take one, … */
+  /** The number of states that need no fault to reach, one fault, and so on. */
   readonly perFaults: readonly number[];
 }
 
 /**
- * Visits every world that can come about, by the number of faults that it takes. At each, nature or the operator may go
- * next, the operator may crash between any two effects; a fault is what goes wrong, a change of mind, an answer that
- * never comes, or that the operator acts on what Kubernetes was one event ago. Throws a Violation with the way there.
+ * Visits every reachable state, ordered by the number of faults that it needs. In each state, either the environment or
+ * the operator may act next, and the operator may crash between any two effects. A fault is a failure, a change of the
+ * spec, a lost response, or an operator that acts on a cache that is one event behind. Throws a Violation with the
+ * trace that leads to it.
  */
 export function explore(options: Exploration): ExplorationStats {
   return new Explorer(options).run();
 }
 
 /**
- * Goes random ways instead, for what is too large to be visited whole: each begins at one of the starts and ends when nothing
- * moves any more. Every world on the way is judged as in an exploration.
+ * Runs random walks, for state spaces that are too large to explore fully. Each walk begins at one of the start states
+ * and stops when nothing changes. Every state on the path gets the same checks as in a full exploration.
  */
 export function exploreRandomly(options: Exploration, walks: RandomWalks): ExplorationStats {
   return new Explorer(options).runRandomWalks(walks);
 }
 
-/** How many random ways, and which. */
+/** The number of random walks, and their seed. */
 export interface RandomWalks {
   readonly count: number;
   readonly seed: number;
 }
 
-/** More events than it takes a cluster to come to rest after its faults. */
+/** An upper bound on the events that a cluster needs to settle after its faults. */
 const MAX_EVENTS = 400;
-/** How often a fault is next, as long as there may be one. */
+/** The probability that the next event is a fault, as long as faults remain. */
 const FAULT_PERCENT = 5;
 
 interface Edge {
@@ -64,7 +65,7 @@ interface Edge {
 
 interface VisitedState {
   readonly world: World;
-  /** Where the way there is written down. */
+  /** The index of the node that records the path to this state. */
   readonly node: number;
 }
 
@@ -72,7 +73,7 @@ class Explorer {
   readonly #options: Exploration;
   readonly #liveness: LivenessChecker;
   readonly #visited = new Set<string>();
-  /** For each place: the one before, what led from there, how far it is. */
+  /** For each node: its parent, the label of the edge from the parent, and its depth. */
   readonly #parents: number[] = [];
   readonly #labels: string[] = [];
   readonly #depths: number[] = [];
@@ -96,7 +97,7 @@ class Explorer {
       for (const { world, node } of layer) {
         this.#forEachFault(world, node, (edge) => {
           const reached = this.#expand(this.#visit(edge, node));
-          // The last layer is the largest and nothing starts from it: its worlds are not kept.
+          // The last layer is the largest and nothing starts from it, so its states are not kept.
           if (!isLast) for (const state of reached) next.push(state);
         });
       }
@@ -112,7 +113,7 @@ class Explorer {
     const { starts, faults } = this.#options;
     let depth = 0;
     for (let walk = 0; walk < count; walk++) {
-      // Only the way of this course is told if something is wrong on it.
+      // A violation reports only the trace of the current walk, so discard the previous one.
       for (const list of [this.#parents, this.#labels, this.#depths]) list.length = 0;
       const start = starts[random.below(starts.length)];
       if (start) this.#randomWalk({ world: start, node: this.#addNode(-1, `start of course ${walk}`) }, faults, random);
@@ -146,9 +147,9 @@ class Explorer {
     }
   }
 
-  /** All that can be reached from there without a fault, and was not before. */
+  /** Returns `states`, extended by all unvisited states that are reachable from them without a fault. */
   #expand(states: VisitedState[]): VisitedState[] {
-    // The list grows while it is walked.
+    // The loop appends to the list that it iterates over.
     for (const { world, node } of states) {
       this.#withTrace(node, "all faults end", () => {
         this.#liveness.check(world);
@@ -160,7 +161,7 @@ class Explorer {
     return states;
   }
 
-  /** The place, if nobody has been there. */
+  /** Visits the edge's target state and returns it. Returns an empty list if it was already visited. */
   #visit({ label, world }: Edge, from: number): VisitedState[] {
     this.#transitions++;
     const key = worldKey(world);
@@ -173,7 +174,7 @@ class Explorer {
     return [{ world, node }];
   }
 
-  /** What may happen without anything going wrong. */
+  /** Emits every transition that needs no fault. */
   #forEachStep(world: World, node: number, emit: (edge: Edge) => void): void {
     const environmentEvent = nextEnvironmentEvent(world);
     if (environmentEvent) emit(environmentEvent);
@@ -198,7 +199,7 @@ class Explorer {
     });
   }
 
-  /** What the operator does, having seen Kubernetes as it was in `cached`. */
+  /** Plans and executes one step of an operator whose Kubernetes cache shows `cached`. */
   #runOperator(
     world: World,
     cached: World,

@@ -12,25 +12,25 @@ import {
   slotAt,
 } from "./world.ts";
 
-/** What may go wrong, or change its mind. */
+/** The failures and spec changes that the explorer can inject. */
 export type FaultKind =
-  /** A node stands still: the process is out of reach, and so is the kubelet. */
+  /** A node freezes, which makes both the process and the kubelet unreachable. */
   | "node down"
-  /** The operator gets no answer from a pod that is well. */
+  /** The operator gets no response from a healthy pod. */
   | "pod hidden"
-  /** The pod is deleted by somebody else. */
+  /** A third party deletes the pod. */
   | "eviction"
-  /** Pod and claim are gone. */
+  /** The pod and its claim are lost. */
   | "disk gone"
-  /** The data are gone, the owner file is there. */
+  /** The data is lost, but the owner file remains. */
   | "disk wiped"
-  /** Somebody deletes the claim while the pod uses it. */
+  /** A third party deletes the claim while the pod uses it. */
   | "claim deleted"
-  /** Ten minutes go by. */
+  /** Ten minutes pass. */
   | "time"
-  /** Somebody scales the StatefulSet down. */
+  /** A third party scales the StatefulSet down. */
   | "set shrunk"
-  /** Somebody removes a member. */
+  /** A third party removes a member. */
   | "member removed"
   /** Another voter wins an election. */
   | "election"
@@ -40,13 +40,13 @@ export type FaultKind =
   | "quota lowered"
   /** Admission begins to reject new pods. */
   | "pods refused"
-  /** Somebody changes an object of the cluster. */
+  /** A third party changes an object of the cluster. */
   | "object changed"
-  /** The API server does not take a write of the operator, for however long. */
+  /** The API server rejects one of the operator's writes for an arbitrary time. */
   | "write refused"
-  /** Somebody asks for a restore in place. */
+  /** A user requests an in-place restore. */
   | "restore asked"
-  /** Its EtcdRestore fails, or somebody deletes it. */
+  /** The EtcdRestore fails or is deleted. */
   | "restore given up"
   /** A recovery is withdrawn, or one of its backups fails. */
   | "recovery upset"
@@ -60,11 +60,11 @@ type SlotFaultKind = Extract<
 
 export interface FaultOptions {
   readonly kinds: readonly FaultKind[];
-  /** What may be wanted. */
+  /** The cluster sizes that the spec may request. */
   readonly sizes: readonly number[];
 }
 
-/** Everything that may go wrong in this world, one thing each. */
+/** Returns one event for each fault that is possible in this state. */
 export function possibleFaults(world: World, options: FaultOptions): readonly ModelEvent[] {
   return options.kinds.flatMap((kind) => {
     switch (kind) {
@@ -85,7 +85,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
           ? []
           : [createEvent(world, "somebody changes an object", (next) => (next.isDrifted = true))];
       case "write refused":
-        // It befalls a step when the operator comes to it.
+        // The explorer injects this fault when the operator executes a step.
         return [];
       case "restore asked":
       case "restore given up":
@@ -112,7 +112,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
   });
 }
 
-/** What may get well at any time. */
+/** Returns the events that clear a fault. They can occur at any time. */
 export function possibleRecoveries(world: World): readonly ModelEvent[] {
   const slots = world.slots.flatMap((slot, ordinal) => {
     if (!slot.isDown && !slot.isHidden) return [];
@@ -129,8 +129,8 @@ export function possibleRecoveries(world: World): readonly ModelEvent[] {
 }
 
 /**
- * Nothing is wrong any more, and the template is one that runs. But what is refused to an object that nothing else depends
- * on goes on being refused: the rest has to get there without it.
+ * Returns a copy in which all faults have stopped and the template is usable. Rejected writes to objects that nothing
+ * else depends on stay rejected, so the rest of the cluster has to converge without them.
  */
 export function endFaults(world: World): World {
   const next = copyWorld(world);
@@ -144,7 +144,10 @@ export function endFaults(world: World): World {
 
 const isUnusable = (template: number): boolean => template === TEMPLATES.bad || template === LOW_QUOTA_TEMPLATE;
 
-/** A restore in place cannot be without the template: it says whose data a pod is for. */
+/**
+ * Checks whether the cluster can converge without the rejected write. An in-place restore needs the StatefulSet's
+ * template, because the template determines which incarnation a pod serves.
+ */
 function isNonessential({ restore, recovery, recorded, appliedIncarnation }: World, refusal: string): boolean {
   const isChangingIncarnation =
     recorded.restoring !== undefined ||
@@ -154,7 +157,7 @@ function isNonessential({ restore, recovery, recorded, appliedIncarnation }: Wor
   return refusal.startsWith("ApplyObject") && !(isChangingIncarnation && refusal.includes("StatefulSet"));
 }
 
-/** Makes everything old that is under way or out of reach. */
+/** Ages the current operation, a failed Job and the pods that are not members, so that their timeouts expire. */
 export function passTime(world: World): void {
   const { recorded } = world;
   if (recorded.operation) recorded.operation = { ...recorded.operation, startedMs: LONG_AGO_MS };
@@ -162,7 +165,7 @@ export function passTime(world: World): void {
   if (world.job?.state === "Failed") world.job = { ...world.job, state: "FailedLongAgo" };
 }
 
-/** More than one restore after the other, to a number that the exploration can bear. */
+/** The limit on consecutive restores. It allows more than one, but keeps the state space manageable. */
 const MAX_RESTORES = 2;
 
 function restoreFault(
@@ -204,7 +207,7 @@ function hasPendingTimeout(world: World): boolean {
   return nonMemberPods(world).some((pod) => !pod.isOld);
 }
 
-/** Pods that are no part of the cluster, and perhaps do not answer. How old the others are matters to nobody. */
+/** Returns the pods that are not members, which may also be unresponsive. The age of the other pods has no effect. */
 function nonMemberPods({ slots, members }: World): readonly ModelPod[] {
   return slots.flatMap(({ pod }, ordinal) => {
     return pod && !members.some((member) => member.ordinal === ordinal) ? [pod] : [];

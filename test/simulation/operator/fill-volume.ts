@@ -3,7 +3,10 @@ import { diskIncarnation } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type World, newClaim, slotAt } from "./world.ts";
 
-/** A step on the way from a backup to the first volume, for that life; whether it was done. */
+/**
+ * Executes one step of restoring a backup into the first volume for that incarnation. Returns whether the step
+ * succeeded.
+ */
 export function fillVolume(world: World, step: SeedRestoreStep, incarnation: number): boolean {
   const slot = slotAt(world, 0);
   switch (step.kind) {

@@ -11,14 +11,14 @@ import { Violation } from "./violation.ts";
 import { type ModelMember, type World, copyWorld } from "./world.ts";
 import { worldKey } from "./world-key.ts";
 
-/** Far more than any way home takes. */
+/** A generous upper bound on the steps that a cluster needs to converge. */
 const MAX_STEPS = 500;
 
-/** Whether a cluster gets where it should once nothing goes wrong any more. */
+/** Checks that a cluster converges once all faults have stopped. */
 export class LivenessChecker {
   readonly #plan: (observation: Observation) => Decision;
   readonly #removed: RemovedMemberBehavior;
-  /** Worlds from which the way home is known. */
+  /** Keys of the states that are known to converge. */
   readonly #converging = new Set<string>();
 
   constructor(plan: (observation: Observation) => Decision, removed: RemovedMemberBehavior) {
@@ -26,7 +26,7 @@ export class LivenessChecker {
     this.#removed = removed;
   }
 
-  /** Walks from there until the end; throws if there is none. */
+  /** Runs the model without faults from `start` to a final state. Throws if it reaches none. */
   check(start: World): void {
     const path = new Set<string>();
     const trace: string[] = [];
@@ -70,7 +70,7 @@ function livenessViolation(problem: string, trace: readonly string[]): Violation
   return new Violation(`with all faults over the cluster ${problem}:\n    ${trace.slice(-40).join("\n    ")}`);
 }
 
-/** As wanted, or where only a person can help, and told so. */
+/** Checks whether the cluster is in its desired state, or needs manual intervention and the operator reports that. */
 function isFinalState(world: World, { step, reason }: Decision): boolean {
   if (world.desiredSize === 0 && step.kind === "None") return isHibernated(world);
   if (isRestoreDue(world) && !needsIntervention(world)) return false;
@@ -91,29 +91,34 @@ const BLOCKED_REASONS: readonly string[] = [
   "MembershipBlocked",
 ];
 
-/** Whether somebody waits for a restore in place, which mends what nothing else can. */
+/** Checks whether an in-place restore is pending. A restore repairs a cluster that nothing else can. */
 function isRestoreDue({ restore, recorded, desiredSize }: World): boolean {
   return desiredSize > 0 && restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
 }
 
-/** More voters lost their disks than a quorum can do without. */
+/** Checks whether too many voters have lost their disks to form a quorum. */
 function hasLostQuorumOfDisks(world: World): boolean {
   if (world.members.length === 0) return world.recorded.seed?.started === true;
   return !hasMajority(world, (member) => hasDisk(world, member));
 }
 
-/** The operator may not restart what the quorum waits for, or must not, because the restart would cost a disk. */
+/**
+ * Checks whether the operator cannot restart the pods that the quorum needs, or must not because a restart would lose a
+ * disk.
+ */
 function needsIntervention(world: World): boolean {
   return isStuckOnBadTemplate(world) || wouldLoseQuorumOnRestart(world);
 }
 
-/** Without a quorum, and the pods that would make it came up with a template that does not run. */
+/** Checks whether the quorum depends on pods that cannot start because of their template. */
 function isStuckOnBadTemplate(world: World): boolean {
   const isStuck = ({ ordinal }: ModelMember): boolean => world.slots[ordinal]?.pod?.isUp === false;
   return !hasMajority(world, (member) => hasDisk(world, member) && !isStuck(member));
 }
 
-/** Claims are going, and with them, as soon as their pods stop, the disks that make the quorum. */
+/**
+ * Checks whether terminating claims hold disks that the quorum needs, which would be lost as soon as their pods stop.
+ */
 function wouldLoseQuorumOnRestart(world: World): boolean {
   const { slots, members, desiredSize, applied } = world;
   const isClaimTerminating = ({ ordinal }: ModelMember): boolean => slots[ordinal]?.claim?.isTerminating === true;

@@ -1,17 +1,20 @@
 import type { SeedRestore, Replacement } from "../../../operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
-/** How far the first volume is with the backup, as long as a restore in place has not led to a cluster. */
+/**
+ * Returns the progress of restoring the backup into the first volume, until the in-place restore has produced a
+ * cluster.
+ */
 export function observedSeedRestore({ recorded, job }: World): SeedRestore | undefined {
   if (!recorded.restoring || recorded.clusterId) return undefined;
   return { store: "s", hasStore: true, job: jobOutcome(job, recorded.incarnation) };
 }
 
-/** Whether a restore in place is asked for, or under way. */
+/** Returns the state of an in-place restore that is requested or in progress. */
 export function observedReplacement({ recorded, restore, recovery }: World): Replacement | undefined {
   const isRequested = restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
   if (!recorded.restoring) return isRequested ? { isRequested } : undefined;
-  // A later one is asked for only when this one is given up.
+  // A later restore is requested only after this one has been abandoned.
   const isAbandoned = recovery
     ? !recovery.isCurrent
     : restore?.isAbandoned !== false || restore.incarnation !== recorded.incarnation;

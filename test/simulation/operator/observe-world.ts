@@ -6,12 +6,12 @@ import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, LOW_QUOTA_TEMPLATE, type Wor
 
 const [TIGHT_QUOTA, DATA_BYTES, QUOTA] = [16, 50, 128];
 
-/** How the model's members behave once they are removed. */
+/** How a member's process behaves after its removal: it reports the removal (`Tell`), or it crashes. */
 export type RemovedMemberBehavior = "Tell" | "Crash";
 
 /**
- * What the operator sees of a world: Kubernetes objects out of its cache, which may still show the world of before, and
- * the processes and members as they answer now.
+ * Returns the operator's observation of a state. Kubernetes objects come from its cache, which may show an earlier
+ * state. Processes and members respond with their current state.
  */
 export function observeWorld(world: World, removed: RemovedMemberBehavior, cached: World = world): Observation {
   const { clusterId, seed, operation, incarnation, restoring } = cached.recorded;
@@ -82,12 +82,15 @@ export function observeWorld(world: World, removed: RemovedMemberBehavior, cache
   };
 }
 
-/** The id of the cluster in that life. */
+/** Returns the cluster ID of an incarnation. */
 export function clusterIdOf(incarnation: number): string {
   return `c${String(incarnation)}`;
 }
 
-/** The members as those of the latched cluster tell; before that, as anybody does who runs. */
+/**
+ * Returns the member list from the recorded cluster. Until a cluster ID is recorded, returns it from any incarnation
+ * that serves.
+ */
 function listMembers(world: World, { recorded }: World): World["members"] | undefined {
   const incarnations = recorded.clusterId
     ? [recorded.incarnation]
@@ -129,7 +132,7 @@ function observePod(
   const isReachable = slot?.pod?.uid === pod.uid && !slot.isHidden;
   const process = isReachable ? observeProcess(world, slot, removed) : UNREACHABLE;
   const cachedSlot = cached.slots[ordinal];
-  // Readiness is what the kubelet said at that time.
+  // Readiness comes from the cache, so it is what the kubelet reported at that time.
   const cachedProcess = cachedSlot ? observeProcess(cached, cachedSlot, removed) : UNREACHABLE;
   return [
     {
@@ -176,7 +179,7 @@ function observeProcess(world: World, { pod, claim, isDown }: Slot, removed: Rem
   }
 }
 
-/** The EtcdCluster that has left the disks of life 0. */
+/** The UID of the deleted EtcdCluster that left the disks of incarnation 0. */
 const FORMER_UID = "former";
 
 function foreignProcess({ isAdopting, recorded }: World, disk: Exclude<Disk, { kind: "Empty" }>): Process {

@@ -3,7 +3,7 @@ import { plan } from "../../../operator/plan/plan.ts";
 import { explore } from "./explorer.ts";
 import { ALL_FAULTS, createExploration, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
 
-/** The long form: `node test/simulation/operator/explore.ts`. */
+/** For the long form, run `node test/simulation/operator/explore.ts`. */
 const RUNS = [
   { members: 1, faults: 3, removed: "Tell", statesMin: 7000 },
   { members: 2, faults: 2, removed: "Crash", statesMin: 20_000 },
@@ -11,14 +11,17 @@ const RUNS = [
   { members: 5, faults: 1, removed: "Tell", statesMin: 30_000 },
 ] as const;
 
-/** Each begins when somebody asks for a restore in place. */
+/** Runs that start with a request for an in-place restore. */
 const RESTORES = [
   { members: 1, faults: 2, removed: "Tell", statesMin: 20_000 },
   { members: 2, faults: 2, removed: "Crash", statesMin: 80_000 },
   { members: 3, faults: 1, removed: "Tell", statesMin: 9000 },
 ] as const;
 
-/** Each begins with the volumes that a deleted EtcdCluster has left. Members that can adopt them say when they are removed. */
+/**
+ * Runs that start with the volumes of a deleted EtcdCluster. Every release that can adopt volumes also reports a
+ * member's removal.
+ */
 const ADOPTIONS = [
   { members: 1, faults: 2, removed: "Tell", statesMin: 100 },
   { members: 3, faults: 1, removed: "Tell", statesMin: 1000 },

@@ -7,10 +7,10 @@ import { checkDecision, checkWorld } from "./safety.ts";
 import { type World, copyWorld } from "./world.ts";
 import { worldKey } from "./world-key.ts";
 
-/** More steps than any story has. */
+/** An upper bound on the steps of any run. */
 const MAX_STEPS = 300;
 
-/** One course of events, told step by step: nature goes as far as it can, then the operator does one step. */
+/** Runs one deterministic sequence of events: the environment settles, then the operator takes one step, and so on. */
 export class PlanRunner {
   world: World;
   readonly #removed: RemovedMemberBehavior;
@@ -21,7 +21,7 @@ export class PlanRunner {
     this.#removed = removed;
   }
 
-  /** Something happens. */
+  /** Applies a change to a copy of the current state. */
   change(mutate: (world: World) => void): this {
     const next = copyWorld(this.world);
     mutate(next);
@@ -29,29 +29,29 @@ export class PlanRunner {
     return this;
   }
 
-  /** Nature goes as far as it can, while the operator sleeps. */
+  /** Runs environment events until none is left, without running the operator. */
   settle(): this {
     for (let next = nextEnvironmentEvent(this.world); next; next = nextEnvironmentEvent(this.world))
       this.world = next.world;
     return this;
   }
 
-  /** The steps that the operator takes until nothing moves any more; the last is what it says then. */
+  /** Runs until nothing changes, and returns the operator's steps. The last one is its final decision. */
   untilSettled(): readonly string[] {
     return this.#run(() => false);
   }
 
-  /** The same, until that step has been done. */
+  /** Like `untilSettled`, but stops once the given step has been executed. */
   runThrough(step: string): readonly string[] {
     return this.#run((description) => description === step);
   }
 
-  /** The same, until the operator ends after it has written down that step and before it does it. */
+  /** Like `untilSettled`, but crashes the operator after it has recorded the given step and before it executes it. */
   crashBefore(step: string): readonly string[] {
     return this.#run((description) => description === step, true);
   }
 
-  /** What the operator said last. */
+  /** The message of the operator's last decision. */
   get lastMessage(): string {
     return this.#lastDecision?.message ?? "";
   }
@@ -64,8 +64,7 @@ export class PlanRunner {
       this.#lastDecision = decision;
       checkDecision(this.world, decision, true);
       const description = describeDecision(decision);
-      // To say once more that nothing is to be done is no step.
-      // The objects that follow from the spec are no part of the story.
+      // Omit a repeated None or Wait. Also omit ApplyObject, because those objects follow directly from the spec.
       const isNewStep = steps.at(-1) !== description || !["None", "Wait"].includes(decision.step.kind);
       if (isNewStep && decision.step.kind !== "ApplyObject") steps.push(description);
       const { done, crashes } = executeStep(this.world, decision);
@@ -79,7 +78,7 @@ export class PlanRunner {
   }
 }
 
-/** A decision in a few words: "AddLearner 2", "Wait QuorumLost". */
+/** Returns a short description of a decision, such as "AddLearner 2" or "Wait QuorumLost". */
 export function describeDecision({ step, reason }: Decision): string {
   switch (step.kind) {
     case "None":

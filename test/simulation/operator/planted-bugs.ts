@@ -4,25 +4,25 @@ import { isHealthy, podAt } from "../../../operator/plan/cluster/member-pod.ts";
 import type { Observation } from "../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../operator/plan/plan.ts";
 
-/** A planner with a bug that somebody could write, and what the explorer has to say about it. */
+/** A planner with a plausible bug, and the violation that the explorer must report for it. */
 export interface PlantedBug {
   readonly name: string;
   readonly plan: (observation: Observation) => Decision;
   readonly violation: RegExp;
-  /** In which it shows. */
+  /** The cluster size at which the bug shows. */
   readonly members: number;
   readonly faults: number;
-  /** Whether it takes a restore in place. */
+  /** Whether the bug needs an in-place restore. */
   readonly restored?: boolean;
-  /** Whether it takes volumes that a deleted cluster has left. */
+  /** Whether the bug needs volumes that a deleted cluster left behind. */
   readonly adopted?: boolean;
-  /** Whether it takes a recovery from a survivor. */
+  /** Whether the bug needs a recovery from a survivor. */
   readonly recovered?: boolean;
-  /** The explorer finds it within so many states. */
+  /** The number of states within which the explorer must find the bug. */
   readonly statesMax: number;
 }
 
-/** Bugs of operators that we have read, and of drafts of this one. */
+/** Bugs that were found in other operators, and in drafts of this one. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "sorts ordinals as text",

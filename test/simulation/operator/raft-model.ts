@@ -1,25 +1,25 @@
 import type { Step } from "../../../operator/plan/cluster/step.ts";
 import { type ModelClaim, type ModelMember, type ModelPod, type World, newId, slotAt } from "./world.ts";
 
-/** The steps that the server takes. */
+/** The steps that the server executes. */
 export type MemberStep = Extract<
   Step,
   { kind: "AddLearner" | "Promote" | "MoveLeader" | "RemoveMember" | "StartReplace" | "FinishReplace" }
 >;
 
-/** Whether the member's process runs with its own data, and may send and be heard. */
+/** Checks whether the member's process is running with its own data, and can communicate. */
 export function isAlive(world: World, { id, ordinal }: ModelMember): boolean {
   const { pod, claim, isDown } = slotAt(world, ordinal);
   if (isDown || pod?.isUp !== true || pod.isTerminating || pod.incarnation !== diskIncarnation(claim)) return false;
   return claim?.disk.kind === "Owned" && claim.disk.memberId === id;
 }
 
-/** The life that what is on the volume belongs to. */
+/** Returns the incarnation that the volume's data belongs to. */
 export function diskIncarnation(claim: ModelClaim | undefined): number | undefined {
   return claim && claim.disk.kind !== "Empty" ? claim.disk.incarnation : undefined;
 }
 
-/** The world as the members of that life see it: they know no others. */
+/** Returns the state as the members of one incarnation see it, without the members of the others. */
 export function incarnationView(world: World, incarnation: number): World {
   if (incarnation === world.recorded.incarnation) return world;
   const members = world.otherIncarnations.find((other) => other.incarnation === incarnation)?.members ?? [];
@@ -27,18 +27,20 @@ export function incarnationView(world: World, incarnation: number): World {
   return { ...world, members: [...members], leader: leader?.id, pending: undefined };
 }
 
-/** Whether the pod finds data on its volume that a restore has made for it, and that have yet to take their place. */
+/** Checks whether a restore has prepared data for the pod's incarnation that has not replaced the old data yet. */
 export function isPrepared({ incarnation }: ModelPod, claim: ModelClaim): boolean {
   return claim.prepared === incarnation && diskIncarnation(claim) !== incarnation;
 }
 
-/** Whether the data that the member voted with are still there. */
+/** Checks whether the data that the member voted with still exists. */
 export function hasDisk({ slots }: World, { id, ordinal }: ModelMember): boolean {
   const disk = slots[ordinal]?.claim?.disk;
   return disk?.kind === "Owned" && disk.memberId === id;
 }
 
-/** A majority of the voters that count is among those that pass; of both halves in a joint configuration. */
+/**
+ * Checks whether a majority of the voters satisfies `predicate`. A joint configuration needs a majority in both halves.
+ */
 export function hasMajority({ members }: World, predicate: (member: ModelMember) => boolean): boolean {
   return (["outgoing", "incoming"] as const).every((half) => {
     const voters = members.filter(({ isLearner, joint }) => !isLearner && (joint === "both" || joint === half));
@@ -46,30 +48,32 @@ export function hasMajority({ members }: World, predicate: (member: ModelMember)
   });
 }
 
-/** Whether raft can commit. */
+/** Checks whether Raft can commit. */
 export function isQuorate(world: World): boolean {
   return hasMajority(world, (member) => isAlive(world, member));
 }
 
-/** Whether anybody leads, and is heard by a quorum. */
+/** Checks whether the cluster has a live leader and a quorum. */
 export function isServing(world: World): boolean {
   const leader = world.members.find(({ id }) => id === world.leader);
   return leader !== undefined && isAlive(world, leader) && isQuorate(world);
 }
 
-/** Whether a joint configuration is to be left. */
+/** Checks whether the cluster is in a joint configuration. */
 export function isJoint({ members }: World): boolean {
   return members.some(({ joint }) => joint !== "both");
 }
 
-/** The incoming configuration is the only one. */
+/** Leaves the joint configuration, so that only the incoming one remains. */
 export function leaveJoint(world: World): void {
   world.members = world.members.filter(({ joint }) => joint !== "outgoing");
   for (const member of world.members) member.joint = "both";
   if (!world.members.some(({ id }) => id === world.leader)) world.leader = undefined;
 }
 
-/** A change of members, as the server takes it; whether it took effect. What it refuses changes nothing. */
+/**
+ * Applies a membership change as the server does, and returns whether it took effect. A rejected change has no effect.
+ */
 export function changeMembers(world: World, step: MemberStep): boolean {
   if (!isServing(world) || isJoint(world)) return false;
   switch (step.kind) {
@@ -101,7 +105,7 @@ function startReplace(world: World, replaced: string): boolean {
   return voter !== undefined && admitLearner(world, voter.ordinal);
 }
 
-/** The server has room for one learner. */
+/** Adds a learner. The server allows only one at a time. */
 function admitLearner(world: World, ordinal: number): boolean {
   if (world.members.some(({ isLearner }) => isLearner)) return false;
   world.members.push({
@@ -133,7 +137,7 @@ function swap(world: World, replaced: string, successor: string): boolean {
   return true;
 }
 
-/** etcd's strict reconfiguration check, and leadership goes on first. */
+/** Removes a member, subject to etcd's strict reconfiguration check. A leader transfers its leadership first. */
 function remove(world: World, removedId: string): boolean {
   const member = world.members.find(({ id }) => id === removedId);
   if (!member) return false;
@@ -157,7 +161,9 @@ function moveLeader(world: World, from: string, to: string): boolean {
   return true;
 }
 
-/** The joint configuration is entered by the quorum of before, and left as soon as there is one of after as well. */
+/**
+ * Enters a joint configuration with the old quorum, and leaves it as soon as the new configuration also has a quorum.
+ */
 function enterJoint(world: World, incoming: readonly ModelMember[], outgoing: readonly ModelMember[]): void {
   for (const member of incoming) {
     member.isLearner = false;

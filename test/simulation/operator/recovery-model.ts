@@ -4,12 +4,12 @@ import { isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type ModelRecovery, type World, copyWorld, healthyWorld } from "./world.ts";
 
-/** The life that a recovery begins. */
+/** The incarnation that a recovery starts. */
 export const RECOVERED_INCARNATION = 1;
 
 /**
- * Clusters without a quorum whose owner has named a survivor, the first or the last member. The lost ones have lost their disks,
- * but for none, one or all of them, which are on silent nodes and may return at any moment.
+ * Returns clusters without a quorum whose owner has named the first or the last member as the survivor. None, one or
+ * all of the missing members are on unresponsive nodes and may return at any moment. The rest have lost their disks.
  */
 export function lostQuorumWorlds(size: number): readonly World[] {
   const lost = Math.ceil(size / 2);
@@ -26,7 +26,9 @@ export function lostQuorumWorlds(size: number): readonly World[] {
   );
 }
 
-/** Every member is at revision 1, so a stale backup is at 0. */
+/**
+ * Returns the recovery as the operator observes it. Every member is at revision 1, so a stale backup is at revision 0.
+ */
 export function observedRecovery({ ordinal: survivor, isCurrent, backups, volumes }: ModelRecovery): Recovery {
   return {
     member: `x-${survivor}`,
@@ -45,32 +47,32 @@ export function observedRecovery({ ordinal: survivor, isCurrent, backups, volume
   };
 }
 
-/** Notes what has become of a member's backup. */
+/** Sets the state of a member's backup. */
 export function setBackup(world: World, ordinal: number, state: ModelRecovery["backups"][number]): World {
   world.recovery &&= { ...world.recovery, backups: world.recovery.backups.with(ordinal, state) };
   return world;
 }
 
-/** Notes what has become of the backup of a volume. */
+/** Sets the state of a volume's backup. */
 export function setVolume(world: World, ordinal: number, state: ModelRecovery["volumes"][number]): World {
   world.recovery &&= { ...world.recovery, volumes: world.recovery.volumes.with(ordinal, state) };
   return world;
 }
 
-/** Writes down which volumes are to be read. */
+/** Records which volumes must be backed up. */
 export function requestVolumeBackups(world: World, ordinals: readonly number[] = []): void {
   if (world.recovery?.isCurrent !== true) return;
   const volumes = world.slots.map((_, ordinal) => (ordinals.includes(ordinal) ? "None" : "Unwanted"));
   world.recovery = { ...world.recovery, volumes };
 }
 
-/** The request counts no more. Its backups are forgotten, which saves states. */
+/** Invalidates the recovery request. Also clears its backups, which reduces the number of states. */
 export function cancelRecovery(world: World): World {
   world.recovery &&= { ...world.recovery, isCurrent: false, backups: world.slots.map(() => "None"), volumes: [] };
   return world;
 }
 
-/** Backups end, and clients write as soon as there is a quorum. */
+/** Returns the next event of a recovery: a backup completes, or a client writes because the quorum has returned. */
 export function nextRecoveryEvent(world: World): ModelEvent | undefined {
   const pendingOrdinal = world.recovery?.volumes.indexOf("Pending") ?? -1;
   if (pendingOrdinal >= 0)
@@ -86,7 +88,7 @@ export function nextRecoveryEvent(world: World): ModelEvent | undefined {
   return undefined;
 }
 
-/** The request is withdrawn, or one of its backups fails. */
+/** Returns the faults of a recovery: the request is withdrawn, or one of its backups fails. */
 export function recoveryFaults(world: World): readonly ModelEvent[] {
   if (world.recovery?.isCurrent !== true) return [];
   const failures = world.recovery.backups.flatMap((state, ordinal) =>
@@ -103,7 +105,7 @@ export function recoveryFaults(world: World): readonly ModelEvent[] {
   return [{ label: "the recovery is withdrawn", world: cancelRecovery(copyWorld(world)) }, ...failures];
 }
 
-/** Whether a recovery is asked for and nothing is in its way. */
+/** Checks whether a recovery is requested and nothing blocks it. */
 export function isRecoveryDue(world: World): boolean {
   const { recovery, desiredSize, recorded } = world;
   if (recovery?.isCurrent !== true || desiredSize === 0 || recorded.incarnation === RECOVERED_INCARNATION) return false;
@@ -115,7 +117,7 @@ export function isRecoveryDue(world: World): boolean {
   return isSurvivorVoting && !hasUnusableBackup;
 }
 
-/** What has to hold when a cluster is stopped to be rebuilt from that member. */
+/** Checks the preconditions for stopping a cluster in order to rebuild it from `survivor`. */
 export function checkRecovery(world: World, survivor: number): void {
   const { recovery, slots } = world;
   mustHold(recovery?.isCurrent === true, "a recovery begins that nobody asks for");
@@ -127,7 +129,10 @@ export function checkRecovery(world: World, survivor: number): void {
   }
 }
 
-/** What has to hold when the new cluster gets its permit: from then on all former data are to go. */
+/**
+ * Checks that all former data is backed up when the new cluster gets its permit, because that data is deleted
+ * afterward.
+ */
 export function checkVolumesBackedUp({ recovery, slots, recorded }: World): void {
   if (recovery?.isCurrent !== true || recorded.incarnation !== RECOVERED_INCARNATION) return;
   for (const [ordinal, { claim }] of slots.entries()) {

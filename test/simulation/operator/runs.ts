@@ -5,7 +5,7 @@ import type { RemovedMemberBehavior } from "./observe-world.ts";
 import { lostQuorumWorlds } from "./recovery-model.ts";
 import { type World, emptyWorld, healthyWorld, adoptionWorld } from "./world.ts";
 
-/** Everything that can go wrong. */
+/** The default set of faults. */
 export const ALL_FAULTS: readonly FaultKind[] = [
   "node down",
   "pod hidden",
@@ -23,7 +23,7 @@ export const ALL_FAULTS: readonly FaultKind[] = [
   "write refused",
 ];
 
-/** What can go wrong with a restore in place, beside all that. */
+/** The additional faults of an in-place restore. */
 export const RESTORE_FAULTS: readonly FaultKind[] = ["restore asked", "restore given up", "job failed"];
 
 /** Changes that the operator must refuse before it restarts a pod, and the faults that interfere with its checks. */
@@ -36,27 +36,27 @@ export const FORESEEABLE_FAULTS: readonly FaultKind[] = [
   "write refused",
 ];
 
-/** A cluster of so many members, and how much may go wrong with it. */
+/** The parameters of an exploration, such as the cluster size and the number of faults. */
 export interface Run {
   readonly members: number;
   readonly faults: number;
   readonly removed: RemovedMemberBehavior;
-  /** Whether it is to get other data, by a restore in place. */
+  /** Whether the cluster starts with a request for an in-place restore. */
   readonly restored?: boolean;
-  /** Whether it begins with the disks that a deleted EtcdCluster has left. */
+  /** Whether the cluster starts with the disks that a deleted EtcdCluster left behind. */
   readonly adopted?: boolean;
-  /** Whether it has lost its quorum, and somebody has named a survivor. */
+  /** Whether the cluster starts without a quorum, and with a named survivor. */
   readonly recovered?: boolean;
 }
 
-/** From before its first step, from when it is complete, and from a size that is no longer wanted. */
+/** Returns three start states: a new cluster, a healthy cluster, and one that must scale down to a single member. */
 export function startStates(members: number): readonly World[] {
   const smaller = healthyWorld(members, members, members - 1);
   smaller.desiredSize = 1;
   return [emptyWorld(members, members), healthyWorld(members, members, 0), smaller];
 }
 
-/** The exploration of such a cluster under the plan. */
+/** Returns the options for exploring a run with the real planner. */
 export function createExploration(
   { members, faults, removed, restored = false, adopted = false, recovered = false }: Run,
   kinds = ALL_FAULTS,
@@ -78,7 +78,7 @@ export function createExploration(
   return { starts: [start], faults, plan, removed, sizes, kinds: [...kinds, ...RESTORE_FAULTS] };
 }
 
-/** Explores, or goes random ways, and says what it came to. */
+/** Runs a full exploration or random walks, and prints the statistics. */
 export function runAndReport(run: Run, kinds = ALL_FAULTS, randomWalks?: RandomWalks): ExplorationStats {
   const startMs = performance.now();
   const exploration = createExploration(run, kinds);

@@ -7,17 +7,23 @@ import { checkRecovery, checkVolumesBackedUp } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
 import { type ModelMember, type Slot, LOW_QUOTA_TEMPLATE, type World } from "./world.ts";
 
-/** What holds in every world, whatever happened. */
+/** Checks the invariants that hold in every state. */
 export function checkWorld(world: World): void {
   const learners = world.members.filter(({ isLearner }) => isLearner).length;
   mustHold(learners <= 1, `${learners} learners at once`);
   if (world.otherIncarnations.length > 0) checkIncarnations(world);
 }
 
-/** Whoever has the data of a member, and leave, goes on; that disturbs nobody, and nothing that is in flight. */
+/**
+ * Steps that let a pod continue with an existing member's data. They disturb neither other members nor an operation in
+ * progress.
+ */
 const ADOPTION_STEPS: readonly Step["kind"][] = ["GrantAdopt", "TakeClaim"];
 
-/** What every decision keeps to, judged by how the world truly is. `isFresh`: the operator saw it so. */
+/**
+ * Checks a decision against the actual state. `isFresh` is true if the operator observed that state, and not a stale
+ * cache.
+ */
 export function checkDecision(world: World, { step, reason, message, operation }: Decision, isFresh: boolean): void {
   mustHold(reason.length > 0 && message.length > 10, `${step.kind} without a reason in words`);
   const isHarmless = ["None", "Wait", "ScaleStatefulSet", "ApplyObject", "BackUpSurvivor", ...ADOPTION_STEPS].includes(
@@ -48,8 +54,9 @@ export function checkDecision(world: World, { step, reason, message, operation }
 }
 
 /**
- * Only a cluster that is put to sleep keeps members without pods. Until its id is known, a founder is none that lost its disk,
- * or that does not run while its claim is being deleted.
+ * Checks that a scale-down leaves no member without a pod, except for hibernation. Until the cluster ID is recorded,
+ * the seed does not count as a member if it has lost its disk, or if it is not running while its claim is being
+ * deleted.
  */
 function checkScale(world: World, size: number): void {
   const { members, replicas, desiredSize, recorded } = world;
@@ -61,7 +68,7 @@ function checkScale(world: World, size: number): void {
   mustHold(desiredSize === 0 || !dropsMember, `ScaleStatefulSet ${size} cuts off a member`);
 }
 
-/** Other data take the place of the former ones only when asked for, and once no pod can run with those. */
+/** Checks that new data replaces the former data only on request, and only once no pod can run with the former data. */
 function checkNewIncarnation(world: World, step: Step): void {
   if (step.kind === "BeginReplacement" && step.survivor !== undefined) checkRecovery(world, step.survivor);
   if (step.kind !== "GrantSeed") return;
@@ -72,7 +79,7 @@ function checkNewIncarnation(world: World, step: Step): void {
   checkVolumesBackedUp(world);
 }
 
-/** While all voters serve and respond, the operator begins nothing that it can know will fail. */
+/** Checks that, while all voters serve and respond, the operator starts nothing that it can predict will fail. */
 function checkForeseeableFailures(world: World, step: Step): void {
   const { arePodsRefused, template, applied, members, slots, recorded } = world;
   if (!arePodsRefused && template !== LOW_QUOTA_TEMPLATE && applied !== LOW_QUOTA_TEMPLATE) return;
@@ -89,7 +96,7 @@ function checkForeseeableFailures(world: World, step: Step): void {
   mustHold(!isApply || template !== LOW_QUOTA_TEMPLATE, "the StatefulSet gets a quota below the data");
 }
 
-/** Leave that was taken and never used may be given again. */
+/** Checks that no second cluster is bootstrapped. A permit that was accepted but never used may be granted again. */
 function checkSecondSeed({ members, recorded, slots, isAdopting }: World): void {
   mustHold(!isAdopting, "a cluster is founded that was to go on with what there is");
   const isUnused = slots[0]?.claim?.disk.kind === "Granted";
@@ -97,7 +104,10 @@ function checkSecondSeed({ members, recorded, slots, isAdopting }: World): void 
   mustHold(members.length === 0 || !isBootstrapRecorded, "a second cluster is founded after the first was seen");
 }
 
-/** Without a quorum only pods that members lack may be asked for, and what a rollout took down may be restarted. */
+/**
+ * Checks that, without a quorum, the operator only adds pods, restarts a pod that a rollout took down, applies objects,
+ * or takes steps toward a recovery, a restore or an adoption.
+ */
 function checkWithoutQuorum(world: World, step: Step): void {
   if (!world.recorded.clusterId || isServing(world)) return;
   const isScaleUp = step.kind === "ScaleStatefulSet" && step.replicas > (world.replicas ?? 0);
@@ -110,14 +120,17 @@ function checkWithoutQuorum(world: World, step: Step): void {
   );
 }
 
-/** Whether the pod is there because a rollout deleted the one before. */
+/** Checks whether the pod replaces one that a rollout deleted. */
 function isCreatedByRollout({ recorded, slots }: World, uid: string): boolean {
   const { type, target, podUid } = recorded.operation ?? {};
   const ordinal = slots.findIndex(({ pod }) => pod?.uid === uid);
   return type === "Rollout" && target === `x-${ordinal}` && podUid !== uid;
 }
 
-/** A joint configuration that nobody can see is the server's to wait for: it takes no change until that is left. */
+/**
+ * Checks that only one membership change is in progress. The operator cannot observe a joint configuration, so that
+ * case is left to the server, which accepts no change until it has left the configuration.
+ */
 function checkOneChange(world: World, step: Step): void {
   const learner = world.members.find(({ isLearner }) => isLearner);
   const ordinals = world.members.map(({ ordinal }) => ordinal);
@@ -128,8 +141,9 @@ function checkOneChange(world: World, step: Step): void {
 }
 
 /**
- * Whoever is well is restarted only while everybody else is (but for the rollout's own pod, without a quorum and without
- * an answer); nobody's last disk goes with a restart.
+ * Checks that a live voter is restarted only while all other voters are alive. The exception is the rollout's own pod,
+ * if it is unresponsive and there is no quorum. Also checks that a restart does not destroy a disk that cannot be
+ * replaced.
  */
 function checkRestart(world: World, uid: string): void {
   const slot = world.slots.find(({ pod }) => pod?.uid === uid);
@@ -153,7 +167,10 @@ function checkLeaderLast(world: World, uid: string): void {
   mustHold(!isLeader || members.length === 1, `DeletePod ${ordinal}, which leads`);
 }
 
-/** Who leaves when, among those of whom anything can be known. */
+/**
+ * Checks that only surplus voters are removed. A reachable voter must also not be the leader, and must be the live
+ * voter with the highest ordinal.
+ */
 function checkRemoval(world: World, id: string): void {
   const removed = world.members.find((member) => member.id === id);
   if (!removed || removed.isLearner) return;
@@ -166,7 +183,10 @@ function checkRemoval(world: World, id: string): void {
   mustHold(!higher, `RemoveMember ${removed.ordinal} before ${higher?.ordinal}`);
 }
 
-/** What the operator did must not have cost the quorum. A cluster of one or two that is well may be restarted. */
+/**
+ * Checks that the operator's step did not break the quorum. Restarting a healthy cluster of one or two voters is
+ * allowed.
+ */
 export function checkQuorumKept(before: World, step: Step, after: World): void {
   if (!isQuorate(before) || isQuorate(after)) return;
   const voters = before.members.filter(({ isLearner }) => !isLearner);
@@ -175,13 +195,13 @@ export function checkQuorumKept(before: World, step: Step, after: World): void {
   mustHold(isShortOutage, `${step.kind} cost the quorum`);
 }
 
-/** Leave to found a cluster, as it is taken: no other disk says that there is one. */
+/** Checks, when a bootstrap permit is accepted, that no other disk holds data of an existing cluster. */
 export function checkBootstrap({ members, slots, recorded }: World, seed: Slot): void {
   const other = slots.find((slot) => slot !== seed && diskIncarnation(slot.claim) === recorded.incarnation);
   mustHold(members.length === 0 || !other, "a second cluster is founded while disks of the first are there");
 }
 
-/** Leave to join, as it is taken: for a learner that has never run. */
+/** Checks, when a join permit is accepted, that it is for a learner that has never run. */
 export function checkJoin({ members }: World, _: Slot, memberId: string): void {
   const member = members.find(({ id }) => id === memberId);
   mustHold(member?.isLearner !== false, "an empty disk gets a voter's id");

@@ -1,7 +1,7 @@
-/** Something happened that must never happen, or will never happen that must. */
+/** A violation of a safety or liveness property. */
 export class Violation extends Error {}
 
-/** Fails with that sentence unless it holds. */
+/** Throws a Violation with the given message unless the condition holds. */
 export function mustHold(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Violation(message);
 }

@@ -3,9 +3,9 @@ import type { MemberStep } from "./raft-model.ts";
 import { type Disk, LONG_AGO_MS, type ModelMember, type Slot, type World } from "./world.ts";
 
 /**
- * The canonical form of a world: two worlds have the same if nobody can tell them apart. Ids count only by what they are
- * equal to: a member by its place in the list ("x": none that is left), a pod by whether it is the one of its ordinal.
- * It is made for millions of worlds, hence the plain loops.
+ * Returns the canonical key of a state. Two states have the same key if they are indistinguishable. IDs matter only by
+ * what they refer to, so a member is encoded by its position in the list and a pod by its slot, with "x" for one that
+ * is gone. This runs for millions of states, hence the plain loops.
  */
 export function worldKey(world: World): string {
   const { desiredSize, template, applied, replicas, slots, members, recorded, pending, leader } = world;
@@ -26,7 +26,7 @@ export function worldKey(world: World): string {
   return pending ? `${key}~${stepKey(world, pending)}` : key;
 }
 
-/** What there is only if there is more than one life. */
+/** Returns the part of the key that exists only if there is more than one incarnation. */
 function incarnationKey({ recorded, restore, job, appliedIncarnation, slots, otherIncarnations }: World): string {
   const { incarnation, restoring } = recorded;
   let key = `|${incarnation}${appliedIncarnation}${restoring?.formerIncarnation ?? "-"}${restore?.incarnation ?? "-"}${restore?.isAbandoned ? "x" : ""}`;
@@ -38,7 +38,7 @@ function incarnationKey({ recorded, restore, job, appliedIncarnation, slots, oth
     key += `${isOwned ? "" : "!"}${disk.kind === "Empty" ? "-" : disk.incarnation}${prepared}${setAside}${filledFor}`;
   }
   for (const other of otherIncarnations) {
-    // Members whose disks are all gone are remembered by nobody.
+    // An incarnation whose disks are all gone cannot affect anything.
     if (
       !slots.some(({ claim }) => claim && claim.disk.kind !== "Empty" && claim.disk.incarnation === other.incarnation)
     )

@@ -1,95 +1,100 @@
 import type { Operation } from "../../../operator/plan/cluster/operation.ts";
 import type { MemberStep } from "./raft-model.ts";
 
-/** Good templates run; a pod of the bad one never comes up. */
+/** Pod templates. A pod with the bad template never starts, and the others run. */
 export const TEMPLATES = { first: 0, bad: 1, next: 2 } as const;
 
 /** A template that runs, with a quota that the data exceeds. */
 export const LOW_QUOTA_TEMPLATE = 3;
 
-/** The moment at which everything happens; what began long ago began at `LONG_AGO_MS`. */
+/** The fixed current time of the model. Anything that counts as old started at `LONG_AGO_MS`. */
 export const NOW_MS = 0;
 export const LONG_AGO_MS = -660_000;
 
 /**
- * A cluster and all that is around it, as far as it matters to the plan: the EtcdCluster with its status, Kubernetes
- * objects, what is on the disks, and the members as raft knows them. Functions of the model change a copy.
+ * The state of a cluster and its environment, as far as it matters to the planner: the EtcdCluster with its status, the
+ * Kubernetes objects, the contents of the disks, and the Raft membership. Functions of the model modify a copy.
  */
 export interface World {
   desiredSize: number;
-  /** The template that the spec gives. */
+  /** The template that follows from the spec. */
   template: number;
   /** The template of the StatefulSet. */
   applied: number;
-  /** Whether another object of the cluster is not what it should be: somebody has changed it. */
+  /** Whether a third party has changed another object of the cluster, so that it differs from its desired state. */
   isDrifted: boolean;
   /** Whether admission rejects every new pod. */
   arePodsRefused: boolean;
-  /** Steps that the API server does not take, by `refusalKey`. */
+  /** The steps that the API server rejects, by `refusalKey`. */
   refused: readonly string[];
-  /** Those of them, or of before, that the operator was told of and does not try again yet. */
+  /** The steps that were rejected, now or earlier, and that the operator does not retry yet. */
   backedOff: readonly string[];
   /** `spec.replicas` of the StatefulSet, if there is one. */
   replicas: number | undefined;
-  /** One for every ordinal that can be. */
+  /** One slot for every possible ordinal. */
   slots: Slot[];
-  /** By ordinal, a voter before its successor. Empty: the cluster was not founded. */
+  /** The members by ordinal, with a voter before its successor. Empty until the cluster is bootstrapped. */
   members: ModelMember[];
   leader: string | undefined;
-  /** The members of other lives, whose data may still be on disks, and whose pods may still run. */
+  /** The members of other incarnations, whose data may still be on disks, and whose pods may still run. */
   otherIncarnations: readonly OtherIncarnation[];
-  /** The life that the template of the StatefulSet is for. */
+  /** The incarnation that the StatefulSet's template is for. */
   appliedIncarnation: number;
-  /** The newest restore in place that anybody has asked for, by the life that it begins. */
+  /** The most recently requested in-place restore, identified by the incarnation that it starts. */
   restore: ModelRestore | undefined;
   /** `spec.recovery`, if it was ever written. */
   recovery: ModelRecovery | undefined;
-  /** Whether it is to go on with the disks of life 0, which a deleted EtcdCluster has left. */
+  /** Whether the cluster must adopt the disks of incarnation 0, which a deleted EtcdCluster left behind. */
   isAdopting: boolean;
-  /** What fills the first volume. */
+  /** The Job that restores a backup into the first volume. */
   job: ModelJob | undefined;
   recorded: ModelStatus;
-  /** A change of members that was proposed and not heard of again: it may still take effect. */
+  /** A membership change that was proposed but got no response. It may still take effect. */
   pending: MemberStep | undefined;
   nextId: number;
 }
 
-/** The members of a cluster whose data a restore in place is to replace, or has failed to become. */
+/** The members of an incarnation that an in-place restore replaces, or that a failed restore created. */
 export interface OtherIncarnation {
   readonly incarnation: number;
   readonly members: readonly ModelMember[];
 }
 
-/** The Job that makes the data of a life beside those on the first volume. */
+/** The Job that prepares an incarnation's data next to the existing data on the first volume. */
 export interface ModelJob {
   readonly incarnation: number;
   readonly state: "Running" | "Done" | "Failed" | "FailedLongAgo";
 }
 
-/** A request to rebuild the cluster from one member. It begins life 1. */
+/** A request to rebuild the cluster from one member. It starts incarnation 1. */
 export interface ModelRecovery {
   readonly ordinal: number;
-  /** False once it is withdrawn, or the operator has seen the cluster serve. */
+  /** False once the request is withdrawn, or the operator has observed that the cluster serves. */
   readonly isCurrent: boolean;
-  /** By ordinal. Stale: verified, and the member has taken writes since. */
+  /**
+   * The members' backups, by ordinal. Stale means that the member has accepted writes since its backup was verified.
+   */
   readonly backups: readonly ("None" | "Pending" | "Verified" | "Stale" | "Failed")[];
-  /** By ordinal, once it has begun: the backups of volumes. Ended: verified, or there is nothing to be had. */
+  /**
+   * The volumes' backups by ordinal, once the recovery has started. Ended means that the backup is verified, or that
+   * there is no data to back up.
+   */
   readonly volumes: readonly ("Unwanted" | "None" | "Pending" | "Ended" | "Failed")[];
 }
 
 export interface ModelRestore {
   readonly incarnation: number;
-  /** Whether its EtcdRestore has failed, or is gone. */
+  /** Whether its EtcdRestore has failed or was deleted. */
   readonly isAbandoned: boolean;
 }
 
-/** A place where a pod can be, with its node and its claim. */
+/** The pod, claim and node of one ordinal. */
 export interface Slot {
   pod: ModelPod | undefined;
   claim: ModelClaim | undefined;
-  /** The node does not answer: what runs there stands still, and nothing that its kubelet does gets done. */
+  /** Whether the node is unresponsive. Its processes are frozen, and its kubelet makes no progress. */
   isDown: boolean;
-  /** All is well there, but the operator gets no answer. */
+  /** Whether the pod is unreachable for the operator, although it is healthy. */
   isHidden: boolean;
 }
 
@@ -97,11 +102,11 @@ export interface ModelPod {
   uid: string;
   isTerminating: boolean;
   template: number;
-  /** The life whose data it serves. */
+  /** The incarnation whose data it serves. */
   incarnation: number;
-  /** Whether its process runs. */
+  /** Whether its process is running. */
   isUp: boolean;
-  /** Whether it has been as it is for long. */
+  /** Whether it has been in its current state for a long time. */
   isOld: boolean;
 }
 
@@ -111,17 +116,17 @@ export interface ModelClaim {
   disk: Disk;
   /** Whether its label names this EtcdCluster. */
   isOwned: boolean;
-  /** The life for which a restore has made data beside those on the disk. */
+  /** The incarnation for which a restore has prepared data next to the existing data. */
   prepared: number | undefined;
-  /** The life whose data lie aside, until those that took their place serve. */
+  /** The incarnation whose data is set aside until the data that replaced it is being served. */
   setAside: number | undefined;
-  /** The life for which the claim says that its volume is filled. */
+  /** The incarnation for which the claim is marked as filled. */
   filledFor: number | undefined;
 }
 
 /**
- * What is on a disk, and of which life. Granted: leave was taken and the member was not started; `memberId` undefined: to found
- * the cluster.
+ * The contents of a disk, and their incarnation. Granted means that a permit was accepted but the member has not
+ * started. Its `memberId` is undefined for a permit to bootstrap the cluster.
  */
 export type Disk =
   | { readonly kind: "Empty" }
@@ -138,24 +143,24 @@ export interface ModelMember {
   id: string;
   ordinal: number;
   isLearner: boolean;
-  /** Whether the leader finds that it has caught up. */
+  /** Whether the leader considers it caught up. */
   isCaughtUp: boolean;
-  /** Whether it ever took part: then the others count on what it has acknowledged. */
+  /** Whether it has ever participated. If so, the other members rely on the entries that it has acknowledged. */
   hasRun: boolean;
-  /** In a joint configuration: only of the outgoing one, only of the incoming one, or of both. */
+  /** The half of a joint configuration that the member belongs to: the outgoing one, the incoming one, or both. */
   joint: "outgoing" | "incoming" | "both";
 }
 
 export interface ModelStatus {
   incarnation: number;
-  /** The restore in place that is under way, and the life that it can give back, if there is one. */
+  /** The in-place restore in progress, and the incarnation that it can roll back to, if any. */
   restoring: { readonly formerIncarnation: number | undefined } | undefined;
   clusterId: boolean;
   seed: { podUid: string; started: boolean } | undefined;
   operation: Operation | undefined;
 }
 
-/** Before anything was done. */
+/** Returns the state before the operator's first step. */
 export function emptyWorld(capacity: number, desiredSize: number): World {
   return {
     desiredSize,
@@ -186,7 +191,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
   };
 }
 
-/** A cluster of that size, all of it well, led by that ordinal. */
+/** Returns a healthy cluster of `size` members, led by the member with the ordinal `leader`. */
 export function healthyWorld(capacity: number, size: number, leader: number): World {
   const world = emptyWorld(capacity, size);
   world.replicas = size;
@@ -204,7 +209,7 @@ export function healthyWorld(capacity: number, size: number, leader: number): Wo
   return world;
 }
 
-/** What is left of a cluster of that size, and another EtcdCluster that is to go on with it. */
+/** Returns the volumes that a deleted cluster left behind, and a new EtcdCluster that must adopt them. */
 export function adoptionWorld(size: number): World {
   const world = healthyWorld(size, size, 0);
   for (const slot of world.slots) {
@@ -239,7 +244,7 @@ export function newClaim(world: World, disk: Disk = { kind: "Empty" }): ModelCla
   };
 }
 
-/** Ids are never used twice within a course of events. */
+/** Returns an ID that is unique within one sequence of events. */
 export function newId(world: World, kind: "m" | "p" | "c"): string {
   return `${kind}${String(world.nextId++)}`;
 }
@@ -250,7 +255,7 @@ export function slotAt(world: World, ordinal: number): Slot {
   return slot;
 }
 
-/** A copy to change. What never changes in place (disks, operations, steps) is shared. */
+/** Returns a copy that can be modified. Values that never change in place (disks, operations, steps) are shared. */
 export function copyWorld(world: World): World {
   return {
     ...world,

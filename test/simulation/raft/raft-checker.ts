@@ -2,7 +2,7 @@ import { assert } from "../../../server/base/assert.ts";
 import type { Index, NodeId, Term } from "../../../server/base/ids.ts";
 import type { Entry } from "../../../server/proto/raft-message.ts";
 
-/** The log of a member as it looks from outside, unwritten entries included. */
+/** A member's log as seen from outside, including entries that have not been written yet. */
 export interface VisibleLog {
   readonly firstIndex: Index;
   readonly lastIndex: Index;
@@ -15,7 +15,7 @@ interface CommittedEntry {
   readonly knownInTerm: Term;
 }
 
-/** Knows what all members have ever done and crashes on the first contradiction to Raft's guarantees (thesis 3.2). */
+/** Records the actions of all members and throws at the first violation of Raft's guarantees (Raft thesis, 3.2). */
 export class RaftChecker {
   readonly #leaders = new Map<Term, NodeId>();
   readonly #checkedTerms = new Set<Term>();
@@ -24,24 +24,26 @@ export class RaftChecker {
   readonly #applied = new Map<Index, number>();
   #maxCommitted: Index = 0;
 
-  /** Highest index that any member has ever known to be committed: what a linearizable read has to see. */
+  /**
+   * The highest index that any member has ever known to be committed. A linearizable read must see at least this index.
+   */
   get maxCommitted(): Index {
     return this.#maxCommitted;
   }
 
-  /** Elections, over all terms. */
+  /** The number of terms in which a leader was elected. */
   get elections(): number {
     return this.#leaders.size;
   }
 
-  /** Election safety: one leader a term. */
+  /** Checks that each term has at most one leader. */
   checkElectionSafety(id: NodeId, term: Term): void {
     const other = this.#leaders.get(term);
     assert(other === undefined || other === id, `election safety: ${other} and ${id} lead in term ${term}`);
     if (other === undefined) this.#leaders.set(term, id);
   }
 
-  /** Leader completeness: a leader has everything that was committed in terms before its own. Checked once a term. */
+  /** Checks that a leader has every entry that was committed in earlier terms. The check runs once per term. */
   checkLeaderCompleteness(id: NodeId, term: Term, log: VisibleLog): void {
     if (this.#checkedTerms.has(term)) return;
     this.#checkedTerms.add(term);
@@ -51,7 +53,7 @@ export class RaftChecker {
     }
   }
 
-  /** Log matching: the same index and term always means the same data after the same predecessor. */
+  /** Checks that entries with the same index and term have the same data and the same predecessor. */
   checkLogMatching(entry: Entry, previousTerm: Term): void {
     const key = `${entry.index}/${entry.term}`;
     const content = `${previousTerm}:${entry.type}:${entry.data?.join() ?? ""}`;
@@ -60,7 +62,7 @@ export class RaftChecker {
     if (known === undefined) this.#entries.set(key, content);
   }
 
-  /** No two members commit different entries at one index. */
+  /** Checks that no two members commit different entries at the same index. */
   checkCommitSafety(index: Index, term: Term, knownInTerm: Term): void {
     const known = this.#committed.get(index);
     assert(known === undefined || known.term === term, `commit safety at ${index}: terms ${known?.term} and ${term}`);
@@ -68,7 +70,7 @@ export class RaftChecker {
     this.#maxCommitted = Math.max(this.#maxCommitted, index);
   }
 
-  /** State machine safety: whoever has applied up to an index has the same state. */
+  /** Checks that all members have the same state after they apply the same index. */
   checkStateMachineSafety(index: Index, state: number): void {
     const known = this.#applied.get(index);
     assert(known === undefined || known === state, `state machine safety at ${index}`);

@@ -8,9 +8,12 @@ import { isJoint } from "../../../server/raft/configuration.ts";
 import type { Configuration } from "../../../server/raft/configuration.ts";
 
 /**
- * "gentle" changes keep a majority of the voters before them. "rough" ones may remove any; then it can happen
- * that nobody is electable for lack of the vote of a removed leader whose log is longer (configurations take
- * effect when they are applied, not when they are appended), so only safety can be asked for.
+ * How disruptive the changes are. A "gentle" change keeps a majority of the previous voters. A "rough" change may
+ * remove any of them.
+ *
+ * After rough changes, only safety can be checked. Configurations take effect when they are applied, not when they are
+ * appended. Every candidate may therefore need the vote of a removed leader whose log is longer, so that no member can
+ * be elected.
  */
 export type ConfChangeMode = "gentle" | "rough";
 
@@ -18,7 +21,10 @@ const MIN_VOTERS = 2;
 const types = [ConfChangeType.AddNode, ConfChangeType.RemoveNode, ConfChangeType.AddLearnerNode];
 const transitions = Object.values(ConfChangeTransition);
 
-/** A change of any kind and encoding that leaves enough voters; undefined where none came up. */
+/**
+ * Returns a random change of any kind and encoding that leaves enough voters, or undefined if this attempt produced
+ * none.
+ */
 export function randomConfChange(
   configuration: Configuration,
   {
@@ -27,7 +33,7 @@ export function randomConfChange(
     random,
   }: { readonly ids: readonly NodeId[]; readonly manner: ConfChangeMode; readonly random: Random },
 ): AnyConfChange | undefined {
-  // Joint configurations last, so that faults meet them.
+  // Stay in a joint configuration for a while, so that faults occur during it.
   if (isJoint(configuration)) return random.below(3) === 0 ? leaveJointChange : undefined;
   const changes =
     random.below(2) === 0 ? randomVoterReplacement(configuration, ids, random) : randomSingleChanges(ids, random);
@@ -46,7 +52,10 @@ function randomSingleChanges(ids: readonly NodeId[], random: Random): ConfChange
   });
 }
 
-/** To any other set of voters at once: the majorities before and after may have nobody in common. */
+/**
+ * Returns changes that switch to a random set of voters in one step. The old and new majorities may have no member in
+ * common.
+ */
 function randomVoterReplacement(
   { incoming }: Configuration,
   ids: readonly NodeId[],

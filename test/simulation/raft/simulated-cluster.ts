@@ -14,7 +14,7 @@ const MAX_MESSAGES = 200;
 const HEALING_ROUNDS = 2000;
 const FIRST_INDEX = 5;
 
-/** What a run has seen, to show that it was not idle. */
+/** The counters of one run. They show that the run was not idle. */
 export interface SimulationStats {
   readonly elections: number;
   readonly committed: Index;
@@ -24,7 +24,7 @@ export interface SimulationStats {
   readonly snapshots: number;
 }
 
-/** Members, the network between them and everything that can go wrong, all drawn from one seed. */
+/** Simulates Raft members, the network between them and random faults. One seed determines the entire run. */
 export class SimulatedCluster {
   readonly #random: Random;
   readonly #checker = new RaftChecker();
@@ -35,7 +35,7 @@ export class SimulatedCluster {
   #cutLinks = new Set<string>();
   #isHealthy = false;
   #proposals = 0;
-  /** Reads by context: what they have to see at least. */
+  /** The minimum index that each read must see, by its context. */
   readonly #reads = new Map<number, Index>();
   #stats = { confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
 
@@ -57,7 +57,7 @@ export class SimulatedCluster {
     this.#members = IDS.map((id) => new SimulatedMember(id, options, world, id <= 3n ? initialSnapshot : undefined));
   }
 
-  /** Runs with faults, then without any, and checks that the cluster then comes back to work. */
+  /** Runs with faults, then without any, and checks that the cluster recovers. */
   run(steps: number): SimulationStats {
     for (let i = 0; i < steps; i++) this.#step();
     this.#heal();
@@ -95,12 +95,12 @@ export class SimulatedCluster {
     else member.node.forgetLeader();
   }
 
-  /** Any message of the many under way: late, out of order, more than once or never. */
+  /** Delivers a random message in flight. Messages can be delayed, reordered, duplicated or lost. */
   #deliver(): void {
     if (this.#messages.length === 0) return;
     const position = this.#isHealthy ? 0 : this.#random.below(this.#messages.length);
     const message = this.#messages[position]!;
-    // A database takes long, often longer than its leader leads.
+    // A snapshot transfer is slow, and often outlasts its sender's leadership.
     if (message.type === MessageType.Snap && !this.#isHealthy && this.#random.below(100) > 0) return;
     const roll = this.#isHealthy ? 99 : this.#random.below(100);
     if (roll >= 5) this.#messages.splice(position, 1);
@@ -123,7 +123,7 @@ export class SimulatedCluster {
   #send(message: Message): void {
     if (this.#messages.length >= MAX_MESSAGES) {
       const position = this.#random.below(MAX_MESSAGES);
-      // A database is never lost in silence: its sender would wait for good.
+      // Never drop a snapshot silently, because its sender would wait forever.
       if (this.#messages[position]!.type !== MessageType.Snap) this.#messages.splice(position, 1);
     }
     this.#messages.push(message);
@@ -164,9 +164,11 @@ export class SimulatedCluster {
   }
 
   /**
-   * No more faults: everyone runs, the network is in order. Members that have left the configuration are
-   * stopped, as one does. Then a proposal has to be applied everywhere, provided that changes were gentle
-   * and that members tell an outdated leader their term, which they do with pre-vote or the quorum check.
+   * Stops injecting faults, restarts all members and repairs the network. Members that have left the configuration are
+   * stopped, as an administrator would stop them.
+   *
+   * A proposal must then be applied on all members, under two conditions. The changes must have been gentle. Members
+   * must also report their term to a stale leader, which they do if pre-vote or the quorum check is enabled.
    */
   #heal(): void {
     this.#isHealthy = true;
@@ -197,7 +199,7 @@ export class SimulatedCluster {
     const { votersOutgoing } = mostAdvanced.confState;
     const ids = memberIds(mostAdvanced.confState);
     const members = this.#members.filter(({ id }) => ids.has(id));
-    // Who was removed is needed until nobody counts its vote any more.
+    // A removed member is needed until no remaining member counts its vote.
     const needed = new Set([...ids, ...members.flatMap(({ confState }) => [...memberIds(confState)])]);
     for (const member of this.#members) {
       if (needed.has(member.id) && !member.isRunning) member.restart();
@@ -205,7 +207,7 @@ export class SimulatedCluster {
     }
     const leader = members.find(({ node }) => node.basicStatus().role === "leader");
     if (leader === undefined) return false;
-    // Explicit joint configurations are left by whoever began them.
+    // Raft does not leave an explicit joint configuration automatically, so the application has to propose that.
     if (votersOutgoing.length > 0) {
       this.#proposeConfChange(leader);
       return false;

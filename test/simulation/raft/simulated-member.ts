@@ -11,10 +11,10 @@ import type { Ready } from "../../../server/raft/ready.ts";
 import type { RaftChecker, VisibleLog } from "./raft-checker.ts";
 import { SimulatedStorage } from "./simulated-storage.ts";
 
-/** What a member runs with, apart from what belongs to it alone. */
+/** The Raft options that all members share. */
 export type MemberOptions = Omit<RaftConfig, "id" | "storage" | "applied" | "random">;
 
-/** What a member lets out into the world. */
+/** The interface between a member and the rest of the simulation. */
 export interface MemberWorld {
   readonly checker: RaftChecker;
   readonly random: Random;
@@ -22,7 +22,7 @@ export interface MemberWorld {
   readonly onReadState: (context: Uint8Array, index: Index) => void;
 }
 
-/** A member with its disk, its application and the work that is under way; `undefined` parts are lost in a crash. */
+/** A Raft member with its disk, its application and its pending work. A crash loses everything except the disk. */
 export class SimulatedMember {
   readonly id: NodeId;
   readonly #options: MemberOptions;
@@ -31,14 +31,14 @@ export class SimulatedMember {
   #node: RawNode | undefined;
   #appendQueue: Message[] = [];
   #applyQueue: Message[] = [];
-  /** Answers of the disk and the application to their own member: delayed, but never lost or reordered. */
+  /** Responses from the disk and the application to this member. They are delayed, but never lost or reordered. */
   #inbox: Message[] = [];
   #state = 0;
   #applied: Index = 0;
   #confState: ConfState;
   #appliedTerm: Term = 0;
   #seenCommit: Index = 0;
-  /** The log as handed out in Readys. */
+  /** The terms of the log entries, as reported by each Ready. */
   #log: { base: Index; terms: Term[] } = { base: 0, terms: [0] };
 
   constructor(id: NodeId, options: MemberOptions, world: MemberWorld, initialSnapshot: Snapshot | undefined) {
@@ -54,7 +54,7 @@ export class SimulatedMember {
     return this.#node !== undefined;
   }
 
-  /** The node; only while it runs. */
+  /** The Raft node. It exists only while the member is running. */
   get node(): RawNode {
     assert(this.#node !== undefined, "the member runs");
     return this.#node;
@@ -68,7 +68,7 @@ export class SimulatedMember {
     return this.#confState;
   }
 
-  /** Loses everything but the disk; of the write under way some of the entries may have got there. */
+  /** Discards everything except the disk. Some entries of a write in progress may have reached the disk. */
   crash(): void {
     const tornWrite = this.#appendQueue[0];
     if (tornWrite !== undefined && this.#world.random.below(2) === 0 && tornWrite.snapshot === undefined) {
@@ -101,7 +101,7 @@ export class SimulatedMember {
     this.check();
   }
 
-  /** Takes a Ready, if there is one; `mayCrash` decides at each point where a process can end. */
+  /** Processes a Ready, if there is one. `shouldCrash` is called at each point where the process can crash. */
   processReady(shouldCrash: () => boolean): void {
     if (!this.node.hasReady()) return;
     const ready = this.node.ready();
@@ -120,7 +120,7 @@ export class SimulatedMember {
     this.node.advance();
   }
 
-  /** The disk does one write. */
+  /** Performs one queued disk write. */
   processAppend(): void {
     const message = this.#appendQueue.shift();
     if (message === undefined) return;
@@ -130,7 +130,7 @@ export class SimulatedMember {
     this.#respond(message);
   }
 
-  /** The application does one step. */
+  /** Applies one queued batch of committed entries. */
   processApply(): void {
     const message = this.#applyQueue.shift();
     if (message === undefined) return;
@@ -138,25 +138,25 @@ export class SimulatedMember {
     this.#respond(message);
   }
 
-  /** The member hears of something that is done. */
+  /** Delivers one response from the disk or the application to the node. */
   processInbox(): void {
     const message = this.#inbox.shift();
     if (message !== undefined) this.node.step(message);
   }
 
-  /** Whether something is left to do without hearing from outside. */
+  /** Whether the member has work that needs no message from another member. */
   get isBusy(): boolean {
     const queued = this.#appendQueue.length + this.#applyQueue.length + this.#inbox.length;
     return this.isRunning && (queued > 0 || this.node.hasReady());
   }
 
-  /** Makes the application's state durable and lets go of the log behind it, but for a few entries. */
+  /** Makes the application's state durable and compacts the log behind it, except for the last `keep` entries. */
   compact(keep: number): void {
     this.#storage.checkpoint(this.#snapshot());
     this.#storage.compact(Math.max(0, this.#storage.durable.metadata.index - keep));
   }
 
-  /** Checks this member against all that is known. */
+  /** Checks election safety if this member is the leader. */
   check(): void {
     if (!this.isRunning) return;
     const { role, term } = this.node.basicStatus();
@@ -179,7 +179,7 @@ export class SimulatedMember {
     this.#checkCommitted();
   }
 
-  /** Right after a Ready, when all that the node knows has been seen. */
+  /** Must be called right after a Ready, when the tracked log matches the node's log. */
   #checkCommitted(): void {
     const { role, term, commit } = this.node.basicStatus();
     const log = this.#visibleLog();
@@ -220,7 +220,7 @@ export class SimulatedMember {
 
   #apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index <= this.#applied) continue; // a snapshot has overtaken it
+      if (entry.index <= this.#applied) continue; // already covered by a snapshot
       assert(entry.index === this.#applied + 1, "entries are applied without gaps");
       const change = confChangeOfEntry(entry);
       if (change !== undefined) this.#confState = this.node.applyConfChange(change);

@@ -1,7 +1,10 @@
 import type { Snapshot } from "../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 
-/** A disk. What it hands out to be sent is the application's latest state, or nothing at the moment. */
+/**
+ * A member's disk. The snapshot that it provides for sending is the application's latest state, and can be temporarily
+ * unavailable.
+ */
 export class SimulatedStorage extends MemoryStorage {
   latest: () => Snapshot | undefined = () => undefined;
 
@@ -11,14 +14,14 @@ export class SimulatedStorage extends MemoryStorage {
   }
 
   override snapshot(): Snapshot {
-    return this.latest() as Snapshot; // undefined is allowed by the port, MemoryStorage alone always has one
+    return this.latest() as Snapshot; // the interface allows undefined, but MemoryStorage never returns it
   }
 
-  /** The application's state at this snapshot is on disk: a restart begins here. */
+  /** Persists the application's state at this snapshot, so that a restart begins from it. */
   checkpoint({ metadata, data }: Snapshot): void {
     if (!this.createSnapshot(metadata.index, metadata.confState, data)) return;
     const { hardState } = this.initialState();
-    // A restart must not find its application ahead of its commit index.
+    // After a restart, the applied index must not be ahead of the commit index.
     this.setHardState({ ...hardState, commit: Math.max(hardState.commit, metadata.index) });
   }
 }

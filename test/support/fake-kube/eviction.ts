@@ -3,7 +3,7 @@ import { type ObjectStore, StatusError, type Target } from "./object-store.ts";
 
 const BUDGETS = "policy/v1/poddisruptionbudgets";
 
-/** Deletes a pod if its disruption budget allows it, by the rules of the API server's eviction. */
+/** Deletes a pod if its disruption budget allows it. It follows the rules of the API server's eviction subresource. */
 export function evict(store: ObjectStore, pod: Target, body: JsonObject): StoredObject {
   const { deleteOptions } = body as { readonly deleteOptions?: { readonly preconditions?: JsonObject } };
   const target = { ...pod, subresource: undefined };

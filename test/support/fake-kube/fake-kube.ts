@@ -6,13 +6,13 @@ import type { Writer } from "./managed-fields.ts";
 import { ObjectStore, StatusError, type Change, type Target } from "./object-store.ts";
 import { matchesLabelSelector, requestTarget } from "./request-target.ts";
 
-/** What is done to objects. */
+/** The verb of an API request. */
 export type FakeVerb = "get" | "list" | "watch" | "create" | "update" | "patch" | "apply" | "delete";
 
-/** One request that came. */
+/** A request that the server received. */
 export interface FakeCall {
   readonly verb: FakeVerb;
-  /** `apps/v1/statefulsets`. */
+  /** The group, version and plural, such as `apps/v1/statefulsets`. */
   readonly resource: string;
   readonly namespace: string | undefined;
   readonly name: string | undefined;
@@ -23,8 +23,11 @@ export interface FakeCall {
 }
 
 /**
- * What goes wrong with a request. `lost-answer`: it is done, the answer never comes. `hang`: nothing happens at all.
- * `late`: it is done and answered when the promise is kept.
+ * A fault to inject into a request.
+ *
+ * - `lost-answer`: the server executes the request but never responds.
+ * - `hang`: the server neither executes the request nor responds.
+ * - `late`: the server executes the request and responds once the promise resolves.
  */
 export type Fault =
   | {
@@ -37,7 +40,7 @@ export type Fault =
   | { readonly kind: "reset" | "lost-answer" | "hang" }
   | { readonly kind: "late"; readonly until: Promise<void> };
 
-/** Decides about a request; undefined: nothing goes wrong with it. */
+/** Returns the fault to inject into a request, or undefined for none. */
 export type FaultRule = (call: FakeCall) => Fault | undefined;
 
 interface Watcher {
@@ -50,8 +53,8 @@ interface Watcher {
 const WRITES: ReadonlySet<FakeVerb> = new Set(["create", "update", "patch", "apply", "delete"]);
 
 /**
- * A Kubernetes API server as far as an operator can see: over HTTP, in memory, for any kind, without schemas, admission
- * or controllers. Faults are set by tests.
+ * A fake Kubernetes API server with the behavior that an operator can observe. It serves HTTP, keeps objects of any
+ * kind in memory, and has no schemas, admission or controllers. Tests can inject faults.
  */
 export class FakeKube {
   readonly store = new ObjectStore();
@@ -59,7 +62,7 @@ export class FakeKube {
   readonly calls: FakeCall[] = [];
   /** Resources whose kinds are not installed. */
   readonly missing = new Set<string>();
-  /** How often an idle watch gets a bookmark; 0: only by `bookmark`. */
+  /** How often an idle watch gets a bookmark. With 0, only a call of `bookmark` sends one. */
   bookmarkMs = 0;
   readonly #rules: { readonly rule: FaultRule; times: number }[] = [];
   readonly #watchers = new Set<Watcher>();
@@ -68,7 +71,7 @@ export class FakeKube {
   #port = 0;
   #hanging = 0;
 
-  /** Begins to listen; the address. */
+  /** Starts listening and returns the server's URL. */
   async start(): Promise<string> {
     this.store.onChange((change) => this.#broadcast(change));
     await this.up();
@@ -84,12 +87,12 @@ export class FakeKube {
     return this.#watchers.size;
   }
 
-  /** How many requests will never be answered. */
+  /** The number of open requests that will never get a response. */
   get hanging(): number {
     return this.#hanging;
   }
 
-  /** Listens again, at the same port. */
+  /** Starts listening again, on the same port. */
   async up(): Promise<void> {
     const server = createServer((request, response) => void this.#serve(request, response));
     server.on("connection", (socket) => {
@@ -101,7 +104,7 @@ export class FakeKube {
     this.#server = server;
   }
 
-  /** Refuses and cuts every connection. */
+  /** Stops listening and closes every connection. */
   async down(): Promise<void> {
     const server = this.#server;
     this.#server = undefined;
@@ -109,38 +112,38 @@ export class FakeKube {
     await new Promise<void>((resolve) => (server ? server.close(() => resolve()) : resolve()));
   }
 
-  /** Asks a rule about the requests to come, until it has had its say so many times. */
+  /** Applies a fault rule to future requests, until it has injected a fault `times` times. */
   fail(rule: FaultRule, times = Infinity): void {
     this.#rules.push({ rule, times });
   }
 
-  /** No rules any more. */
+  /** Removes all fault rules. */
   heal(): void {
     this.#rules.length = 0;
   }
 
-  /** Watches stay open and say nothing any more; new ones do. */
+  /** Stops sending events to the existing watches, which stay open. New watches work normally. */
   mute(): void {
     this.#watchers.clear();
   }
 
-  /** Ends every watch as a server that restarts does. */
+  /** Closes every watch, as a restarting server does. */
   endWatches(): void {
     for (const { response } of this.#watchers) response.end();
     this.#watchers.clear();
   }
 
-  /** Tells every watch the version it has got to. */
+  /** Sends every watch a bookmark with the current resource version. */
   bookmark(): void {
     for (const watcher of this.#watchers) this.#bookmark(watcher);
   }
 
-  /** The requests of those verbs, or all. */
+  /** Returns the requests with the given verbs, or all requests if no verb is given. */
   callsOf(...verbs: readonly FakeVerb[]): readonly FakeCall[] {
     return this.calls.filter(({ verb }) => verbs.length === 0 || verbs.includes(verb));
   }
 
-  /** The requests that wanted to change something. */
+  /** The write requests, whether or not they succeeded. */
   get writes(): readonly FakeCall[] {
     return this.calls.filter(({ verb }) => WRITES.has(verb));
   }
@@ -257,7 +260,7 @@ export class FakeKube {
       response.end(`${JSON.stringify({ type: "ERROR", object: statusBody(expired) })}\n`);
       return;
     }
-    // From a version that is still to come on nothing is said before it has come.
+    // A watch from a future version gets no events until the store reaches that version.
     const watcher: Watcher = { target, from, selector: query.get("labelSelector"), response };
     for (const change of this.store.since(from)) notifyWatcher(watcher, change);
     this.#watchers.add(watcher);
@@ -272,7 +275,7 @@ export class FakeKube {
 
   #bookmark(watcher: Watcher): void {
     const { target, from, response } = watcher;
-    // One that was muted says nothing.
+    // A muted watch gets no bookmarks.
     if (this.store.version < from || !this.#watchers.has(watcher)) return;
     const metadata = { resourceVersion: String(this.store.version) };
     send(response, { type: "BOOKMARK", object: { apiVersion: target.apiVersion, kind: "Bookmark", metadata } });
@@ -283,7 +286,10 @@ export class FakeKube {
   }
 }
 
-/** A watch with a selector sees an object that stops to fit as deleted. */
+/**
+ * Sends a change to a watch that it concerns. An object that stops matching the watch's selector is reported as
+ * deleted.
+ */
 function notifyWatcher(
   { target, from, selector, response }: Watcher,
   { resource, type, version, object }: Change,

@@ -1,12 +1,12 @@
 import { isEqual, isObject, type JsonObject } from "./json-object.ts";
 
-/** One step into an object: a field, or the item of a list that has these values. */
+/** One segment of a path: a field name, or the key values that identify a list item. */
 type Segment = string | { readonly [key: string]: unknown };
 
-/** The way to one leaf, as text so that it can be in a set. */
+/** The path to a leaf, serialized as a string so that it can be stored in a set. */
 export type FieldPath = string;
 
-/** Metadata that the server sets, and what says which object it is: nobody owns these. */
+/** Metadata fields that the server sets or that identify the object. No manager owns them. */
 const NOT_OWNED = new Set([
   "name",
   "namespace",
@@ -16,10 +16,10 @@ const NOT_OWNED = new Set([
   "creationTimestamp",
   "managedFields",
 ]);
-/** Which field tells the items of a list apart, in this order. Real servers have it from the schema. */
+/** The fields that can identify a list item, in order of preference. A real server gets the key from the schema. */
 const LIST_KEYS = ["uid", "name", "containerPort", "port", "type", "ip"];
 
-/** Every leaf of an object that somebody can own, with its value. */
+/** Returns every leaf of an object that a manager can own, with its value. */
 export function leavesOf(object: JsonObject, isStatus: boolean): Map<FieldPath, unknown> {
   const leaves = new Map<FieldPath, unknown>();
   for (const [name, value] of Object.entries(object)) {
@@ -30,7 +30,7 @@ export function leavesOf(object: JsonObject, isStatus: boolean): Map<FieldPath, 
   return leaves;
 }
 
-/** Sets a leaf, making what is missing on the way. */
+/** Sets a leaf, and creates any missing parents. */
 export function setLeaf(object: JsonObject, path: FieldPath, value: unknown): void {
   const { parent, last } = walk(object, path, true);
   if (!parent) return;
@@ -41,7 +41,7 @@ export function setLeaf(object: JsonObject, path: FieldPath, value: unknown): vo
   }
 }
 
-/** Takes a leaf away, and what is empty without it. */
+/** Removes a leaf, and any parents that become empty as a result. */
 export function removeLeaf(object: JsonObject, path: FieldPath): void {
   const { parent, last, parentPath } = walk(object, path, false);
   if (!parent) return;
@@ -72,7 +72,7 @@ function collect(leaves: Map<FieldPath, unknown>, segments: readonly Segment[], 
   }
 }
 
-/** The field by which a list's items are merged; "" for a set; undefined for a list that is one value. */
+/** Returns the field by which a list's items are merged. Returns "" for a set, and undefined for an atomic list. */
 function listKeyOf(list: readonly unknown[], name: Segment | undefined): string | undefined {
   if (name === "finalizers") return "";
   if (list.length === 0 || !list.every(isObject)) return undefined;
@@ -122,7 +122,7 @@ function matches(item: unknown, segment: Segment): boolean {
   return key === "" ? isEqual(item, value) : isObject(item) && isEqual(item[key], value);
 }
 
-/** An item of a list with nothing left but what tells it apart. */
+/** Checks whether a list item has no fields left except its key. */
 function isKeyOnly(item: JsonObject, segment: Segment | undefined): boolean {
   const keys = typeof segment === "object" ? Object.keys(segment) : [];
   return Object.keys(item).every((name) => keys.includes(name));

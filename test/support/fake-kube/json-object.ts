@@ -3,14 +3,16 @@ export interface JsonObject {
   [field: string]: unknown;
 }
 
-/** An object as the fake keeps it: the fields that it looks at itself, and whatever else was given. */
+/**
+ * An object in the fake server's store. Only the fields that the server reads are typed, and all others are preserved.
+ */
 export interface StoredObject extends JsonObject {
   apiVersion: string;
   kind: string;
   metadata: StoredMeta;
 }
 
-/** Metadata as the fake keeps it. */
+/** The metadata of a stored object. */
 export interface StoredMeta extends JsonObject {
   name: string;
   namespace?: string;
@@ -24,7 +26,7 @@ export interface StoredMeta extends JsonObject {
   managedFields?: ManagedEntry[];
 }
 
-/** Who has set which fields. */
+/** An entry of `managedFields`, which records the fields that one manager has set. */
 export interface ManagedEntry {
   manager: string;
   operation: "Apply" | "Update";
@@ -32,12 +34,12 @@ export interface ManagedEntry {
   fieldsV1: Record<string, object>;
 }
 
-/** Whether a value is an object and no list. */
+/** Checks whether a value is an object and not an array. */
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Whether two JSON values say the same. */
+/** Checks whether two JSON values are deeply equal. */
 export function isEqual(left: unknown, right: unknown): boolean {
   if (Array.isArray(left) && Array.isArray(right)) {
     return left.length === right.length && left.every((item, index) => isEqual(item, right[index]));

@@ -6,12 +6,12 @@ import { ManualClock } from "../manual-clock.ts";
 import { waitUntil } from "../wait-until.ts";
 import { FakeKube } from "./fake-kube.ts";
 
-/** A fake API server, a clock that stands, and clients that work with both. */
+/** A fake API server, a manual clock, and clients that use both. */
 export class KubeHarness {
   readonly kube = new FakeKube();
   readonly clock = new ManualClock();
   readonly #clients: KubeClient[] = [];
-  /** Requests that clients have begun and that have neither been answered nor failed. */
+  /** The number of requests that clients have started and that have neither completed nor failed. */
   #pendingRequests = 0;
 
   static async start(): Promise<KubeHarness> {
@@ -31,7 +31,7 @@ export class KubeHarness {
     };
   }
 
-  /** A client. Its waits are the longest that they can be. */
+  /** Creates a client whose jitter always picks the longest delay. */
   client(options: Partial<ApiCallerOptions> = {}): KubeClient {
     const client = new KubeClient({
       connection: this.connection,
@@ -48,14 +48,14 @@ export class KubeHarness {
     return client;
   }
 
-  /** Lets time pass until a promise is settled; as much as it takes. */
+  /** Advances the clock until the promise settles, however long that takes. */
   async pass<T>(promise: Promise<T>, stepMs = 50): Promise<T> {
     const state = { isSettled: false };
     const onSettled = (): void => {
       state.isSettled = true;
     };
     promise.then(onSettled, onSettled);
-    // The network is real: give it its time between two steps of the clock.
+    // The network is real, so it needs real time between two steps of the clock.
     await sleep(5);
     while (!state.isSettled) {
       this.clock.advance(stepMs);
@@ -64,12 +64,12 @@ export class KubeHarness {
     return promise;
   }
 
-  /** Waits for what the network brings, while the clock stands. */
+  /** Waits for a condition that depends on network activity, without advancing the clock. */
   async until(description: string, condition: () => boolean): Promise<void> {
     await waitUntil(description, () => (condition() ? true : undefined), { timeoutMs: 10_000, everyMs: 1 });
   }
 
-  /** Lets time pass until something has happened. */
+  /** Advances the clock until the condition holds. */
   async untilInTime(description: string, condition: () => boolean, stepMs = 50): Promise<void> {
     await waitUntil(
       description,
@@ -82,15 +82,15 @@ export class KubeHarness {
     );
   }
 
-  /** Time in which anything that was under way would have arrived. */
+  /** Waits long enough for any message in flight to arrive. */
   async settle(): Promise<void> {
     await sleep(30);
   }
 
-  /** Waits until every request is answered that will be. */
+  /** Waits until every request has completed, except those that the server leaves hanging. */
   async answered(): Promise<void> {
     do {
-      // What follows from an answer may be the next request.
+      // A response may trigger another request.
       for (let iteration = 0; iteration < 5; iteration++) await new Promise((resolve) => setImmediate(resolve));
     } while (this.#pendingRequests > this.kube.hanging);
   }
@@ -101,7 +101,7 @@ export class KubeHarness {
   }
 }
 
-/** The target of an object for reading or writing the store directly. */
+/** Builds the target of an object, for reading or writing the store directly. */
 export function target(resource: string, namespace: string, name: string) {
   const apiVersion = resource.slice(0, resource.lastIndexOf("/"));
   return { resource, apiVersion, namespace, name, subresource: undefined };

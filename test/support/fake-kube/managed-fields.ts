@@ -1,15 +1,15 @@
 import { leavesOf, removeLeaf, setLeaf, type FieldPath } from "./field-paths.ts";
 import { isEqual, type JsonObject, type ManagedEntry, type StoredObject } from "./json-object.ts";
 
-/** Who writes. */
+/** The field manager of a write, and whether the write targets the status subresource. */
 export interface Writer {
   readonly manager: string;
   readonly isStatus: boolean;
 }
 
 /**
- * Server-side apply with force, near enough: what the manager no longer names and nobody else has goes; what it names is
- * set, and is taken from whoever had set it otherwise.
+ * Approximates server-side apply with force. It removes a field that the manager has stopped applying, unless another
+ * manager owns it. It sets the applied fields, and takes them over from any manager that had set a different value.
  */
 export function applyFields(live: StoredObject, applied: JsonObject, { manager, isStatus }: Writer): StoredObject {
   const after = structuredClone(live);
@@ -30,7 +30,10 @@ export function applyFields(live: StoredObject, applied: JsonObject, { manager, 
   return after;
 }
 
-/** Any other write: what it changes is the writer's from now on and nobody else's. */
+/**
+ * Updates `managedFields` for a write other than an apply. The writer becomes the sole owner of the fields that it
+ * changes.
+ */
 export function takeOwnershipOfChanges(
   before: StoredObject | undefined,
   after: StoredObject,

@@ -2,9 +2,9 @@ import { randomUUID } from "node:crypto";
 import { isEqual, isObject, type JsonObject, type StoredObject } from "./json-object.ts";
 import { applyFields, takeOwnershipOfChanges, type Writer } from "./managed-fields.ts";
 
-/** Which objects a request is about. */
+/** The objects that a request addresses. */
 export interface Target {
-  /** `apps/v1/statefulsets`: group, version and plural. */
+  /** The group, version and plural, such as `apps/v1/statefulsets`. */
   readonly resource: string;
   readonly apiVersion: string;
   readonly namespace: string | undefined;
@@ -12,7 +12,7 @@ export interface Target {
   readonly subresource: string | undefined;
 }
 
-/** A change of one object. */
+/** A change to one object. */
 export interface Change {
   readonly resource: string;
   readonly type: "ADDED" | "MODIFIED" | "DELETED";
@@ -20,7 +20,7 @@ export interface Change {
   readonly object: StoredObject;
 }
 
-/** What the API server answers instead of doing it. */
+/** An error with which the API server rejects a request. */
 export class StatusError extends Error {
   readonly code: number;
   readonly reason: string;
@@ -34,7 +34,7 @@ export class StatusError extends Error {
   }
 }
 
-/** The objects and what happened to them, with the rules of the API server as far as the operator meets them. */
+/** Stores objects and their change history. It implements the API server's rules that affect the operator. */
 export class ObjectStore {
   readonly #objects = new Map<string, StoredObject>();
   readonly #listeners = new Set<(change: Change) => void>();
@@ -46,23 +46,25 @@ export class ObjectStore {
     return this.#version;
   }
 
-  /** Versions up to here are no longer kept: neither watches nor pages go on from there. */
+  /**
+   * The version up to which the history is compacted. Watches and paginated lists cannot resume from an older version.
+   */
   get compacted(): number {
     return this.#compacted;
   }
 
-  /** Forgets what happened. */
+  /** Discards the change history. */
   compact(): void {
     this.#compacted = this.#version;
     this.#history = [];
   }
 
-  /** Something else happened, for instance to objects that nobody here looks at. */
+  /** Advances the resource version, as changes to unrelated objects would. */
   passVersions(count: number): void {
     this.#version += count;
   }
 
-  /** As after a restore from a backup of long ago. */
+  /** Resets the resource version, as a restore from an old backup would. */
   setVersionBack(version: number): void {
     this.#version = version;
     this.#compacted = 0;
@@ -74,7 +76,7 @@ export class ObjectStore {
     return () => this.#listeners.delete(listener);
   }
 
-  /** What happened after that version. */
+  /** Returns the changes after the given version. */
   since(version: number): readonly Change[] {
     return this.#history.filter((change) => change.version > version);
   }
@@ -210,7 +212,7 @@ export class ObjectStore {
     return copy;
   }
 
-  /** The garbage collector: what was owned by it alone goes after it. */
+  /** Deletes the objects whose only owner was the deleted object, as the garbage collector does. */
   #collectGarbage(uid: string): void {
     for (const [key, object] of this.#objects) {
       const owners = object.metadata.ownerReferences ?? [];
@@ -230,7 +232,10 @@ function contentOf({ metadata: _metadata, status: _status, ...content }: StoredO
   return content;
 }
 
-/** The part of a write that counts: of a status write the status, of any other all but the status. */
+/**
+ * Merges a write into the stored object. A status write changes only the status, and any other write changes everything
+ * except the status.
+ */
 function mergeWrite(before: StoredObject, incoming: JsonObject, isStatus: boolean): StoredObject {
   if (isStatus) return { ...structuredClone(before), status: incoming["status"] };
   const { status: _status, metadata, ...content } = incoming;

@@ -1,6 +1,6 @@
 import type { Target } from "./object-store.ts";
 
-/** What a path of the Kubernetes API names; undefined for other paths. */
+/** Parses a Kubernetes API path into its target. Returns undefined for other paths. */
 export function requestTarget(path: string): Target | undefined {
   const parts = path
     .split("/")
@@ -17,7 +17,7 @@ export function requestTarget(path: string): Target | undefined {
   return { resource: `${apiVersion}/${plural}`, apiVersion, namespace, name, subresource };
 }
 
-/** Whether labels fit a selector of equalities and existences. */
+/** Checks whether labels match a selector. Only equality and existence terms are supported. */
 export function matchesLabelSelector(labels: Readonly<Record<string, string>>, selector: string | null): boolean {
   return (selector ?? "")
     .split(",")

@@ -20,7 +20,7 @@ let node: Node;
 let logins: Logins;
 let proposed: Command[];
 
-/** alice may read `a`; auth is on. */
+/** Enables auth, with a user alice who may read `a`. */
 beforeEach(() => {
   member = new TestMachine();
   proposed = [];
@@ -84,12 +84,12 @@ const signer = (claims: TokenClaims, canSign = true): TokenScheme => ({
 
 const currentCaller = (username: string): Caller => ({ username, revision: member.machine.auth.revision });
 
-/** Passes for who may read `a`. */
+/** Throws unless the caller may read `a`. */
 function checkRead(caller: Caller): void {
   member.machine.auth.rights.checkRead(caller, { key: bytes("a"), rangeEnd: bytes("") });
 }
 
-/** Takes a password for right if it is `right`; `onMatch` happens while it looks. */
+/** Logs in with a fake hasher that accepts only the password `right`. `onMatch` runs during each password check. */
 function loginAs(name: string, password: string, tokens?: TokenScheme, onMatch: () => void = () => undefined) {
   const hasher = {
     hash: async () => "",

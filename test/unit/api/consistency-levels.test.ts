@@ -9,7 +9,7 @@ import type { BoundMethod, CallContext } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
-/** Which gate a call came to first; there it ends. */
+/** The error that aborts a call at the first consistency level it waits for, and records that level. */
 class StoppedAtLevel extends DomainError {
   readonly level: ConsistencyLevel;
 
@@ -19,11 +19,11 @@ class StoppedAtLevel extends DomainError {
   }
 }
 
-/** Rejects whatever it is asked for. */
+/** Returns an object whose methods all reject with the given level. */
 const stopAt = (level: ConsistencyLevel): object =>
   new Proxy({}, { get: () => () => Promise.reject(new StoppedAtLevel(level)) });
 
-/** A member on which every gate is shut. */
+/** Returns a node that rejects every wait for a consistency level. */
 function rejectingNode(): Node {
   const { machine } = new TestMachine();
   return {
@@ -74,7 +74,7 @@ const call: CallContext = {
   onCancelled: () => undefined,
 };
 
-/** Requests that get past the first look, where an empty one does not. */
+/** Valid requests for the RPCs whose validation rejects an empty one. */
 const requests: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   "/etcdserverpb.KV/Range": { key: bytes("k") },
   "/etcdserverpb.KV/Put": { key: bytes("k") },

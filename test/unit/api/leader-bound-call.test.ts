@@ -7,7 +7,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const ELECTION_MS = 1000;
 
-/** A stream whose client never says anything after its first request, and its handler's way through it. */
+/** Runs `handle` on a stream that requires a leader. The client sends one request and then stays idle. */
 function openStream(handle: (call: StreamCall<unknown, unknown>) => Promise<void>) {
   const clock = new ManualClock();
   const leadership = new Leadership();

@@ -15,7 +15,7 @@ let member: TestMachine;
 
 type Command = Omit<RequestInit, "$typeName" | "$unknown" | "header">;
 
-/** alice may read and write `a…` (below `b`), only read `r`, and only write `w`; auth is on. */
+/** Enables auth. alice may read and write the range from `a` up to `b`, only read `r`, and only write `w`. */
 beforeEach(() => {
   member = new TestMachine();
   member.put("a1", "1", 0n);

@@ -63,7 +63,7 @@ const request: fc.Arbitrary<RequestInit> = fc.oneof(
   },
 );
 
-/** What happens to one member between entries and is no business of the others. */
+/** An event that happens to one member between entries and must not affect the replicated state. */
 const localEvent = fc.constantFrom("none", "none", "flush", "restart", "compact");
 
 function applyLocalEvent(machine: TestMachine, event: string): TestMachine {
@@ -72,7 +72,7 @@ function applyLocalEvent(machine: TestMachine, event: string): TestMachine {
   return event === "restart" ? machine.restarted({ valueCacheBytes: 0 }) : machine;
 }
 
-/** Sorted: a member that has restarted attached them in the order of its index. */
+/** Returns a lease's keys in sorted order, because a restarted member attaches them in the order of its index. */
 function attachedKeys({ machine }: TestMachine, id: bigint): readonly string[] {
   return machine.lessor.attachedKeys(id).toSorted();
 }
@@ -82,7 +82,7 @@ test("members that apply the same entries have the same state, whatever else hap
     fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50 }), (steps) => {
       let leader = new TestMachine();
       let follower = new TestMachine({ valueCacheBytes: 0 });
-      // Only one of them leads, so only one lets leases expire: that must not show.
+      // Only the leader expires leases. That difference must not affect the state.
       leader.machine.lessor.promote(0, 0);
       for (const [init, event, isWaiting] of steps) {
         const first = leader.apply(init, isWaiting);

@@ -17,7 +17,7 @@ function nthKey(n: number): string {
   return String(n).padStart(5, "0");
 }
 
-/** A machine with so many keys, written without a look at the quota. */
+/** Returns a machine with `keys` keys, written without a quota check. */
 function filledMachine(keys: number, dataMemoryBytes = SMALL.dataMemoryBytes): TestMachine {
   const member = new TestMachine({ dataMemoryBytes });
   const txn = member.machine.mvcc.beginWrite();

@@ -47,7 +47,7 @@ function histories({ mvcc }: StateMachine): string {
   return JSON.stringify(keys);
 }
 
-/** A member that writes, deletes and compacts at random, and saves its index now and then. */
+/** Runs a member that writes, deletes and compacts at random, and periodically saves its index. */
 async function randomMember(random: Random): Promise<{ member: TestMachine; store: MemoryStore }> {
   const member = new TestMachine();
   const [store, clock] = [new MemoryStore(), new ManualClock()];
@@ -101,7 +101,7 @@ test.each(Array.from({ length: 25 }, (_, seed) => seed))(
     const { member, store } = await randomMember(seededRandom(seed));
     const restarted = new StateMachine(MACHINE_OPTIONS);
     await loadStore(store, restarted);
-    // A snapshot has the rows of etcd's buckets, and so no saved index.
+    // A snapshot contains only the rows of etcd's buckets, so it has no saved index.
     const rows = await store.scan({ from: Uint8Array.of(0x10), to: undefined }).next(Infinity);
     const installed = new TestMachine({}, rows).machine;
     for (const loaded of [restarted, installed]) {

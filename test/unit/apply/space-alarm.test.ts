@@ -10,7 +10,7 @@ type CatchUp = (clock: ManualClock) => Promise<void>;
 
 const LIMITS = { quota: { quotaBytes: 200_000 }, memory: { dataMemoryBytes: 128 * 1024 } };
 
-/** A member that is over a limit and whose compaction never ends, while other members accept writes. */
+/** Creates a member that is over a limit and whose compaction never finishes, while other members accept writes. */
 function laggingMember(limit: keyof typeof LIMITS, catchUp: CatchUp = () => Promise.resolve()) {
   const member = new TestMachine(LIMITS[limit]);
   const { machine } = member;
@@ -31,7 +31,7 @@ function laggingMember(limit: keyof typeof LIMITS, catchUp: CatchUp = () => Prom
   const grow = () => member.put(String(keys++).padEnd(1000), "");
   while (machine.quota.fits(1)) grow();
   machine.mvcc.scheduleCompaction(2);
-  /** Returns after how many seconds the member raises the alarm, with so many new keys each second. */
+  /** Adds `keysPerSecond` keys each second, and returns the number of seconds until the member raises the alarm. */
   const secondsToAlarm = async (keysPerSecond: number): Promise<number> => {
     for (let seconds = 0; seconds < 100; seconds++) {
       if (isRaised) return seconds;

@@ -77,7 +77,7 @@ function rangeAll(extra: object = {}): RangeResponse {
 
 describe("range", () => {
   beforeEach(() => {
-    // revisions 2 to 6; a has version 2
+    // Writes revisions 2 to 6. Key `a` ends up at version 2.
     for (const [key, value] of [
       ["a", "9"],
       ["b", "7"],
@@ -236,8 +236,8 @@ describe("compares", () => {
   beforeEach(() => {
     member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
     member.put("a", "old");
-    member.put("a", "val", 7n); // create 2, mod 3, version 2
-    member.put("b", "val"); // create 4
+    member.put("a", "val", 7n); // create revision 2, mod revision 3, version 2
+    member.put("b", "val"); // create revision 4
   });
 
   test.each<[string, CompareInit, boolean]>([
@@ -553,7 +553,7 @@ describe("compaction", () => {
   beforeEach(() => {
     for (const value of ["1", "2", "3"]) member.put("a", value);
     member.put("b", "1");
-    member.delete("b"); // 6
+    member.delete("b"); // revision 6
   });
 
   test("reads below fail, reads at the revision work, tombstones at it stay on disk until the next", () => {
@@ -627,7 +627,7 @@ describe("leases", () => {
       TTL: 2n,
     });
     for (const key of ["c", "a", "b"]) member.put(key, "x", 5n);
-    member.put("b", "y"); // detached
+    member.put("b", "y"); // detaches the key from the lease
     const { changes, revision, facts } = member.apply({ leaseRevoke: { ID: 5n } });
     expect([changes.map(({ name }) => name), revision]).toEqual([["a", "c"], 6]);
     expect(facts).toEqual([{ kind: "lease-revoked", id: 5n }]);
@@ -648,7 +648,7 @@ describe("leases", () => {
     member.apply({ leaseGrant: { ID: 5n, TTL: 600n } });
     member.apply({ leaseCheckpoint: { checkpoints: [{ ID: 5n, remainingTTL: 10n }] } });
     expect(member.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(10);
-    // As etcd: those before one that is gone are noted.
+    // As in etcd, the checkpoints that precede a missing lease are recorded.
     const checkpoints = [5n, 6n, 5n].map((ID, index) => ({ ID, remainingTTL: BigInt(20 + index) }));
     expect(member.apply({ leaseCheckpoint: { checkpoints } }).fault).toBe("lease-not-found");
     expect(member.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(20);
@@ -705,7 +705,7 @@ describe("alarms and quota", () => {
     expect(puts).toBeGreaterThan(2);
     expect(puts).toBeLessThan(10);
     expect(outcome).toMatchObject({ fault: "no-space", facts: [{ kind: "quota-exceeded" }] });
-    // The write itself took effect: the others have it, too.
+    // The write still takes effect, because the other members apply it too.
     expect(outcome.changes).toHaveLength(1);
     member.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
     expect(member.put("3rd", "c").fault).toBe("no-space");

@@ -216,7 +216,7 @@ test("the root role shows all keys, whatever its row says", () => {
 });
 
 test("names are listed in the order of their bytes", () => {
-  // UTF-16 has the first one behind the second.
+  // The first two names sort differently in UTF-16 than in UTF-8.
   for (const name of ["\u{10000}", "\uffee", "b", "a"]) addUser(name);
   expect(store.userNames).toEqual(["a", "b", "\uffee", "\u{10000}"]);
 });
@@ -286,7 +286,7 @@ test("who has proven nothing, who is not there any more, and who proved it too l
   expect(faultOf(() => rights.checkAdmin(ANONYMOUS_CALLER))).toBe("user-empty");
   expect(faultOf(() => rights.checkAdmin(callerFor("x")))).toBe("user-not-found");
   expect(faultOf(() => rights.checkAdmin(callerFor("u")))).toBe("permission-denied");
-  // etcd does not look at the revision here.
+  // etcd does not check the auth revision here.
   expect(faultOf(() => rights.checkAdmin(staleRoot))).toBe(undefined);
   expect([rights.isAdmin(callerFor("root")), rights.isAdmin(callerFor("u")), rights.isAdmin(ANONYMOUS_CALLER)]).toEqual(
     [true, false, false],
@@ -325,7 +325,7 @@ test("etcd's rows are read, and written again byte for byte", () => {
   for (const bucket of ["authRoles", "authUsers"] as const) {
     for (const { keyHex, valueHex } of golden.buckets[bucket]!.entries) {
       const name = text(Buffer.from(keyHex, "hex"));
-      // The role of root alone was not touched, so its row was not written.
+      // The root role is the only one that was not modified, so its row was not written.
       if (bucket === "authUsers" || name === "r1") expect(row(bucket, name)).toBe(valueHex);
     }
   }

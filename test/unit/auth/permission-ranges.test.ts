@@ -28,10 +28,10 @@ test.each([
   { granted: [keys("a", "z")], asked: keys("a", "\0"), covers: false },
   { granted: [keys("a", "c"), keys("b", "\0")], asked: keys("a", "\0"), covers: true },
   { granted: [keys("\0", "\0")], asked: keys("\0", "\0"), covers: true },
-  // A range that ends before it begins is empty; etcd asks for its first key all the same.
+  // A range that ends before it begins is empty, but etcd still requires permission for its first key.
   { granted: [keys("a", "c")], asked: keys("b", "a"), covers: true },
   { granted: [keys("c", "d")], asked: keys("b", "a"), covers: false },
-  // Rows that could not be granted today.
+  // A stored permission that would fail validation if it were granted.
   { granted: [keys("c", "a")], asked: keys("c"), covers: false },
 ])("$granted covers $asked: $covers", ({ granted, asked, covers }) => {
   expect(new PermissionRanges(granted).covers(asked)).toBe(covers);
@@ -52,7 +52,9 @@ test.each([
 
 const LETTERS = ["\0", "a", "b"];
 
-/** Every key of up to three letters: between any two ends of the ranges below there is one of them. */
+/**
+ * Returns every key of up to three letters, so that one of them lies between any two range bounds in the test below.
+ */
 function allKeys(): readonly string[] {
   let longest = [""];
   const all: string[] = [];

@@ -15,7 +15,7 @@ test("a buffer that is given back is lent again, once, for about the same length
   expect(isBorrowedBuffer(first)).toBe(false);
   const second = borrowBuffer(1_000_001);
   expect([second.length, second.buffer === first.buffer]).toEqual([1_000_001, true]);
-  // Whoever had it before has no say in it any more.
+  // A release by the previous borrower has no effect.
   releaseBuffer(first);
   expect(borrowBuffer(1_000_000).buffer === first.buffer).toBe(false);
 });

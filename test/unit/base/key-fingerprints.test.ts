@@ -27,7 +27,7 @@ test("keys that differ are told apart, nearly all of them", () => {
 });
 
 test("keys that are made to collide cost no more than others", () => {
-  // Prints differ in their high bits alone; found by trying, as whoever means harm would.
+  // Finds keys whose fingerprints differ only in their high bits by brute force, as an attacker would.
   const colliding: Buffer[] = [];
   const fingerprints = new KeyFingerprints();
   for (let index = 0; colliding.length < 2000; index++) {

@@ -26,7 +26,7 @@ test("pauses at least once for every ten thousand comparisons", () => {
     comparisons = 0;
   }
   expect(maxComparisons).toBeGreaterThan(0);
-  // A run of 2048 takes about 2048 · 11 comparisons.
+  // Sorting a run of 2048 items takes about 2048 · 11 comparisons.
   expect(maxComparisons).toBeLessThan(30_000);
 });
 

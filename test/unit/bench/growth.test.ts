@@ -6,7 +6,10 @@ import { parseOptions } from "../../bench/growth/options.ts";
 import type { Results } from "../../bench/growth/results.ts";
 import { runAxis } from "../../bench/growth/run-axis.ts";
 
-/** Records by how much it has grown. It fails at 30, and 50 fits on no disk. */
+/**
+ * A fake axis that records how much it has grown at each point. Point 30 fails, and point 50 needs more space than any
+ * disk has.
+ */
 const AXIS: Axis = {
   name: "keys",
   unit: "keys",

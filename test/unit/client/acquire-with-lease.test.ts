@@ -17,7 +17,7 @@ test("pauses double up to the limit, and begin anew after a success", () => {
   expect(backoff.next()).toBe(50);
 });
 
-/** A client whose leases are numbered, and what became of them. */
+/** Creates a fake client that grants leases with sequential IDs and logs their revocations. */
 function setUp() {
   const timing = new ManualTiming();
   const log: string[] = [];

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { methodCodec } from "../../../server/client/calls.ts";
 import { KV, ResponseOpSchema, TxnResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 
-/** Operations that etcd takes in one txn, which bounds how deep they may nest. */
+/** etcd's limit on the operations in one txn, which also bounds the nesting depth. */
 const LEVELS = 128;
 
 test("the answer to a txn within txns is read as deep as servers let them be", () => {

@@ -17,7 +17,9 @@ function createClient(...options: ConstructorParameters<typeof Client>): Client 
   return client;
 }
 
-/** A port that takes connections and says nothing, as a machine does that has lost its power behind a switch. */
+/**
+ * Returns an endpoint that accepts connections and never responds, like a machine behind a switch that has lost power.
+ */
 async function silentEndpoint(): Promise<string> {
   const server = createServer((socket) => socket.on("error", () => {}));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -28,14 +30,14 @@ async function silentEndpoint(): Promise<string> {
   return `127.0.0.1:${String(typeof address === "object" ? address?.port : 0)}`;
 }
 
-/** A port that refuses. */
+/** Returns an endpoint that refuses connections. */
 async function refusingEndpoint(): Promise<string> {
   const { endpoint, stop } = await fakeEtcd({});
   stop();
   return endpoint;
 }
 
-/** What no call takes that is answered, on however slow a machine. */
+/** A timeout that a call with a response never reaches, even on a slow machine. */
 const LONG_MS = 30_000;
 
 const range = { kv: { range: () => ({ count: 1n }) } };
@@ -126,7 +128,7 @@ test("when nobody answers, the call ends at its deadline and says so", async () 
   const startMs = performance.now();
   const response = client.kv.range({}, { timeoutMs: 400 });
   await expect(response).rejects.toMatchObject({ code: Code.UNAVAILABLE });
-  // Without a deadline of its own it would have ended after five seconds.
+  // With the default deadline, the call would have failed after five seconds.
   expect(performance.now() - startMs).toBeLessThan(timeLimit(4500));
   // A slow machine only leaves less time for pauses, so this bound holds everywhere.
   const pausedMs = vi.mocked(pause).mock.calls.reduce((sum, [ms]) => sum + ms, 0);
@@ -171,7 +173,7 @@ test("a stream that a member ends for want of a leader leaves it; one that the c
 
 interface TlsCase {
   readonly what: string;
-  /** Whom the certificate is for. */
+  /** The hosts that the certificate is issued for. */
   readonly hosts: readonly string[];
   readonly host: string;
   readonly serverName?: string;
@@ -206,7 +208,8 @@ test.each(tlsCases)("TLS to $what: connected $isGood", async ({ hosts, host, ser
     expect((await client.kv.range({}, { timeoutMs: LONG_MS })).count).toBe(1n);
     return;
   }
-  // A stream is tried once; a call again and again until its deadline, which may come while it connects.
+  // Use a stream, which is tried only once. A unary call is retried until its deadline, which may expire while it is
+  // connecting.
   const readSnapshot = async (): Promise<void> => {
     for await (const _ of client.maintenance.snapshot({}));
   };

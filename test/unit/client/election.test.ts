@@ -9,7 +9,7 @@ import { bytes } from "../../support/test-machine.ts";
 
 type Stream = ScriptedStream<never, LeaderResponse>;
 
-/** An observer, with the streams that it has opened so far and what it has been told. */
+/** Starts an observer, and records the streams that it opens and the leaders that it reports. */
 function startObserver() {
   const timing = new ManualTiming();
   const streams: Stream[] = [];

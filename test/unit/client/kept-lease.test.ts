@@ -13,7 +13,7 @@ import { ScriptedStream } from "../../support/scripted-stream.ts";
 
 type Stream = ScriptedStream<MessageInitShape<typeof LeaseKeepAliveRequestSchema>, LeaseKeepAliveResponse>;
 
-/** A lease of nine seconds that is kept alive, with the streams that were opened for it. */
+/** Grants a nine-second lease that is kept alive, and records the streams that are opened for it. */
 async function grantKeptLease() {
   const timing = new ManualTiming();
   const streams: Stream[] = [];

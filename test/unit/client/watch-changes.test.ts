@@ -10,7 +10,7 @@ import { ScriptedStream } from "../../support/scripted-stream.ts";
 
 type Stream = ScriptedStream<MessageInitShape<typeof WatchRequestSchema>, WatchResponse>;
 
-/** A watch under way, with the streams that it has opened so far and what it has told. */
+/** Starts a watch, and records the streams that it opens and the batches that it yields. */
 function startWatch(options: Partial<WatchOptions> = {}) {
   const timing = new ManualTiming();
   const streams: Stream[] = [];

@@ -15,7 +15,7 @@ function entry(request: Request, type: EntryType = EntryType.Normal): Entry {
   };
 }
 
-/** The bytes by which the newer request is found, as data of a client's. */
+/** The tag bytes that identify the newer request type, used here as client data. */
 const tag = Uint8Array.of(0xe2, 0xea, 0x04);
 
 test.each([

@@ -3,7 +3,7 @@ import { META } from "../../../server/backend/buckets.ts";
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { StorageVersion } from "../../../server/cluster/storage-version.ts";
 
-/** A store with this row, of a member whose last entry was of this term. */
+/** Creates a StorageVersion with the given stored row, for a member whose last entry has the given term. */
 function storeWith(row: string | undefined, term = 2) {
   const buffer = new WriteBuffer();
   const version = new StorageVersion(buffer, () => term, { major: 3, minor: 6 });

@@ -7,7 +7,7 @@ import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 const ELECTION_TICKS = 10;
 const PEER_DIAL_WINDOW_TICKS = 12;
 
-/** Ticks after member 1 has started again, until it leads. */
+/** Returns the number of ticks that member 1 needs to become leader after a restart. */
 function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
   const group = new RawNodeGroup({ voters, learners }, { preVote: true });
   const start = { selfId: 1n, peers: [], isFresh: false, log: { hardState: { term: 3, vote: 0n } } };
@@ -33,7 +33,7 @@ test("one of several voters waits for its random time alone, and a learner never
   expect(ticksToLead(3, [2n], [1n])).toBe(Infinity);
 });
 
-/** Starts a member again, and lets time pass for all until somebody leads. */
+/** Restarts a member, and ticks all members until the restarted one has a leader. */
 function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, allMetAtTick = 1 } = {}) {
   const node = group.restart(id);
   const start = { selfId: id, peers: [], isFresh: false, log: group.storages.get(id)!.initialState() };

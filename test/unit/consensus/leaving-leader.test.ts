@@ -10,7 +10,7 @@ import {
 import { entryOfConfChange } from "../../../server/raft/conf-change.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
-/** As the server has its raft: a leader that is removed steps down. */
+/** Creates a Raft group that is configured like the server's: a removed leader steps down. */
 function createGroup(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }): RawNodeGroup {
   const members = new RawNodeGroup(confState, { stepDownOnRemoval: true });
   const leaving = new Map([...members.nodes].map(([id, node]) => [id, new LeavingLeader(node)]));
@@ -18,7 +18,7 @@ function createGroup(confState: Partial<ConfState> & { readonly voters: readonly
   return members;
 }
 
-/** No election timeout has passed: whoever leads now was given it. */
+/** Returns a member's leader. No election timeout has passed, so any new leader is the result of a transfer. */
 function leaderOf(members: RawNodeGroup, id: NodeId): NodeId {
   return members.node(id).basicStatus().leader;
 }
@@ -33,7 +33,8 @@ describe("a leader that its joint configuration leaves out", () => {
       context: undefined,
     });
     members.settle();
-    // The order is given again with a heartbeat: one that has not applied the change yet does not stand.
+    // A member that has not applied the change yet does not campaign, so the leader repeats the transfer request with a
+    // heartbeat.
     members.tick(1n, 1);
     members.settle();
     expect(leaderOf(members, 2n)).toBe(2n);

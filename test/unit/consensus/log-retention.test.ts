@@ -16,7 +16,7 @@ function entry(index: number): Entry {
   return { type: EntryType.Normal, term: Math.ceil(index / 7), index, data: new Uint8Array(150_000).fill(index) };
 }
 
-/** A leader that began to send a snapshot at index 10, and has compacted its log at 20 and 30. */
+/** Creates a leader that began to send a snapshot at index 10, and has since compacted its log at 20 and 30. */
 async function sendingLeader(catchUpBytes = 0) {
   const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
   await disk.makeFolder("/snap");

@@ -3,7 +3,7 @@ import { mergeMessages } from "../../../server/consensus/merge-messages.ts";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
 
-/** Entries after `index`, up to `last`. */
+/** Creates an append with the entries after `index`, up to and including `last`. */
 function append(to: bigint, index: number, last: number, commit: number, { term = 1, bytes = 1 } = {}): Message {
   const data = new Uint8Array(bytes);
   const entries = Array.from({ length: last - index }, (_, i) => ({

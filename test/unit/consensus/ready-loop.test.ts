@@ -34,7 +34,7 @@ function entry(index: number): Entry {
   return { type: 0, term: 1, index, data: new Uint8Array() };
 }
 
-/** The wish to write entries, with answers that may leave once that is done. */
+/** Creates Raft's request to write entries. Its responses may be sent only after the write. */
 function append(fields: Partial<Message>): Message {
   return message({ type: MessageType.StorageAppend, to: LOCAL_APPEND_TARGET, ...fields });
 }
@@ -43,7 +43,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A clock whose turns of the event loop end when the test says so. */
+/** A clock that lets the test decide when an event-loop iteration ends. */
 class IterationClock extends ManualClock {
   #next: (() => void)[] = [];
 
@@ -140,7 +140,7 @@ describe("the ready loop", () => {
     });
   });
 
-  /** Raft wishes this, and the turn ends. */
+  /** Queues output from Raft, schedules the loop, and ends the event-loop iteration. */
   function runIteration(...outputs: Partial<Ready>[]): void {
     readies.push(...outputs.map((output) => ({ ...NO_READY, ...output })));
     loop.schedule();
@@ -204,13 +204,13 @@ describe("the ready loop", () => {
     await settle();
     expect(stepped).toEqual([localResponse]);
     expect(log.lastIndex()).toBe(1);
-    // What raft learned may make it wish more.
+    // The local response may cause Raft to produce more output.
     expect(clock.scheduled).toBe(1);
     clock.endIteration();
     expect(sent).toEqual([[heartbeat], [acknowledgment]]);
   });
 
-  /** Whether an acknowledgement leaves once a write is done. */
+  /** Completes a write, and returns whether an acknowledgment was sent for it. */
   async function sendsAcknowledgment(fields: Partial<Message>, response: Partial<Message>): Promise<boolean> {
     const responses = [message({ type: MessageType.AppResp, term: 1, index: 3, ...response })];
     runIteration({ messages: [append({ ...fields, responses })] });

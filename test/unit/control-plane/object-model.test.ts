@@ -6,7 +6,7 @@ const stateAt = (content: string, resourceVersion: number): StateOrAbsent => ({
   resourceVersion: String(resourceVersion),
 });
 
-/** A model that was told of one acknowledged write. */
+/** Returns a model that has recorded one acknowledged write. */
 function modelWithOneWrite(): ObjectModel {
   const model = new ObjectModel();
   model.recordAcknowledged("o", stateAt("one", 1));

@@ -12,7 +12,7 @@ function list(resourceVersion: number, ...items: readonly KubeObject[]) {
 
 type Event = readonly [type: KubeEvent["type"], name: string, resourceVersion: number];
 
-/** A watcher that began with `a` at 3, listed at 5, and heard these events. */
+/** Returns the state after a list at version 5, which contains `a` at version 3, followed by these events. */
 function stateAfter(...events: readonly Event[]): WatchedState {
   const state = new WatchedState();
   state.list(list(5, object("a", 3)));

@@ -15,7 +15,10 @@ import { silentLogger } from "../../support/peer-member.ts";
 const SELF = 1n;
 const EMPTY: ConfState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
-/** A log of normal entries 1 to 10 in term 3, of which 8 are committed and 5 applied; `changes` take places in it. */
+/**
+ * Builds a log of normal entries 1 to 10 in term 3, of which 8 are committed and 5 applied. `changes` replaces the
+ * entries at the given indexes.
+ */
 function logWith(confState: Partial<ConfState>, changes: ReadonlyMap<number, Entry> = new Map()): RecoveredLog {
   const entries = Array.from({ length: 10 }, (_, position): Entry => {
     const index = position + 1;

@@ -3,13 +3,13 @@ import type { AdoptPermit, JoinPermit, Permit } from "../../../server/data-dir/p
 import type { RestoredMarker } from "../../../server/data-dir/restore/restored-marker.ts";
 import type { VolumeContents, VolumeFile } from "../../../server/data-dir/permits/volume-verdict.ts";
 
-/** The pod that all judgements are about, and members that it may have to do with. */
+/** The pod that every permit and volume in these tests is checked against. */
 export const TARGET_POD = { clusterUid: "u", podName: "x-0", podUid: "p1", peerUrl: "http://x-0.x-peers:2380" };
 export const PREVIOUS_MEMBER = { selfId: 0xan, clusterId: 0xcn };
 const OTHER = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
 const OWN = { name: "x-0", peerUrls: [TARGET_POD.peerUrl] };
 
-/** When the permits are offered: at once. */
+/** The time at which the permits are offered, which is also their time of issue. */
 export const NOW_MS = Date.UTC(2026, 0, 1);
 
 const COMMON = { clusterUid: "u", podName: "x-0", podUid: "p1", token: "u", issuedAt: "2026-01-01T00:00:00Z" };
@@ -32,7 +32,7 @@ export const ADOPT: AdoptPermit = {
   formerClusterUid: "v",
 };
 
-/** Permits by what they would make of the pod. */
+/** Permits, keyed by their column in `TABLE`. */
 export const PERMITS: Readonly<Record<string, Permit>> = {
   New: NEW,
   Join: JOIN,
@@ -42,12 +42,12 @@ export const PERMITS: Readonly<Record<string, Permit>> = {
   Adopt: ADOPT,
 };
 
-/** The permit that started the member which ran here. */
+/** The permit that started the member that previously ran on this volume. */
 export const USED: Permit = { ...JOIN, memberId: PREVIOUS_MEMBER.selfId, issuedAt: "2025-01-01T00:00:00Z" };
 
 const owner = (content: OwnerFile): VolumeFile<OwnerFile> => ({ kind: "present", content });
 
-/** Owner files, as one finds them. */
+/** The owner files that a volume can have, keyed by their name in `TABLE`. */
 export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
   none: { kind: "absent" },
   damaged: { kind: "unreadable", reason: "it is no JSON object" },
@@ -66,7 +66,7 @@ export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
 
 export const DATA: readonly VolumeContents["data"][] = ["none", "partial", "whole"];
 
-/** What a restore has left beside the data. */
+/** The markers that a restore can leave beside the data. */
 export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {
   none: { kind: "absent" },
   ours: { kind: "present", content: { clusterUid: "u", backup: "nightly" } },
@@ -74,7 +74,9 @@ export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {
   damaged: { kind: "unreadable", reason: "it names no clusterUid" },
 };
 
-/** What the letters of the table stand for: a part of the sentence that refuses the permit. */
+/**
+ * Maps each letter in `TABLE` to a part of the message that rejects the permit. `+` means that the permit is accepted.
+ */
 export const REJECTION_MESSAGES: Readonly<Record<string, string | undefined>> = {
   "+": undefined,
   F: "the volume is left untouched",
@@ -88,8 +90,8 @@ export const REJECTION_MESSAGES: Readonly<Record<string, string | undefined>> = 
 };
 
 /**
- * Every volume, what becomes of it, and which permits it takes. `*` is anything, `|` is or; of several lines that fit the
- * first one counts.
+ * Lists every volume state, the resulting action, and the permits that it accepts. `*` matches anything, and `|`
+ * separates alternatives. The first matching row applies.
  */
 export const TABLE = `
 owner               data          restored            becomes  New Join JoinOldId JoinElsewhere Restore Adopt

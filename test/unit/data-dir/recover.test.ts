@@ -36,7 +36,7 @@ const NEW_CLUSTER: StartOptions = {
   calls,
 };
 
-/** A learner that a running cluster has: its log begins empty. */
+/** Starts the member as a learner of a running cluster, so its log is initially empty. */
 const EXISTING_CLUSTER: StartOptions = {
   clusterState: "existing",
   cluster: {
@@ -60,7 +60,7 @@ const EXISTING_CLUSTER: StartOptions = {
 
 type StartOptions = Pick<RecoverOptions, "cluster" | "clusterState" | "calls">;
 
-/** A member's machine on which processes come and go. */
+/** A simulated host whose disk and stores outlive the member's processes. */
 class TestHost {
   readonly #random = seededRandom(1);
   readonly #stores = new SimulatedStores();
@@ -80,7 +80,7 @@ class TestHost {
     return hasStoredMembership(this.#disk, dataFolder("/data", undefined));
   }
 
-  /** What a copy that was broken off leaves of a log's files. */
+  /** Replaces the WAL files with empty ones, as an interrupted copy would leave them. */
   async emptyLog(): Promise<void> {
     const { wal } = dataFolder("/data", undefined);
     for (const name of (await this.#disk.list(wal)).filter((fileName) => fileName.endsWith(".wal"))) {
@@ -94,7 +94,9 @@ class TestHost {
     this.#stores.cutPower(this.#random);
   }
 
-  /** Undefined if the process died at this call to the disk or the store. */
+  /**
+   * Runs `recover` in a new process. Returns undefined if the process crashed at disk or store call number `crashAt`.
+   */
   async recover(crashAt = Infinity, forcesNewCluster = false): Promise<Recovered | undefined> {
     this.calls = 0;
     const time = new VirtualTime();

@@ -100,7 +100,7 @@ test("a DNS server is asked for SRV records", async () => {
   );
 });
 
-/** The query with one SRV record as its answer (RFC 1035, RFC 2782). */
+/** Builds the response to a query, with one SRV record as its answer (RFC 1035, RFC 2782). */
 function buildSrvResponse(query: Buffer, target: { readonly name: string; readonly port: number }): Buffer {
   const end = query.indexOf(0, 12) + 5;
   const header = Buffer.from(query.subarray(0, 12));

@@ -4,7 +4,7 @@ import { joinRegistry, type Registry } from "../../../server/discovery/join-regi
 import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 
-/** A registry in memory that fails as often as it is told to. */
+/** An in-memory registry whose next `failures` calls throw. */
 class FakeRegistry implements Registry {
   readonly members: RegisteredMember[] = [];
   readonly size: string | undefined;

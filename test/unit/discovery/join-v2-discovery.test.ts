@@ -13,7 +13,7 @@ import { silentLogger } from "../../support/peer-member.ts";
 
 const FOLDER = "/v2/keys/t";
 
-/** A folder in memory; every call first meets the next of the failures. */
+/** An in-memory v2 folder. Each call first takes the next entry of `failures`, and throws it if it is an error. */
 class FakeKeys implements V2Keys {
   readonly #changes: V2Node[] = [];
   readonly #waiting: (() => void)[] = [];
@@ -25,7 +25,7 @@ class FakeKeys implements V2Keys {
     if (size !== undefined) this.add("_config/size", size);
   }
 
-  /** Keys have no /v2/keys before them in an answer. */
+  /** Adds a node. Keys in a response have no /v2/keys prefix. */
   add(name: string, value: string): V2Node {
     const createdIndex = ++this.#index;
     const node = { key: `/t/${name}`, value, createdIndex, modifiedIndex: createdIndex, nodes: [] };
@@ -107,7 +107,7 @@ test("a member writes itself under its id and looks whether it is there", async 
 test("of two that come for the last place the later one is told so", async () => {
   const keys = new FakeKeys("1");
   const late = join(keys, 2n);
-  // Between its first look and its writing itself down.
+  // Another member registers between this member's first check and its own registration.
   keys.add("1", "m1=http://m1:2380");
   await expect(late).rejects.toThrow("discovery: cluster is full");
 });

@@ -1,11 +1,11 @@
 import type { ListedMember, Observation, ObservedPod } from "../../e2e/observer/observation.ts";
 
-/** A voter or a learner of cluster x. */
+/** Returns a voter or a learner of the cluster x. */
 export function member(id: string, ordinal: number, isLearner = false): ListedMember {
   return { id, name: `x-${String(ordinal)}`, isLearner, peerUrl: `http://x-${String(ordinal)}.x-peers.e2e.svc:2380` };
 }
 
-/** A pod whose process answers as that member. */
+/** Returns a pod whose process responds as the given member. */
 export function pod(memberId: string, ordinal: number, overrides: Partial<ObservedPod> = {}): ObservedPod {
   const name = `x-${String(ordinal)}`;
   const process = { memberId, clusterId: "c1", isLeader: ordinal === 0, hasLeader: true, raftTerm: 2 };
@@ -20,12 +20,12 @@ export function pod(memberId: string, ordinal: number, overrides: Partial<Observ
   };
 }
 
-/** The same, and its process gives no answer. */
+/** Returns a copy of the pod whose process does not respond. */
 export function unresponsive({ process, ...rest }: ObservedPod): ObservedPod {
   return process ? { ...rest, isReady: false } : rest;
 }
 
-/** Three healthy voters a, b and c, unless something else is said. */
+/** Returns an observation of three healthy voters a, b and c, with optional overrides. */
 export function observation(atMs: number, overrides: Partial<Observation> = {}): Observation {
   return {
     atMs,
@@ -43,7 +43,7 @@ export function observation(atMs: number, overrides: Partial<Observation> = {}):
   };
 }
 
-/** The same look without a member list: nobody with a quorum answered. */
+/** Returns a copy of the observation without a member list, as if no member with a quorum had responded. */
 export function withoutMemberList({ members, listedClusterId, ...rest }: Observation): Observation {
   return members && listedClusterId ? rest : { ...rest };
 }

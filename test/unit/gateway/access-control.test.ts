@@ -12,7 +12,7 @@ const OPEN: AccessControlOptions = {
 interface Outcome {
   readonly status: number | undefined;
   readonly headers: Record<string, unknown>;
-  /** The path with which the request went on. */
+  /** The path that the next handler received, if the request was forwarded. */
   readonly forwardedPath: string | undefined;
 }
 

@@ -3,7 +3,10 @@ import { expect, test } from "vitest";
 import type { CallMemory } from "../../../server/memory/call-memory.ts";
 import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
 
-/** How many values there are, what stays counted after them, and how many turns of the event loop they took. */
+/**
+ * Splits the pieces. Returns the number of values, the bytes that remain charged to the call, and the number of
+ * event-loop iterations used.
+ */
 async function read(pieces: readonly string[]): Promise<{ values: number; chargedBytes: number; iterations: number }> {
   let [chargedBytes, iterations] = [0, 0];
   const memory = { keep: (bytes: number) => void (chargedBytes += bytes) } as CallMemory;

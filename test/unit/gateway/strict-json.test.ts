@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { PutRequestSchema, TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { jsonToProtobuf } from "../../../server/gateway/json-messages.ts";
 
-// What etcd 3.6 answers with 400, each tried there.
+// Each of these requests was tried against etcd 3.6, which responds with 400.
 test.each([
   ['{"key":"ag==","key":"ams="}', "duplicate field"],
   ['{"key":"ag==","prev_kv":true,"prevKv":false}', "duplicate field"],

@@ -7,7 +7,7 @@ import { acceptWebSocket } from "../../../server/gateway/websocket.ts";
 
 const MASK = Buffer.from([1, 2, 3, 4]);
 
-/** A frame as clients send them. */
+/** Builds a masked frame, as a client would send it. */
 function masked(opcode: Opcode, payload: Buffer, isFinal = true): Buffer {
   const frame = encodeFrame(opcode, payload);
   const header = frame.subarray(0, frame.length - payload.length);

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { onTestFinished, expect, test } from "vitest";
 import { serveHealth } from "../../support/health-server.ts";
 
-/** The empty request. */
+/** A gRPC frame with an empty message. */
 const EMPTY = Buffer.alloc(5);
 
 async function openSession(): Promise<ClientHttp2Session> {

@@ -1,6 +1,6 @@
 import { messagePrefix } from "../../../server/grpc/message-reader.ts";
 
-/** A message as it goes over the wire, uncompressed. */
+/** Adds the gRPC length prefix to an uncompressed message. */
 export function framed(message: Uint8Array): Uint8Array {
   return Buffer.concat([messagePrefix(message.length), message]);
 }

@@ -36,7 +36,7 @@ const LIMITS: GrpcServerOptions = {
 };
 
 interface Handlers {
-  /** By default the answer holds the request's value. */
+  /** Runs before the Put handler responds. The response echoes the request's key and value. */
   readonly put?: (call: CallContext) => Promise<void> | undefined;
   readonly watch?: (call: StreamCall<WatchRequest, WatchResponse>) => Promise<void>;
 }
@@ -65,7 +65,7 @@ interface TestServer {
   readonly session: ClientHttp2Session;
 }
 
-/** A server on a port of its own, and a client's connection to it. */
+/** Starts a server on a free port and connects a client to it. */
 async function start(handlers: Handlers, options: Partial<GrpcServerOptions> = {}): Promise<TestServer> {
   const server = new GrpcServer(methods(handlers), { ...LIMITS, ...options });
   const protocols = {
@@ -105,7 +105,7 @@ interface CallResult {
   readonly body: Buffer;
 }
 
-/** What a call ends with; a reset has the code `reset N`. */
+/** Waits for a call to close and returns its status and body. A reset stream has the code `reset N`. */
 async function readResult(stream: ClientHttp2Stream): Promise<CallResult> {
   const chunks: Buffer[] = [];
   let status: Record<string, unknown> = {};
@@ -126,7 +126,7 @@ async function sendPut(session: ClientHttp2Session, body: Uint8Array = put(), he
   return readResult(stream);
 }
 
-/** The value that an answer gives back. */
+/** Returns the value that a Put response echoes. */
 function echoedValue({ body }: CallResult): Uint8Array {
   return Uint8Array.from(fromBinary(PutResponseSchema, body.subarray(5)).prevKv?.value ?? []);
 }
@@ -223,7 +223,7 @@ test("who cancels, or waits no longer than until its deadline, is told apart fro
   });
   const expired = await sendPut(session, put(), { "grpc-timeout": "20m" });
   expect([expired.code, expired.text]).toEqual(["4", "context deadline exceeded"]);
-  // On a busy machine it has expired before it reached its handler.
+  // On a busy machine, the first call may have expired before it reached its handler.
   const before = calls.length;
   const cancelled = call(session, "/etcdserverpb.KV/Put", { "grpc-timeout": "1000H" });
   cancelled.end(put());
@@ -319,7 +319,7 @@ test("what calls hold is counted while they hold it, and no longer", async () =>
   const request = create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key } } });
   for (let i = 0; i < 10; i++) watching.write(framed(toBinary(WatchRequestSchema, request)));
   await expect.poll(() => readCount).toBe(10);
-  // The handler's loop still has one, and a small one may be a view on its buffer.
+  // The handler's loop still references one request, and a small request may be a view of a large one's buffer.
   watching.write(framed(new Uint8Array()));
   await expect.poll(() => readCount).toBe(11);
   expect(Math.floor(ledger.heldBytes / key.length)).toBe(1);

@@ -30,7 +30,10 @@ test("pipelined requests count against their connection until each of them is an
   }
 });
 
-/** Sends requests and closes the sending side. Each is answered, once the server has seen that, with its method. */
+/**
+ * Sends requests, closes the sending side and returns the response bodies. The server waits for the half-close and then
+ * responds to each request with its method.
+ */
 async function sendAndHalfClose(...methods: readonly string[]): Promise<readonly string[]> {
   const { http1 } = httpServers(strictGuard, async ({ socket, method }, response) => {
     if (!socket.readableEnded) await once(socket, "end");

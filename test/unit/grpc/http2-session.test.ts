@@ -13,7 +13,7 @@ const RESPONSE_BYTES = 9;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
-  // The turn that all sessions share has to end.
+  // Finish the event-loop iteration, whose time budget all sessions share.
   vi.runAllTimers();
   vi.restoreAllMocks();
   vi.useRealTimers();
@@ -34,7 +34,7 @@ function newSession() {
   return { writes, socket, events, session };
 }
 
-/** A session with one request under way; `writes` has the length of each write since then. */
+/** Creates a session with one request in flight. `writes` records the length of each later write. */
 function busySession() {
   const { writes, socket, events, session } = newSession();
   const receive = (bytes: Uint8Array): void => {
@@ -95,7 +95,10 @@ test("a socket that is destroyed is read no further, though Node hands on what i
   expect(events.streams.size).toBe(0);
 });
 
-/** Connections whose requests take so long each; `handled` has their names in the order in which that was. */
+/**
+ * Returns a function that opens connections whose requests each take `costMs`. `handled` records the connection's name
+ * for each request, in processing order.
+ */
 function costlySessions() {
   let nowMs = 0;
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);

@@ -15,6 +15,6 @@ test("a message that comes byte by byte is whole in the end, and takes little mo
     reader.read(frame.subarray(index, index + 1), (bytes) => received.push(bytes));
   }
   expect(received.map((bytes) => Buffer.compare(bytes, message))).toEqual([0]);
-  // In memory of their own they take 125 MB.
+  // A separate buffer for each byte would take 125 MB.
   expect(peakBytes).toBeLessThan(80_000_000);
 });

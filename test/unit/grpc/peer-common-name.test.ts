@@ -7,7 +7,7 @@ import { checkHealth, serveHealth } from "../../support/health-server.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Serves over TLS, or not; notes the common names of callers. */
+/** Starts a server, with or without TLS, that records the common name of each caller. */
 async function serve(tls: ServerTls | undefined) {
   const names: (string | undefined)[] = [];
   const port = await serveHealth({ tls, onCheck: (call) => names.push(call.peerCommonName()) });

@@ -14,7 +14,7 @@ import { framed } from "./framed.ts";
 const RESPONSE_BYTES = 70_000;
 const WINDOW_BYTES = 2 ** 30;
 
-/** A server whose answer is the first byte of the key, many times. */
+/** Starts a server that responds with the first byte of the key, repeated in a pooled buffer. Returns its port. */
 async function start(buffers: Set<ArrayBufferLike>): Promise<number> {
   const encode = (request: unknown): Uint8Array => {
     const bytes = borrowBuffer(RESPONSE_BYTES).fill((request as RangeRequest).key[0] ?? 0);
@@ -60,7 +60,7 @@ async function client(port: number): Promise<ClientHttp2Session> {
   return session;
 }
 
-/** A way to the port on which nothing comes back until it is opened. */
+/** Starts a TCP proxy to the port that holds back all responses until `open` is called. */
 async function startBlockingProxy(port: number): Promise<{ readonly port: number; readonly open: () => void }> {
   const opened = Promise.withResolvers<void>();
   const server = createServer((downstream) => {
@@ -97,7 +97,7 @@ test("an answer that a full socket has not taken yet is not overwritten by other
   const proxy = await startBlockingProxy(port);
   const [slow, quick] = [await client(proxy.port), await client(port)];
   const delayed: Promise<boolean>[] = [];
-  // One at a time, so that each is handed to the socket whole, until that is full.
+  // Send one request at a time, so that each response is passed to the socket in one piece until the socket is full.
   for (let i = 0; i < 200; i++) {
     delayed.push(getsCorrectResponse(slow, i));
     await sleep(1);

@@ -29,13 +29,15 @@ test("requests that come without waiting are answered in their order, and read n
   client.write("GET /20000 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
   await once(client, "close");
   expect(handled).toBe(REQUESTS + 1);
-  // What one packet holds.
+  // The queue is bounded by the number of requests in one packet.
   expect(maxQueued).toBeLessThan(5000);
 });
 
 const STALL_TIMEOUT_MS = 5 * 60 * 1000;
 
-/** The answer that so many more requests wait behind, with timers that the test moves. */
+/**
+ * Returns the pending response to a request that has `waiting` more requests queued behind it. Installs fake timers.
+ */
 async function firstPipelinedResponse(waiting: number): Promise<ServerResponse> {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());

@@ -9,7 +9,7 @@ import { silentLogger } from "../../support/peer-member.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** What a client says first, to be said again by others, who have nothing to compute then. */
+/** Records a ClientHello. Other clients can replay it without doing any cryptographic work. */
 async function recordedHello(): Promise<Buffer> {
   const listener = createServer().listen(0, "127.0.0.1");
   await once(listener, "listening");
@@ -51,7 +51,7 @@ test("handshakes that come together begin in turns of their own, and whoever lea
   const clients = Array.from({ length: 40 }, (_, index) => {
     const client = connect(listener.port(), "127.0.0.1");
     client.on("error", () => undefined);
-    // Every other client leaves without waiting for an answer.
+    // Every second client closes its side without waiting for a response.
     if (index % 2 === 0) client.on("data", () => client.destroy()).write(hello);
     else client.resume().end(hello);
     return client;

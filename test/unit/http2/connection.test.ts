@@ -141,7 +141,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
     expect(errorFrames).toHaveLength(1);
     expect(errorFrames[0]).toContain(outcome);
     expect(client.connection.isFinished).toBe(!outcome.startsWith("RST_STREAM"));
-    // A stream's error is its own: the next request is served.
+    // A stream error affects only that stream, so the next request is served.
     if (outcome.startsWith("RST_STREAM"))
       expect(client.receive(completeRequest(9)).events.at(-1)).toBe("request 9 /a end");
   });
@@ -223,7 +223,7 @@ test("an answer waits for the windows of its stream and of the connection, and t
   streams.end(stream, STATUS);
   expect(client.sent()).toEqual(["SETTINGS 0 ack", "HEADERS 1", "DATA 1 10"]);
   expect(client.receive(frame(FRAME.window, 0, 1, uint32(8))).sent()).toEqual(["DATA 1 8"]);
-  // The client takes back what it had offered, and offers it again.
+  // The client shrinks the initial window and then grows it again.
   expect(client.receive(setting(4, 0)).sent()).toEqual(["SETTINGS 0 ack"]);
   expect(client.receive(frame(FRAME.window, 0, 1, uint32(10))).sent()).toEqual([]);
   expect(client.receive(setting(4, 100)).sent()).toEqual(["SETTINGS 0 ack", "DATA 1 7", "HEADERS 1 end"]);
@@ -233,7 +233,7 @@ test("an answer waits for the windows of its stream and of the connection, and t
 test("a client that takes back what it had offered is sent nothing, also if the answer stood in the row by then", () => {
   const client = establishedConnection().receive(completeRequest(1), completeRequest(3));
   const [first, second] = [client.streams.get(1), client.streams.get(3)];
-  // The first answer uses up the window of the connection.
+  // The first response uses up the connection's window.
   if (first) client.connection.streams.send(first, new Uint8Array(65_535));
   client.sent();
   if (second) client.connection.streams.send(second, new Uint8Array(2000));
@@ -320,7 +320,7 @@ test("a client that cancels every call lives, however many there are; one that o
 });
 
 test("a list of headers that is far too long ends the connection before it is read to its end", () => {
-  // A field of 34 bytes as HPACK counts it, in four.
+  // Each field takes 4 bytes on the wire, but HPACK counts it as more than 32.
   const block = Buffer.alloc(16_000, Uint8Array.of(0x40, 1, 0x61, 0));
   const tooLong = establishedConnection({ maxHeaderListBytes: 100_000 }).receive(frame(FRAME.headers, 5, 1, block));
   expect(tooLong.sent()).toEqual(["RST_STREAM 1 FRAME_SIZE_ERROR"]);
@@ -461,7 +461,7 @@ test("the answer to one ping can wait for that of a request, and nothing else ca
   expect(canWaitAfter(completeRequest(1), ping)).toBe(true);
   expect(canWaitAfter(ping, ping)).toBe(false);
   expect(canWaitAfter(ping, setting(4, 1000))).toBe(false);
-  // The server's own ping is as long.
+  // The server's own ping has the same length as an acknowledgment.
   for (let second = 0; second < 60; second++) client.connection.tick();
   expect(client.connection.canOutputWait).toBe(false);
   expect(client.sent()).toEqual(["PING 0"]);

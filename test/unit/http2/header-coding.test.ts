@@ -26,7 +26,7 @@ test("the examples of RFC 7541, appendix C, are read: literals, indexes, Huffman
   const huffman = new HeaderDecoder(LIST_BYTES);
   expect(decode(huffman, "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff")).toEqual(first);
   expect(decode(huffman, "8286 84be 5886 a8eb 1064 9cbf")).toEqual([...first, "cache-control: no-cache"]);
-  // C.6, after a change of the table's size to 256.
+  // Example C.6, after a table size update to 256.
   const small = new HeaderDecoder(LIST_BYTES);
   decode(
     small,
@@ -46,7 +46,7 @@ test("the examples of RFC 7541, appendix C, are read: literals, indexes, Huffman
   ).toBe("set-cookie: foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1");
 });
 
-/** All 256 bytes in their order, as golang.org/x/net/http2/hpack encodes them. */
+/** The bytes 0 to 255, Huffman-encoded by golang.org/x/net/http2/hpack. */
 const ALL_BYTES =
   "ffc7fffd8fffffe2fffffe3fffffe4fffffe5fffffe6fffffe7fffffe8ffffeafffffff3fffffa7fffffabffffffdfffffebfffffecfffffedfffffeefffffefffffff0ffffff1ffffff2fffffffbfffffcffffffd3fffffd7fffffdbfffffdffffffe3fffffe7fffffebfffffed4fe3f9ffaffcabf1febfafefe7fdfd2cbb00089969b71d79fb9f7fff20ffbff3ff50ddbd7f061c58f265cd9f469d5af66dddbf871e5f9cff7ff7fffc3ff9ffe45fff4719242cb34e6e9d68a6a3d7dac426defe3cfaf7fffbfe7ffbffdffffffcfffe6ffff4bfff9ffffa3fffd3ffff53fffd5ffffb3fffeb7fffdaffffb7ffff73fffeeffffdeffffebffffbfffffd9ffffdbfffebffffe0ffffeeffffc3ffff8bffff1ffffe4fffee7fffb1ffff97fffd9ffffcdffff9fffffbffffdafffeeffff4ffffb7fffee7fffe8ffffd3fffdeffffd5fffeeffffbdffffe1fffdfffff7fffff5ffffecffff07fff87fffe0ffff17fffedffff87ffff77fffeffffeaffff8bfffe3ffff93ffff87fffcbffff37ffff1fffff83ffffe1fffebfffe3ffff3fffff2ffffa3ffffd9fffff17ffffc7fffff27ffffdefffffbffffff2fffff8fffffb7fff97fff8fffffe6fffffc1fffff87ffffe7fffffc5ffffe5fffe4ffff2fffffd1fffff4ffffffefffffe3fffffc9fffff97fffb3ffffcffffb7fffcdffff4ffff9ffffd1ffffcffffeaffffafffffddffffeffffff4fffff5fffffabffffa7ffffd7fffff9bffffecfffffb7fffff3fffffe8fffffd3fffffabfffff5fffffff7ffffecfffffdbfffffbbfffff7ffffff0fffffbbf";
 
@@ -138,7 +138,7 @@ test("what is encoded is decoded again, whatever the other side allows for its t
     fc.constantFrom(...frequent, headerField(":status", "200")),
     fc.tuple(text, text).map(([name, value]) => headerField(name, value)),
   );
-  // The same arrays again and again, as for answers: their blocks are remembered.
+  // Reuse the same arrays, as responses do, so that their encoded blocks are cached.
   const responseHeaders = [
     frequentFields(headerField(":status", "200"), ...frequent.slice(0, 1)),
     frequentFields(...frequent.slice(1)),

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { LeasePermissionCache } from "../../../server/lease/lease-permission-cache.ts";
 
-/** Looks at keys, refuses those that begin with `x`, and counts. */
+/** Creates a permission check that records each key and rejects those that start with `x`. */
 function recordingCheck() {
   const checkedKeys: string[] = [];
   const check = (key: string): void => {

@@ -11,7 +11,7 @@ import { Health, HealthCheckResponseSchema } from "../../../server/proto/gen/hea
 import { bindService } from "../../../server/rpc/service.ts";
 
 /*
- * Run as a process of its own by `fatal.test.ts`: a server whose requests fail in every way that there is. It prints the port
+ * A server whose requests fail in every possible way. `fatal.test.ts` runs it as a separate process. It prints the port
  * that it listens on.
  */
 const { guard } = handleFailures(jsonLogger(process.stderr, "error"));
@@ -29,7 +29,7 @@ const fail = (): never => {
 
 const rejected = async (): Promise<never> => fail();
 
-/** By path; each of them answers nothing by itself. */
+/** Request handlers by path. The failing ones never complete a response themselves. */
 const FAILURES: Readonly<Record<string, (request: IncomingMessage, response: ServerResponse) => void | Promise<void>>> =
   {
     "/at-once": fail,
@@ -46,14 +46,14 @@ const FAILURES: Readonly<Record<string, (request: IncomingMessage, response: Ser
     },
     "/socket": ({ socket }) => void socket.on("planted", fail).emit("planted"),
     "/bugs": (_request, response) => void response.end(String(guard.bugs)),
-    // What a member does for everybody.
+    // Fails in work that belongs to the whole member, not to one request.
     "/member": () => memberClock.nextIteration(fail),
   };
 
 const http = createServer(
   guardRequests(guard, (request, response) => (FAILURES[request.url ?? ""] ?? fail)(request, response)),
 );
-/** A call that fails after its handler has returned, and one that goes on beside it. */
+/** `check` fails after its handler has returned, while `watch` keeps running beside it. */
 const grpc = new GrpcServer(
   bindService(Health, {
     check: () =>

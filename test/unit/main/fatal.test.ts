@@ -7,7 +7,7 @@ import { onTestFinished, expect, test } from "vitest";
 interface FailingServer {
   readonly port: number;
   readonly process: ChildProcess;
-  /** To be polled: it comes by another way than the answers, and may come later. */
+  /** Returns the log so far. Poll it, because it arrives separately from the responses and may be later. */
   readonly log: () => string;
 }
 

@@ -4,7 +4,7 @@ import type { ResponseConsumer } from "../../../server/memory/response-consumer.
 import { ResponseBudget } from "../../../server/memory/response-budget.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** A client that reads its response when the test calls `take`. */
+/** A client that reads its response when the test calls `finish`. */
 class Client implements ResponseConsumer {
   readonly connection = {};
   readonly isBehind = false;
@@ -33,7 +33,7 @@ class Client implements ResponseConsumer {
   }
 }
 
-/** More than a small response needs. */
+/** A size in bytes that is larger than a small response. */
 const UNIT = 100_000;
 
 const clock = new ManualClock();
@@ -42,7 +42,7 @@ function createBudget(units: number): ResponseBudget {
   return new ResponseBudget({ responseBudgetBytes: units * UNIT, maxResponseBytes: 1000 * UNIT }, clock);
 }
 
-/** Whether a reservation has been granted. */
+/** Checks whether a reservation has been granted. */
 async function isGranted(reservation: Promise<void> | undefined): Promise<boolean> {
   if (!reservation) return true;
   let granted = false;

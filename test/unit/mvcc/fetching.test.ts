@@ -86,7 +86,7 @@ test("many small records that a reader keeps share few buffers", () => {
   expect(new Set(records.map(({ buffer }) => buffer)).size).toBeLessThan(10);
 });
 
-/** Keys of a kilobyte, and a read of those with a prefix that finds none of them in memory. */
+/** Stores values of 1 to 2 KB. Returns a function that reads all keys with a prefix, bypassing the cache. */
 function createPrefixReader(missingBytes = 0) {
   const member = new TestMachine();
   for (const prefix of ["a", "b"])

@@ -15,7 +15,7 @@ function golden(name: string): Golden {
   return JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as Golden;
 }
 
-/** A machine that has taken over etcd's snapshot. */
+/** Returns a machine that has loaded one of etcd's snapshots. */
 async function loadSnapshot(name: string): Promise<TestMachine> {
   const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
   const rows = await gather(readDatabase(file));
@@ -42,7 +42,7 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
   },
 );
 
-/** The history of the sheet's example. */
+/** Returns a machine with the example history for which the tests below have etcd's hashes. */
 function exampleMachine(): TestMachine {
   const machine = new TestMachine();
   for (const key of ["a", "b", "c"]) machine.put(key, "1");

@@ -46,7 +46,10 @@ function inRange(name: string, [from, end]: readonly [string, string]): boolean 
   return name >= from && (end === "\0" || name < end);
 }
 
-/** Does the step to machine and model; returns the machine to go on with. */
+/**
+ * Applies a step to the machine and the model. Returns the machine for the next step, which is a new one after a
+ * restart.
+ */
 function applyStep(machine: TestMachine, model: KeyValueModel, action: Step): TestMachine {
   switch (action.kind) {
     case "put":

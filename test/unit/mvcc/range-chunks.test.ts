@@ -14,7 +14,7 @@ import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 type Init = MessageInitShape<typeof RangeRequestSchema>;
 
-/** All pieces, with something done before each. */
+/** Reads all chunks of a range, calling `beforeChunk` before each one. */
 function readChunks(
   member: TestMachine,
   init: Init,
@@ -30,7 +30,7 @@ function readChunks(
   return all;
 }
 
-/** As clients merge them: lists are joined, of the rest the last one counts. */
+/** Merges chunks as clients do: concatenates the keys, and takes the other fields from the last chunk. */
 function mergeChunks(chunks: readonly RangeResponse[]): unknown {
   const last = chunks.at(-1);
   return responseFields({ ...last, kvs: chunks.flatMap(({ kvs }) => kvs) } as RangeResponse);

@@ -9,7 +9,7 @@ import { TreeIndex } from "../../../server/mvcc/tree-index.ts";
 
 const ALL: KeyRange = { from: "", to: undefined, isSingle: false };
 
-/** The index as it is meant: a map of lists, sorted when it is asked for an order. */
+/** A reference model of the index: a map of version lists, whose keys are sorted on demand. */
 class NaiveIndex {
   readonly #histories = new Map<string, KeyVersion[]>();
 
@@ -29,7 +29,7 @@ class NaiveIndex {
     return [...this.#histories.values()].filter((versions) => versions.at(-1)?.isTombstone === false).length;
   }
 
-  /** What goes from one key. */
+  /** Compacts one key and returns the versions that were removed. */
   compact(key: string, revision: number): KeyVersion[] {
     const versions = this.history(key);
     const visibleIndex = versions.findLastIndex(({ main }) => main <= revision);
@@ -42,13 +42,13 @@ class NaiveIndex {
   }
 }
 
-/** Both, with the same changes, and a revision that goes on. */
+/** The real index and the model. Both receive the same changes, at an increasing revision. */
 class IndexPair {
   readonly index = new TreeIndex();
   readonly naive = new NaiveIndex();
   revision = 1;
 
-  /** The revision grows by leaps, beyond 32 bits too. */
+  /** Writes a version to both. The revision advances by `leap`, which can take it beyond 32 bits. */
   write(key: string, isTombstone: boolean, leap = 1): void {
     this.revision += leap;
     const previous = this.naive.history(key).at(-1);
@@ -67,7 +67,7 @@ class IndexPair {
     this.naive.add(key, version);
   }
 
-  /** In slices of so many keys. */
+  /** Compacts both, the real index in slices of at most `limit` keys, and compares the removed versions. */
   compact(revision: number, limit: number): void {
     const dropped: KeyVersion[] = [];
     const keys = this.naive.keys(ALL);
@@ -83,7 +83,7 @@ class IndexPair {
     expect(dropped).toEqual(keys.flatMap((key) => this.naive.compact(key, revision)));
   }
 
-  /** All histories, read at some revisions, by scans of at most `limit` keys each. */
+  /** Compares all histories in the range at several revisions, using scans of at most `limit` keys each. */
   check(range: KeyRange, limit: number): void {
     expect(this.index.aliveCount).toBe(this.naive.aliveCount);
     const keys: string[] = [];

@@ -33,7 +33,7 @@ function watcher(key: string, rangeEnd = "", extra: Partial<Watcher> = {}): Reco
   };
 }
 
-/** At revision 3. */
+/** Returns a deletion of the key at revision 3. */
 function deletion(name: string): KeyChange {
   const version = { main: 3, sub: 0, isTombstone: true, createRevision: 0, version: 0, rowBytes: 0 };
   return { name, key: bytes(name), value: bytes(""), lease: 0n, version };
@@ -156,7 +156,7 @@ test("events that concern many watchers are handed over with pauses, and added u
   for (const slices = hub.notifyInSlices(changes, 3); !slices.next().done; before = total())
     maxPerSlice = Math.max(maxPerSlice, total() - before);
   expect(maxPerSlice).toBeLessThanOrEqual(10);
-  // Who wants no deletions gets nothing; the others get one of two lists.
+  // Watchers with noDelete receive nothing. The others share two lists.
   expect([...deliveryCounts.values()]).toEqual([3000, 3000]);
 });
 

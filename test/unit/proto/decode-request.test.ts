@@ -41,7 +41,8 @@ test("nothing is left of a union's members but the last one", () => {
 });
 
 test.each([
-  // A range, whose tag takes three bytes, and a put; in place of the rest of the tag, what would be a delete.
+  // A range with a three-byte tag, followed by a put. If the rest of that tag were left in place, the bytes would
+  // decode as a delete.
   "12 13  8a 80 00 03 0a 01 61  12 0a 0a 01 62 12 05 1a 03 0a 01 63",
   "12 0b  8a 00 03 0a 01 61  12 03 0a 01 62",
 ])("a member that is replaced goes with all of its tag: %s", (text) => {
@@ -77,7 +78,7 @@ test("every union of a request has tags of one byte, and room for a field that n
 });
 
 test("what is in a group that nobody knows is no field of the message", () => {
-  // Field 60 as a group with a number 1 and a text 7 in it, beside a key.
+  // Field 60 is a group that contains varint field 1 and string field 7. The key follows the group.
   const request = decodeRequest(PutRequestSchema, hex("e3 03  08 01  3a 01 78  e4 03  0a 01 61"));
   expect(Buffer.from(request.key).toString()).toBe("a");
 });

@@ -36,7 +36,7 @@ const range = fc.record({
   sortOrder: fc.constantFrom(0, 0, 0, 1),
 });
 
-/** Of a user whose name needs more than a byte a letter. */
+/** A user name with a character that takes more than one byte. */
 const NON_ASCII_NAME = "Zoë";
 const origin = fc.record({
   id: uint64,
@@ -67,7 +67,7 @@ test("hot messages are written and read as by the generated codecs, byte for byt
   );
 });
 
-/** What reading gives, or how it fails. */
+/** Returns the decoded value, or the error as a string. */
 const outcome = (read: () => unknown): unknown => {
   try {
     return read();
@@ -116,7 +116,7 @@ const comparison = fc.record({
   rangeEnd: bytes,
 });
 type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
-/** Transactions within each other, the outermost included. */
+/** The deepest nesting of transactions that the fast codec handles, counting the outermost one. */
 const MAX_FAST_PATH_LEVELS = 8;
 
 function anyTxn(levels: number): fc.Arbitrary<TxnInit> {
@@ -129,7 +129,7 @@ function nestedTxn(levels: number) {
   return fc.record({ case: fc.constant("requestTxn" as const), value: anyTxn(levels) });
 }
 
-/** As many transactions around another one. */
+/** Wraps a transaction in `levels` outer transactions. */
 function wrapInTxns(init: TxnInit, levels: number): TxnInit {
   return levels === 0 ? init : wrapInTxns({ success: [{ request: { case: "requestTxn", value: init } }] }, levels - 1);
 }
@@ -161,7 +161,7 @@ test("transactions are written and read as by the generated codecs, byte for byt
       else if (levels > 1) counts.nested++;
       else counts.flat++;
     }),
-    // One of each kind: a hundred random ones may have no flat one among them.
+    // Include one example of each kind, because a hundred random transactions may contain no flat one.
     {
       examples: [0, 1, MAX_FAST_PATH_LEVELS].map((wrappers): [TxnInit, number, bigint] => [
         { success: [] },
@@ -189,7 +189,7 @@ test("a large transaction goes into its entry as it came, and is not read again 
   const cached = tryFastDecodeEntry(entry);
   expect(cached?.txn).toBe(txn);
   expect(cached).toEqual(request);
-  // Once applied, the log holds the bytes alone; so do other members.
+  // After the entry is applied, the log holds only the bytes, as it does on other members.
   const read = tryFastDecodeEntry(entry);
   expect(read?.txn).not.toBe(txn);
   expect(read).toEqual(request);

@@ -11,7 +11,7 @@ import { decodeRequest } from "../../../server/proto/decode-request.ts";
 import { hasTooManyObjects, scanMessage } from "../../../server/proto/message-scan.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 
-/** As many as a request has room for. */
+/** Repeats a field a million times, which is about as many as fit in a request. */
 const repeated = (...field: readonly number[]): Uint8Array =>
   Buffer.alloc(field.length * 1_000_000, Uint8Array.from(field));
 const withPrefix = (...tagAndLength: readonly number[]) =>
@@ -22,7 +22,7 @@ test.each([
   ["operations", TxnRequestSchema, repeated(0x12, 0)],
   ["unknown numbers", RangeRequestSchema, repeated(0x78, 1)],
   ["unknown groups", RangeRequestSchema, repeated(0x7b, 0x7c)],
-  // A list in one field of two million bytes, in a watch's creation.
+  // A packed list of two million bytes in one field of a watch create request.
   ["filters", WatchRequestSchema, Buffer.concat([Buffer.from("0a84897a2a80897a", "hex"), Buffer.alloc(2_000_000)])],
   [
     "compares of a transaction in an operation",
@@ -64,7 +64,7 @@ test.each([
   expect(() => hasTooManyObjects(TxnRequestSchema, bytes)).toThrow(WireError);
 });
 
-/** Messages within a message, elements of lists and unknown fields. */
+/** Counts the messages, list elements and unknown fields in a decoded value. */
 function countObjects(value: unknown): number {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return 0;
   const inner = Object.entries(value).reduce((sum, [name, fieldValue]) => {

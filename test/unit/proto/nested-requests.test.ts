@@ -6,7 +6,7 @@ import { decodeEntryRequest, decodeTxn } from "../../../server/proto/nested-requ
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 
-/** So many txns within one, the innermost with a compare. */
+/** Returns a txn with `levels` txns nested inside it. The innermost one has a compare. */
 function nested(levels: number): Txn {
   const inner: Txn = { compare: [{ key: Uint8Array.of(97) }] };
   let txn = inner;
@@ -49,7 +49,7 @@ test.each([
   ["POST", "/1/key", "value"],
   ["SYNC", "", ""],
 ])("a request of the 2.x API that etcd 3.5 writes without a message around it is found: %s %s", (Method, Path, Val) => {
-  // As etcd 3.5 encodes it: fields of no value are there all the same.
+  // etcd 3.5 also encodes fields that have their zero value.
   const stringFields = [Method, Path, Val].map((text, i) => [(i + 2) * 8 + 2, Buffer.from(text)] as const);
   const bytes = [Buffer.of(0x08, 0x07), ...stringFields.flatMap(([tag, text]) => [Buffer.of(tag, text.length), text])];
   const data = Buffer.concat([...bytes, Buffer.of(0x28, 0, 0x32, 0, 0x38, 0, 0x48, 0, 0x50, 0, 0x58, 0)]);

@@ -6,7 +6,7 @@ import { bigVarintSize, varintSize, WireReader, WireWriter } from "../../../serv
 const anyNumber = fc.oneof(fc.maxSafeNat(), fc.nat(), fc.nat(300));
 const anyUint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 
-/** The definition of a varint: seven bits at a time, low ones first. */
+/** Encodes a varint by its definition: seven bits at a time, lowest bits first. */
 function referenceVarint(value: bigint): number[] {
   const bytes: number[] = [];
   for (let rest = value; ; rest >>= 7n) {

@@ -6,26 +6,26 @@ import { WatchResponseSchema, type WatchResponse } from "../../../server/proto/g
 import { spanHas, type KeySpan } from "../../../server/proxy/keys/key-span.ts";
 import type { WatchSink } from "../../../server/proxy/watch/watch-ranges.ts";
 
-/** What has happened at a revision. */
+/** The events of one revision. */
 export interface RevisionEvents {
   readonly revision: bigint;
   readonly events: readonly Event[];
 }
 
-/** What a cluster's watches are told of. */
+/** The cluster state that watches read. */
 export interface WatchedHistory {
   readonly revision: bigint;
   readonly compactedTo: bigint;
   readonly history: readonly RevisionEvents[];
 }
 
-/** What becomes of a response on its way: `false`: it is lost, and the connection with it. */
+/** Simulates the transmission of a response. Resolves to `false` if the response and its connection are lost. */
 export type Transmit = () => Promise<boolean>;
 
 /**
- * A watch of a cluster that says what etcd's watches say, each response with the store's revision in its header: that it
- * was made, events by revisions, how far it has come when there is nothing left to tell, and that its history is gone.
- * When the connection is lost it is made anew where the sink says.
+ * A simulated upstream watch that sends the same responses as etcd: a creation notice, events grouped by revision, a
+ * progress notification when no events remain, and a cancellation if its start revision is compacted. Each header
+ * carries the store's revision. After a lost connection, the watch resumes at the sink's `nextRevision`.
  */
 export class ClusterWatch {
   readonly #cluster: WatchedHistory;
@@ -51,7 +51,7 @@ export class ClusterWatch {
     this.#isClosed = true;
   }
 
-  /** Tells what there is to tell. */
+  /** Delivers all pending responses. */
   async run(): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -77,7 +77,7 @@ export class ClusterWatch {
       const { compactedTo } = this.#cluster;
       const isCompacted = this.#start < compactedTo;
       if (isCompacted) return create(WatchResponseSchema, { header, canceled: true, compactRevision: compactedTo });
-      // A watch that goes on was created long ago, as far as its clients know.
+      // A resumed watch sends no second creation notice, because its clients have already received one.
       if (!this.#hasSentCreated) return create(WatchResponseSchema, { header, created: true });
     }
     const events = this.#nextEvents();

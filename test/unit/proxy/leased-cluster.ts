@@ -21,33 +21,33 @@ import { ManualTiming } from "../../support/manual-timing.ts";
 import { TestMachine, bytes } from "../../support/test-machine.ts";
 import { ClusterWatch, type RevisionEvents } from "./cluster-watch.ts";
 
-/** The leasing prefix of all proxies here. */
+/** The leasing prefix that all proxies in these tests use. */
 export const PREFIX = "leasing/";
 
-/** What the way between a proxy and the cluster does to calls. */
+/** The simulated network between a proxy and the cluster, with its delays and failures. */
 export interface NetworkLink {
-  /** Each message takes as long as this. */
+  /** Delays each message. */
   readonly pause: () => Promise<void>;
-  /** What watches say takes as long as this instead. */
+  /** Delays watch responses, in place of `pause`. */
   readonly watchPause?: () => Promise<void>;
-  /** Which way of a call fails. */
+  /** Selects whether a call loses its request (`there`), its response (`back`) or neither. */
   readonly fails?: () => "there" | "back" | undefined;
-  /** Whether nothing at all comes through. */
+  /** Reports whether the link is partitioned, which blocks all messages. */
   readonly isCut?: () => boolean;
-  /** How much later it is for the proxy than its timers have told it: its process was stopped. */
+  /** Returns how far the proxy's clock is ahead of its timers, which simulates a process pause. */
   readonly lateMs?: () => number;
-  /** Whether the connection of a watch is lost with the response that was on it. */
+  /** Reports whether a watch loses its connection, along with the response in transit. */
   readonly breaks?: () => boolean;
 }
 
 const INSTANT_LINK: NetworkLink = { pause: () => Promise.resolve() };
 const UNAVAILABLE_ERROR = new RpcError(Code.UNAVAILABLE, "the member is away");
 
-/** A cluster of one state machine, the real one, in which time stands until the test moves it. */
+/** A cluster that consists of one real state machine. Time advances only when the test advances it. */
 export class LeasedCluster {
   readonly machine = new TestMachine();
   readonly timing = new ManualTiming();
-  /** What watches are told of. */
+  /** The events that watches deliver. */
   readonly history: RevisionEvents[] = [];
   readonly #leases = new Map<bigint, { readonly ttlSeconds: number; expiresMs: number }>();
   readonly #listeners = new Set<() => void>();
@@ -58,7 +58,7 @@ export class LeasedCluster {
     return BigInt(this.machine.machine.mvcc.currentRevision);
   }
 
-  /** Below it watches cannot begin any more. */
+  /** The lowest revision at which a watch can start. */
   get compactedTo(): bigint {
     return this.#compactedTo;
   }
@@ -67,12 +67,12 @@ export class LeasedCluster {
     return [...this.#leases.keys()];
   }
 
-  /** What the cluster says to somebody who has nothing to do with leasing. */
+  /** A KV client that accesses the cluster directly, without leasing. */
   get direct(): UpstreamKv {
     return this.kvOver(INSTANT_LINK);
   }
 
-  /** The key as it was at a revision. */
+  /** Returns the key's record as of a revision. */
   keyAt(key: string, revision: bigint): KeyValue | undefined {
     let found: KeyValue | undefined;
     for (const { events } of this.history) {
@@ -84,19 +84,19 @@ export class LeasedCluster {
     return found;
   }
 
-  /** The leasing keys that are there. */
+  /** Returns the existing leasing keys as `key=value` strings. */
   leasingKeys(): readonly string[] {
     const { kvs } = this.machine.range({ key: bytes(PREFIX), rangeEnd: bytes("leasing0") });
     return kvs.map(({ key, value }) => `${byteString(key)}=${byteString(value)}`);
   }
 
-  /** Lets time pass, and leases end that were not renewed. */
+  /** Advances the clock and revokes the leases that have expired. */
   async advance(ms: number): Promise<void> {
     await this.timing.advance(ms);
     for (const [ID, { expiresMs }] of this.#leases) if (expiresMs <= this.timing.nowMs()) this.revoke(ID);
   }
 
-  /** Watches that have not come to the present have to begin anew. */
+  /** Compacts the watch history, so that a watch cannot resume from before the current revision. */
   compact(): void {
     this.#compactedTo = this.revision;
   }
@@ -112,7 +112,7 @@ export class LeasedCluster {
     return ID;
   }
 
-  /** A proxy whose calls and events go this way; `calls` are what the cluster has been asked. */
+  /** Creates a proxy whose calls and events use the given link. `calls` records its KV requests to the cluster. */
   proxy(link: NetworkLink = INSTANT_LINK) {
     const calls: string[] = [];
     const warnings: string[] = [];
@@ -203,7 +203,7 @@ export class LeasedCluster {
   }
 }
 
-/** A call there and back; what is cut off waits, as it would for a connection. */
+/** Simulates a request and its response. During a partition the call waits, as it would for a connection. */
 async function roundTrip<T>(link: NetworkLink, apply: () => T): Promise<T> {
   const failedDirection = link.fails?.();
   await traverse(link);

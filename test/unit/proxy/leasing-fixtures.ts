@@ -12,7 +12,7 @@ import { settled } from "../../support/manual-timing.ts";
 import { bytes, text } from "../../support/test-machine.ts";
 import { LeasedCluster, type NetworkLink } from "./leased-cluster.ts";
 
-/** Two proxies of a cluster, whose sessions have begun. */
+/** Creates a cluster with two proxies, and waits for their sessions to start. */
 export async function startLeasingProxies(links: { readonly first?: NetworkLink; readonly second?: NetworkLink } = {}) {
   const cluster = new LeasedCluster();
   const [first, second] = [cluster.proxy(links.first), cluster.proxy(links.second)];
@@ -33,25 +33,25 @@ export const put = (kv: UpstreamKv, key: string, value: string, options: object 
 export const read = async (kv: UpstreamKv, key: string, options: object = {}) =>
   kv.range(create(RangeRequestSchema, { key: bytes(key), ...options }), NO_ORIGIN);
 
-/** The value of a key; empty: there is no such key. */
+/** Returns the value of a key, or an empty string if the key does not exist. */
 export const readValue = async (kv: UpstreamKv, key: string) => text((await read(kv, key)).kvs[0]?.value);
 
 /** Deletes a key, or a range of them. */
 export const remove = (kv: UpstreamKv, key: string, rangeEnd = "") =>
   kv.deleteRange(create(DeleteRangeRequestSchema, { key: bytes(key), rangeEnd: bytes(rangeEnd) }), NO_ORIGIN);
 
-/** A put in a transaction. */
+/** Builds a put operation for a transaction. */
 export const putOp = (key: string, value: string, options: object = {}) =>
   ({ request: { case: "requestPut", value: { key: bytes(key), value: bytes(value), ...options } } }) as const;
 
-/** A deletion in a transaction. */
+/** Builds a delete operation for a transaction. */
 export const deleteOp = (key: string, rangeEnd = "") =>
   ({ request: { case: "requestDeleteRange", value: { key: bytes(key), rangeEnd: bytes(rangeEnd) } } }) as const;
 
-/** A read in a transaction. */
+/** Builds a range operation for a transaction. */
 export const readOp = (key: string, options: object = {}) =>
   ({ request: { case: "requestRange", value: { key: bytes(key), ...options } } }) as const;
 
-/** Holds if the key has this value. */
+/** Builds a comparison that succeeds if the key has this value. */
 export const valueIs = (key: string, value: string) =>
   create(CompareSchema, { key: bytes(key), target: 3, targetUnion: { case: "value", value: bytes(value) } });

@@ -11,7 +11,7 @@ const anySingleChange = fc.record({
   nodeId: fc.bigInt({ min: 0n, max: 6n }),
 });
 
-/** Entering a joint configuration, leaving it, and what does neither. */
+/** A change that enters a joint configuration, leaves one, or does neither. */
 const anyChange = fc.record({
   transition: fc.constantFrom(...Object.values(ConfChangeTransition)),
   changes: fc.array(anySingleChange, { maxLength: 3 }),

@@ -43,7 +43,10 @@ function subsets(): ReadonlySet<NodeId>[] {
   return Array.from({ length: 2 ** ids.length }, (_, bits) => new Set(ids.filter((_id, i) => (bits >> i) & 1)));
 }
 
-/** Smallest groups that can decide are enough: larger ones intersect all the more. */
+/**
+ * Returns every set of members that is a quorum. Only the smallest ones matter, because larger ones intersect if those
+ * do.
+ */
 function quorums({ incoming, outgoing }: Configuration): ReadonlySet<NodeId>[] {
   return subsets().filter((group) =>
     [incoming, outgoing].every(

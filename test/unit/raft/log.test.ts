@@ -36,7 +36,7 @@ type Command = typeof anyCommand extends fc.Arbitrary<infer T> ? T : never;
 
 const emptyConfState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** A log with a disk that is late, beside the plain array that it stands for. */
+/** Drives a log whose disk writes complete late, alongside a plain array that serves as its model. */
 class Harness {
   readonly storage = new MemoryStorage();
   readonly log = new Log(this.storage, Infinity);
@@ -73,7 +73,7 @@ class Harness {
     }
   }
 
-  /** Replaces some of the uncommitted tail, as a new leader of a higher term does. */
+  /** Appends entries, which may replace part of the uncommitted tail, as a new leader with a higher term does. */
   #append(back: number, count: number): void {
     const keep = Math.max(this.model.committed, this.lastIndex - back);
     if (keep < this.lastIndex) this.term++;
@@ -150,7 +150,10 @@ function emptyEntry(index: number, term: number): Entry {
   return { type: 0, term, index, data: undefined };
 }
 
-/** The naive limit: as many entries as fit, at least one. */
+/**
+ * Returns as many entries as fit in `maxSize`, but at least one. This is the reference implementation of the size
+ * limit.
+ */
 function limitBySize(entries: readonly Entry[], maxSize: number): readonly Entry[] {
   let size = 0;
   return entries.filter((entry, i) => (size += entrySize(entry)) <= maxSize || i === 0);

@@ -6,7 +6,7 @@ import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** A place between two indexes, as a part of the way. */
+/** A position between two indexes, as a fraction of the distance between them. */
 const fraction = fc.double({ min: 0, max: 1, noNaN: true });
 const action = fc.record({
   kind: fc.constantFrom("append", "append", "replace", "pack", "pack", "compact", "snapshot", "read", "read"),
@@ -35,7 +35,7 @@ test("the log is the same however much of it is packed, and what was read stays 
   fc.assert(
     fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
       const log = new MemoryStorage();
-      /** By their indexes, the compacted ones too. */
+      /** All entries by index, including the compacted ones. */
       const model: Entry[] = [{ type: EntryType.Normal, term: 0, index: 0, data: undefined }];
       const reads: [readonly Entry[], readonly Entry[]][] = [];
       let [base, applied] = [0, 0];

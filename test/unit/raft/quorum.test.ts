@@ -15,14 +15,14 @@ function byId<T>(record: Record<string, T>): ReadonlyMap<NodeId, T> {
   return new Map(Object.entries(record).map(([id, value]) => [BigInt(id), value]));
 }
 
-/** Whether these members are a majority of both halves. */
+/** Checks whether these members are a majority of both halves of the configuration. */
 function isQuorum({ incoming, outgoing }: JointConfig, members: ReadonlySet<NodeId>): boolean {
   return [incoming, outgoing].every(
     (half) => half.size === 0 || [...half].filter((id) => members.has(id)).length * 2 > half.size,
   );
 }
 
-/** The naive way: try every index from the top. */
+/** Computes the commit index by brute force, trying every index from the highest down. */
 function naiveCommitted(config: JointConfig, acked: ReadonlyMap<NodeId, number>): number {
   if (jointVoters(config).size === 0) return Infinity;
   for (let index = 20; index > 0; index--) {
@@ -31,7 +31,7 @@ function naiveCommitted(config: JointConfig, acked: ReadonlyMap<NodeId, number>)
   return 0;
 }
 
-/** The naive way: try every way in which the missing votes could turn out. */
+/** Computes the vote result by brute force, trying every combination of the missing votes. */
 function naiveVote(config: JointConfig, castVotes: ReadonlyMap<NodeId, boolean>): VoteResult {
   const missing = [...jointVoters(config)].filter((id) => !castVotes.has(id));
   const outcomes = Array.from({ length: 2 ** missing.length }, (_, bits) => {

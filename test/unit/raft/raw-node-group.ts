@@ -10,16 +10,19 @@ import type { ReadState } from "../../../server/raft/read-queue.ts";
 /** Options that a test may change. */
 export type GroupOptions = Partial<Omit<RaftConfig, "id" | "storage" | "random">>;
 
-/** Members with synchronous storage and a network that delivers in order, except to those that are cut off. */
+/**
+ * A group of Raft nodes with synchronous storage. Its network delivers messages in order, except to and from members
+ * that are cut off.
+ */
 export class RawNodeGroup {
   readonly nodes = new Map<NodeId, RawNode>();
   readonly storages = new Map<NodeId, MemoryStorage>();
   readonly applied = new Map<NodeId, string[]>();
   readonly readStates = new Map<NodeId, ReadState[]>();
   readonly cutOff = new Set<NodeId>();
-  /** Called for a member before it hears that entries are applied. */
+  /** Called after a member has applied entries, before its Raft node is notified of that. */
   beforeApplied: (id: NodeId) => void = () => undefined;
-  /** What is true of a message that its receiver does not get. */
+  /** Returns true for the messages that the network should drop. */
   isDropped: (message: Message) => boolean = () => false;
   /** Every message that was sent. */
   readonly sent: Message[] = [];
@@ -44,21 +47,21 @@ export class RawNodeGroup {
     return this.nodes.get(id)!;
   }
 
-  /** Makes a member anew of what its storage holds. */
+  /** Re-creates a member's node from its storage. */
   restart(id: NodeId): RawNode {
     const storage = this.storages.get(id)!;
     this.nodes.set(id, new RawNode({ ...defaults, ...this.#options, id, storage, random: seededRandom(Number(id)) }));
     return this.node(id);
   }
 
-  /** Elects a member and lets the group come to rest. */
+  /** Makes a member campaign, and runs the group until it is idle. */
   elect(id: NodeId): RawNode {
     this.node(id).campaign();
     this.settle();
     return this.node(id);
   }
 
-  /** Lets everyone work and exchange messages until there is nothing left to do. */
+  /** Processes every Ready and delivers messages until the group is idle. */
   settle(): void {
     for (let isBusy = true; isBusy;) {
       isBusy = false;
@@ -99,7 +102,7 @@ export class RawNodeGroup {
   }
 }
 
-/** Bytes of a text, for proposals and contexts. */
+/** Encodes a string as bytes, for proposals and read contexts. */
 export function bytes(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }

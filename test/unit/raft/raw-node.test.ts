@@ -15,7 +15,7 @@ describe("after a standstill of its process", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     const follower = group.node(2n);
-    // The longest that an election may take to be due, less one tick.
+    // Stop one tick short of the minimum election timeout.
     for (let tick = 1; tick < 10; tick++) follower.tick();
     follower.resumeAfterPause();
     group.tick(2n, 2);
@@ -27,7 +27,7 @@ describe("after a standstill of its process", () => {
   test("a leader has time to hear its followers before it steps down", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: true });
     const leader = group.elect(1n);
-    // The first check is passed by what it heard when it was elected; the next one would not be.
+    // The responses from the election satisfy the first quorum check. The second check would fail.
     group.tick(1n, 19);
     leader.resumeAfterPause();
     group.tick(1n, 2);
@@ -94,7 +94,7 @@ describe("proposals", () => {
       [2n, 3],
       [3n, 3],
     ]);
-    expect(appends[0]!.entries).toBe(appends[1]!.entries); // one array for all, so that it can be encoded once
+    expect(appends[0]!.entries).toBe(appends[1]!.entries); // the messages share one array, so that it can be encoded once
     for (const id of threeVoters.voters) expect(group.applied.get(id)).toEqual(["a", "b", "c"]);
   });
 
@@ -115,7 +115,7 @@ describe("proposals", () => {
     expect(group.node(1n).propose([bytes("x")])).toBe("dropped");
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
-    expect(leader.propose([bytes("more than the limit")])).toBe("accepted"); // the first one always passes
+    expect(leader.propose([bytes("more than the limit")])).toBe("accepted"); // the first one is always accepted
     expect(leader.propose([bytes("x")])).toBe("dropped");
     expect(leader.propose([new Uint8Array()])).toBe("accepted");
   });
@@ -368,9 +368,9 @@ describe("membership", () => {
     const snapshot = { data: undefined, metadata: { index: 9, term: 1, confState: state } };
     node.step(makeMessage({ type: MessageType.Snap, to: 3n, from: 1n, term: 1, snapshot }));
     const change = { id: 0n, type: ConfChangeType.AddNode, nodeId: 4n, context: undefined };
-    expect(node.applyConfChange(change).voters).toEqual([1n, 2n, 3n, 4n]); // where the application is
+    expect(node.applyConfChange(change).voters).toEqual([1n, 2n, 3n, 4n]); // based on the application's configuration
     expect(node.status().configuration.incoming).toEqual(new Set(state.voters));
-    group.settle(); // the snapshot has arrived
+    group.settle(); // installs the snapshot
     expect(node.applyConfChange(change).voters).toEqual([1n, 3n, 4n, 5n]);
   });
 

@@ -18,7 +18,7 @@ import { bytes, TestMachine, type RequestInit } from "../../support/test-machine
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** Time passes with every look at it, and the next turn of the event loop comes when the test says so. */
+/** A clock that advances on every read, and lets the test decide when the next event-loop iteration runs. */
 class SlowClock extends ManualClock {
   msPerRead = 0;
   readonly pendingIterations: (() => void)[] = [];
@@ -33,7 +33,7 @@ class SlowClock extends ManualClock {
   }
 }
 
-/** Lets every promise that can go on do so. */
+/** Lets pending promise callbacks run. */
 function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -47,7 +47,7 @@ function put(index: number, value: string, id = 0n): Entry {
   return entry(index, { header: { ID: id }, put: { key: bytes("k"), value: bytes(value) } });
 }
 
-/** The machine as a restart leaves it: values are in the store only. */
+/** Returns a restarted machine with one key, whose value is only in the store. */
 function restartedWithAPut(): TestMachine {
   const before = new TestMachine();
   before.put("k", "stored");

@@ -23,7 +23,7 @@ interface Setup {
   readonly machine: TestMachine;
   readonly leadership: Leadership;
   readonly proposed: Command[];
-  /** On whose behalf. */
+  /** The caller of each proposal. */
   readonly callers: (Caller | undefined)[];
   readonly expiry: LeaseExpiry;
 }
@@ -66,7 +66,7 @@ function setLeader({ leadership, clock }: Setup, leader = SELF): void {
   leadership.update(leader, leader === SELF, clock.nowMs);
 }
 
-/** Lets promises and one turn of the event loop pass. */
+/** Lets pending promise callbacks and one event-loop iteration run. */
 function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -75,7 +75,7 @@ test("the leader revokes what has expired, and nothing before", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
-  // A new leader gives every lease its full time again, and an election on top.
+  // A new leader resets every lease to its full TTL, plus one election timeout.
   setup.clock.advance(10_500);
   expect(setup.proposed).toEqual([]);
   setup.clock.advance(1000);
@@ -216,7 +216,7 @@ test("a bug in asking the leader ends the request too", async () => {
   await expect(setup.expiry.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
-/** Whether the cluster has confirmed a leader. */
+/** Returns a fake pause detector. `isCurrent` is whether the cluster has confirmed the leader. */
 function fakePauseDetector(): { isCurrent: boolean; readonly check: () => void } {
   return { isCurrent: true, check: () => undefined };
 }

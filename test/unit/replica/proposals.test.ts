@@ -48,7 +48,7 @@ describe("proposals", () => {
   const put = (value = "v", context?: RequestContext) =>
     proposals.propose((id) => encodeCommand({ put: { key: bytes("k"), value: bytes(value) } }, id, undefined), context);
 
-  /** What raft is offered now, by id. */
+  /** Offers the next batch to Raft, settles it with `result`, and returns its proposal IDs. */
   const offerBatch = (result: "accepted" | "dropped" = "accepted"): readonly bigint[] => {
     const batch = proposals.nextBatch();
     batch?.settle(result);

@@ -3,7 +3,7 @@ import { InputScheduler } from "../../../server/scheduling/input-scheduler.ts";
 import { ALL_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { SteppedLoop } from "../../support/stepped-loop.ts";
 
-/** A scheduler whose current iteration has no time left. */
+/** Creates a scheduler whose current iteration has no time left. */
 function exhaustedScheduler() {
   const loop = new SteppedLoop();
   const scheduler = new InputScheduler(loop);

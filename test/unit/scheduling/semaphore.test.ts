@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Semaphore } from "../../../server/scheduling/semaphore.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** A semaphore whose only slot is taken. */
+/** Returns a semaphore whose only slot is taken. */
 function fullSemaphore(): Semaphore {
   const semaphore = new Semaphore(1);
   expect(semaphore.tryAcquire()).toBe(true);

@@ -37,7 +37,7 @@ async function writeBuckets(buckets: ReadonlyMap<string, readonly Row[]>): Promi
   return file;
 }
 
-/** Rows so large that a leaf holds 4 and a branch 7. */
+/** Returns rows so large that a leaf page holds 4 and a branch page holds 7. */
 function largeRows(count: number): Row[] {
   return Array.from({ length: count }, (_, i) => {
     const key = new Uint8Array(500);
@@ -92,7 +92,10 @@ test.each([2, 3, 4, 5, 6, 7, 8, 9, 17, 33])("%d keys too long for a page still m
   expect(await gather((await BboltReader.open(file)).rows("b"))).toEqual(rows);
 });
 
-/** The number of children of every branch page in a freshly written file, where each page follows the last. */
+/**
+ * Returns the number of children of every branch page. The file must be newly written, so that its pages are
+ * contiguous.
+ */
 async function branchSizes(file: DiskFile): Promise<number[]> {
   const bytes = await file.read(0, await file.size());
   const view = new DataView(bytes.buffer, bytes.byteOffset);

@@ -6,7 +6,10 @@ import { reservedLayout } from "../../../server/snapshot/reserved-layout.ts";
 const KEY = new Uint8Array(18);
 const VALUES = new Uint8Array(2_000_000);
 
-/** The pages before the root, for records of these lengths between other buckets with one row each. */
+/**
+ * Returns the number of pages before the root. One bucket holds records of the given lengths, and the other buckets
+ * hold one row each.
+ */
 function countPages(lengths: readonly number[], otherLengths: readonly number[], minLeafBytes?: number) {
   const writer = new BboltWriter();
   for (const [index, otherLength] of otherLengths.entries()) {

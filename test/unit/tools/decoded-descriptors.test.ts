@@ -8,7 +8,10 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 const FOLDER = join(repositoryRoot, "server/proto/gen");
 
-/** All that descriptors say but for the protos that they are made of. What was seen before becomes its number. */
+/**
+ * Returns a comparable copy of the descriptors, without the protos that they are built from. An object that was already
+ * visited is replaced by its number.
+ */
 function outline(value: unknown, visited = new Map<unknown, number>()): unknown {
   if (typeof value === "function")
     return value.length === 0 ? outline(Reflect.apply(value, {}, []), visited) : "function";

@@ -4,7 +4,7 @@ import { ETCD } from "../../../tools/etcd-binaries.ts";
 import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "../../../tools/launcher.ts";
 import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/pinned-node.ts";
 
-/** Linux before 5.1 reads this much of a script's first line. */
+/** Linux before 5.1 reads only this many bytes of a script's first line. */
 const LONGEST_FIRST_LINE = 127;
 const DOCKERFILES = ["Dockerfile", "tools/demo/Dockerfile"];
 const read = (path: string) => readFileSync(path, "utf8");
@@ -25,7 +25,7 @@ test.each([[NODE_FLAGS], [OPERATOR_NODE_FLAGS]])("an old kernel starts Node with
   const [firstLine = ""] = directLauncher("lib/etcd.js", flags).split("\n");
   expect(firstLine.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
   const passedFlags = [...firstLine.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
-  // NODE_NO_WARNINGS stands for this one.
+  // NODE_NO_WARNINGS replaces this flag.
   expect(flags.filter((flag) => !passedFlags.includes(flag))).toEqual(["--no-warnings"]);
 });
 

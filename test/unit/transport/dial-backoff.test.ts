@@ -102,7 +102,7 @@ describe("the gate before a peer", () => {
     enqueue("b");
     backoff.retryNow();
     expect(events).toEqual(["a", "failed", "b"]);
-    // The time begins anew.
+    // The interval starts again at its minimum.
     backoff.onFailure();
     enqueue("c");
     clock.advance(100);
@@ -115,7 +115,7 @@ describe("the gate before a peer", () => {
     expect(events).toEqual(["a", "b"]);
     backoff.onResponse();
     expect(events).toEqual(["a", "b", "opened", "c"]);
-    // The one that hung is no news.
+    // The late failure of the hanging attempt is ignored.
     backoff.onStreamOpened();
     backoff.onFailure();
     expect(backoff.isReachable).toBe(true);

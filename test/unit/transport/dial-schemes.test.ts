@@ -13,7 +13,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 const SCHEMES = { plain: ["http"], both: ["http", "https"], secured: ["https"] } as const;
 
-/** A peer port that takes connections with these schemes, and says how it was called. */
+/** Starts a peer port that accepts the schemes of this mode. Its response states whether the connection used TLS. */
 async function startPeerPort(mode: keyof typeof SCHEMES, address: string, tls: ServerTls): Promise<PeerPort> {
   const urls = parseServerUrls(SCHEMES[mode].map((scheme) => `${scheme}://${address}`).join(","));
   if (!urls.ok) throw new Error(urls.reason);
@@ -60,7 +60,7 @@ test.each([
         ),
       );
       served.stop();
-      // As long as nobody is there, nobody is understood either.
+      // While the peer is down, calls fail with either scheme.
       await expect(client.call(call)).rejects.toThrow();
     }
     expect(results).toEqual(expected);

@@ -25,7 +25,7 @@ function formatFields(fields: Readonly<Record<string, string | number | undefine
     .join(" ");
 }
 
-/** As the recording has them. */
+/** Formats a message's fields as they appear in the recording. */
 function formatMessage({ type, to, from, term, logTerm, index, entries, commit, context }: Message): string {
   const name = Object.entries(MessageType).find(([, value]) => value === type)?.[0];
   const entry = entries.map(

@@ -91,7 +91,7 @@ test.each([
   expect(encodeFrame(encoder, append!)).toEqual(frame);
 });
 
-/** A leader's way through its log: mostly consecutive appends of one term, with jumps. */
+/** Generates a leader's appends. Most are consecutive and in one term, with occasional index jumps and new terms. */
 const appends = fc
   .array(
     fc.record({

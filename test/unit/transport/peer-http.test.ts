@@ -56,7 +56,7 @@ function send(
   });
 }
 
-/** What no call takes that is answered, on however slow a machine. */
+/** A timeout that no successful call reaches, even on a very slow machine. */
 const CALL_TIMEOUT_MS = 30_000;
 
 function createPeerCalls(options: { readonly clusterId?: bigint } = {}) {
@@ -173,7 +173,7 @@ test("a POST to /raft that is no message, or not for us, is refused", async () =
   });
   const wrong = await post(encodeMessage(heartbeat(1, N3)));
   expect(wrong).toMatchObject({ status: 500, body: "error processing raft message\n" });
-  // Raft would end with it.
+  // A malformed configuration change would crash Raft.
   for (const type of [EntryType.ConfChange, EntryType.ConfChangeV2]) {
     const entries = [{ type, term: 0, index: 0, data: Uint8Array.of(0xff, 0xff) }];
     const proposal = { ...heartbeat(0, N2), type: MessageType.Prop, entries };
@@ -211,7 +211,7 @@ test("a recorded snapshot's envelope is taken apart from its database", async ()
   expect(database).toBe("the database");
 });
 
-/** The message that goes before the database of a snapshot. */
+/** Returns the message frame that precedes a snapshot's data. */
 function snapshotFrame(index: number): Uint8Array {
   const confState = { voters: [N2], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const snapshot = { data: undefined, metadata: { confState, index, term: 2 } };

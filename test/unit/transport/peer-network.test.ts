@@ -28,7 +28,7 @@ function entry(index: number, bytes = 10): Entry {
   return { type: EntryType.Normal, term: 2, index, data: new Uint8Array(bytes).fill(index) };
 }
 
-/** A database in pieces, which tells when it was released. */
+/** Creates a snapshot body from chunks. It counts how often it is released. */
 function snapshotBody(chunks: readonly Uint8Array[], sizeBytes?: number) {
   const body = {
     sizeBytes: sizeBytes ?? chunks.reduce((sum, chunk) => sum + chunk.length, 0),
@@ -55,7 +55,7 @@ function snapshotMessage(to = N2): Message {
   });
 }
 
-/** A message whose data can be compared and shown. */
+/** Converts a message's entries to a form that is easy to compare and print. */
 const toComparable = (raftMessage: Message) => ({
   ...raftMessage,
   entries: raftMessage.entries.map((logEntry) => [logEntry.index, Buffer.from(logEntry.data ?? "").toString("hex")]),
@@ -83,7 +83,7 @@ test("followers that get the same entries each rebuild them", async () => {
   member1.network.addPeer(member3.address);
   await waitUntilConnected(member1, member3);
   const log = [entry(1), entry(2, 100_000), entry(3)];
-  // Separate arrays with the same entries in them, as a log hands them out.
+  // These are separate arrays that hold the same entries, as a log returns them.
   member1.network.send([append(0, log.slice(0)), append(0, log.slice(0), N3), append(3, [], N3), append(3, [])]);
   member1.network.send([append(3, [entry(4)]), append(3, [entry(4)], N3)]);
   for (const { handlers, id } of [member2, member3]) {
@@ -106,7 +106,7 @@ test("streams that are cut come back and begin a new framing", async () => {
   const [member1, member2] = await connectedPair();
   member1.network.send([append(0, [entry(1)]), append(1, [entry(2)])]);
   await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(2), WAIT_OPTIONS);
-  // They may be back before anybody sees that they were gone: what is waited for is the end of the old ones.
+  // The streams may reconnect before the test can observe the gap, so it waits for the old ones to close.
   await Promise.all([member1.cut(), member2.cut()]);
   await waitUntilConnected(member1, member2);
   member1.network.send([append(2, [entry(3)])]);
@@ -134,7 +134,7 @@ test("a second URL is tried when the first does not answer", async () => {
 test("without streams messages go by POST, and what does not fit is reported", async () => {
   const member2 = await TestMember.start(N2);
   const member1 = await TestMember.start(N1, { peers: [member2.address] });
-  // The second does not dial: it does not know the first as a peer yet.
+  // The second member does not dial, because it does not have the first as a peer yet.
   expect(member1.network.streamsTo(N2)).toEqual([]);
   member1.network.send([append(0, [entry(1)]), heartbeat(3)]);
   await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(2), WAIT_OPTIONS);
@@ -143,7 +143,7 @@ test("without streams messages go by POST, and what does not fit is reported", a
   expect(member1.handlers.unreachable).toEqual([]);
   member1.network.send(Array.from({ length: 100 }, (_, i) => heartbeat(i)));
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
-  // The 64 that wait, and those that a request could take at once.
+  // Expect the 64 queued messages, plus those that were posted immediately.
   await vi.waitFor(() => expect(member2.handlers.received.length).toBeGreaterThanOrEqual(2 + 64), WAIT_OPTIONS);
   expect(member2.handlers.received.length).toBeLessThanOrEqual(2 + 68);
 });
@@ -156,7 +156,7 @@ test("what cannot be delivered is reported as unreachable, in a later turn", asy
   member1.network.send([heartbeat(1, N3)]);
 });
 
-/** A peer that opens streams but never reads them: a plain socket. */
+/** Opens a stream over a plain socket, as a peer that does not read from it. */
 function openUnreadStream(member1: TestMember, from: bigint, kind: StreamKind = "msgapp"): ReturnType<typeof connect> {
   const socket = connect(member1.port, "127.0.0.1");
   const headers = [
@@ -185,7 +185,7 @@ test("a peer that does not read holds a bounded number of bytes, then messages a
   expect(member1.network.pendingBytesTo(N2)).toBeGreaterThan(MAX_QUEUED_BYTES);
   expect(member1.network.pendingBytesTo(N2)).toBeLessThan(MAX_QUEUED_BYTES + 4 * data.length);
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
-  // After the deadline it is hung up on, and nothing is held any more.
+  // After the deadline, the connection is closed and its buffer is released.
   clock.advance(6000);
   expect(member1.network.streamsTo(N2)).toEqual([]);
   expect(member1.network.pendingBytesTo(N2)).toBe(0);
@@ -204,14 +204,15 @@ test("a proposal leaves at once or not at all: behind a peer that does not read 
   await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["message"]), WAIT_OPTIONS);
   const proposal = message({ type: MessageType.Prop, entries: [entry(0, 1024 * 1024)] });
   let sent = 0;
-  // Until the system's buffers are full.
+  // Send until the kernel's buffers are full.
   for (; member1.network.canSendNow(N2); sent++) member1.network.send([proposal]);
   expect(sent).toBeGreaterThan(0);
   const before = member1.network.pendingBytesTo(N2);
   member1.network.send([proposal]);
   expect(member1.network.pendingBytesTo(N2)).toBe(before);
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
-  // What is under way is wanted no more, and the peer has said nothing since: the connection goes, with all that is in it.
+  // The proposals in transit are abandoned, and the peer has sent nothing since. The connection is therefore closed,
+  // which discards them.
   const closed = new Promise((resolve) => socket.once("close", resolve));
   member1.network.withdrawProposals();
   expect(member1.network.streamsTo(N2)).toEqual([]);
@@ -237,7 +238,7 @@ test("a newly opened stream takes the place of the one before, which is closed",
   const second = openUnreadStream(member1, N2);
   second.resume();
   await closed;
-  // The real reader was replaced too, dials again and wins in the end.
+  // The real peer's stream was replaced too. That peer redials and eventually gets its stream back.
   second.destroy();
   await waitUntilConnected(member1, member2);
   await vi.waitFor(() => {
@@ -285,7 +286,7 @@ test("link heartbeats go out three times in 5 s", async () => {
   }
 });
 
-/** A port that takes connections and never says a word: a proxy before a member that is away. */
+/** Starts a port that accepts connections but never responds, like a proxy in front of a member that is down. */
 async function startSilentPort(): Promise<{ readonly url: string; readonly sockets: Socket[] }> {
   const sockets: Socket[] = [];
   const server = createTcpServer((socket) => {
@@ -300,7 +301,7 @@ async function startSilentPort(): Promise<{ readonly url: string; readonly socke
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, sockets };
 }
 
-/** Whatever was to be connected in this moment is. */
+/** Waits until no more connections arrive, and returns their number. */
 async function settledConnectionCount(sockets: readonly Socket[]): Promise<number> {
   for (let before = -1; before !== sockets.length;) {
     before = sockets.length;
@@ -317,7 +318,7 @@ test("a peer that does not answer is tried over one connection at a time, and wh
   await vi.waitFor(() => expect(sockets).toHaveLength(1), WAIT_OPTIONS);
   expect(await settledConnectionCount(sockets)).toBe(1);
   expect(member1.handlers.unreachable).toEqual([]);
-  // Silence for 5 s ends the attempt.
+  // The attempt fails after 5 s of silence.
   clock.advance(6000);
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
   member1.network.send([heartbeat(3)]);
@@ -391,7 +392,7 @@ test("two members that share a URL are told apart by their ids", async () => {
   const member1 = await TestMember.start(N1);
   const member2 = await TestMember.start(N2, { peers: [member1.address] });
   member1.network.addPeer(member2.address);
-  // A learner that is to take the second's place: announced with the same URL, not running yet.
+  // This learner is to replace the second member. It has the same URL and is not running yet.
   member1.network.addPeer({ id: N3, peerUrls: [member2.url] });
   await waitUntilConnected(member1, member2);
   member1.network.send([heartbeat(1), heartbeat(2, N3)]);

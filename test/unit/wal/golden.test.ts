@@ -33,7 +33,7 @@ test.each([
   await wal.close();
 });
 
-// Written by etcd 3.7.4 alone, which was given a and b.
+// A single etcd 3.7.4 member wrote this log, with puts of the keys a and b.
 test("a log of etcd 3.7 is read, whose normal entries have no type", async () => {
   const from = { index: 0, term: 0 };
   const { wal, entries, hardState } = await Wal.open(nodeDisk, copyGoldenFolder("wal/member-3.7"), { from });
@@ -54,7 +54,8 @@ test("a record without a type, which etcd 3.7 refuses to write, is not taken for
     readdirSync(folder).find((name) => name.endsWith(".wal"))!,
   );
   const segment = readFileSync(file);
-  // The type of the first entry's record, and the tag of its CRC, which covers the data alone.
+  // Search for the type of the first entry's record, followed by the tag of its CRC. The CRC covers only the data, so
+  // it stays valid.
   segment[segment.indexOf(Uint8Array.of(0x08, 0x02, 0x10)) + 1] = 0;
   writeFileSync(file, segment);
   await expect(Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } })).rejects.toThrow("unknown record type 0");

@@ -20,7 +20,7 @@ function entry(index: number, size: number): Entry {
   return { type: 0, term: 1, index, data: Uint8Array.from({ length: size }, (_, i) => (i * 7 + index) % 251) };
 }
 
-/** Appends of some entries each; the last ones are under way when the power fails. */
+/** Batches of entry sizes, one batch per append. The last appends are in progress when the power fails. */
 const batches = fc.array(fc.array(fc.nat(1500), { minLength: 1, maxLength: 5 }), { minLength: 1, maxLength: 8 });
 
 test("a power cut at any moment loses no synced entry and invents none, again and again", async () => {
@@ -43,7 +43,10 @@ test("a power cut at any moment loses no synced entry and invents none, again an
   );
 });
 
-/** Appends to the log until the disk has done so many operations; the index up to which a sync was acknowledged. */
+/**
+ * Appends batches, and fails the disk after the given number of operations. Returns the last index whose sync was
+ * acknowledged.
+ */
 async function appendUntilPowerCut(
   disk: SimulatedDisk,
   wal: Wal,

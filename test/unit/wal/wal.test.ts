@@ -34,7 +34,7 @@ async function newWal(segmentBytes = 4096): Promise<{ disk: SimulatedDisk; wal: 
   return { disk, wal: await Wal.create(disk, folder, { metadata, segmentBytes }) };
 }
 
-/** Counts the operations on the disk from now on. */
+/** Counts the disk's subsequent operations by kind. */
 function countOperations(disk: SimulatedDisk): Map<string, number> {
   const counts = new Map<string, number>();
   disk.hook = (operation) => void counts.set(operation, (counts.get(operation) ?? 0) + 1);
@@ -286,7 +286,7 @@ test("a disk too full to reserve the next segment is found out when the segment 
       throw new DiskError(operation, path, Object.assign(new Error("full"), { code: "ENOSPC" }));
   };
   await wal.append({ entries: [entry(1, 3000)], sync: true });
-  // What is written and synced stays acknowledged, though the log cannot go on behind it.
+  // An append that was written and synced is still acknowledged, although the log cannot continue after it.
   await wal.append({ entries: [entry(2, 3000)], sync: true });
   await expect(wal.append({ entries: [entry(3)], sync: true })).rejects.toThrow("the disk is full");
   const { entries } = await Wal.open(disk.cutPower(), folder, { from });
@@ -335,7 +335,7 @@ test("a synced append also brings to the disk what was written before it without
 test("on a real disk, the zeros ahead of the log never cover a record", async () => {
   const realFolder = join(tempFolder(), "wal");
   const wal = await Wal.create(nodeDisk, realFolder, { metadata, segmentBytes: 1_500_000 });
-  // Some are larger than what is filled at a time.
+  // Some entries are larger than the range that is zero-filled at a time.
   const entries = Array.from({ length: 200 }, (_, i) => entry(i + 1, i % 50 === 20 ? 300_000 : 9000));
   for (const logEntry of entries) await wal.append({ entries: [logEntry], sync: true });
   await wal.close();

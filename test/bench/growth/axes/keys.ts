@@ -6,7 +6,7 @@ import { anonymousMib } from "../peak-memory.ts";
 
 const VALUE_BYTES = 256;
 
-/** Many small keys, whose index decides the memory and the restart time. */
+/** Many small keys. Their index determines the memory use and the restart time. */
 export const KEYS: Axis = {
   name: "keys",
   unit: "keys",

@@ -9,11 +9,14 @@ import { load, maintenance, memory, sequence } from "../../production/measuremen
 import { loadCurves, memoryCurve, type Axis } from "../axis.ts";
 import { CLIENTS, type Trial } from "../trial.ts";
 
-/** The rate limit of both servers. */
+/** The rate at which both servers revoke expired leases, at most. */
 const REVOKES_PER_SECOND = 1000;
 const SPARE_BACKLOG_SECONDS = 4;
 const DISK_BYTES_PER_LEASE = 512;
-/** The expiring leases are given this multiple of the expected time to be granted, plus the shortest TTL. */
+/**
+ * A safety factor. The time allowed for granting the expiring leases is this multiple of the expected time, plus the
+ * minimum TTL.
+ */
 const GRANT_MARGIN = 1.3;
 const MIN_TTL_SECONDS = 2;
 /** The writer starts this long before the first lease expires. */
@@ -43,7 +46,7 @@ export const LEASES: Axis = {
   async start(trial) {
     const member = (await trial.freshCluster()).member(0);
     return async (leases, previous) => {
-      // This is slow on etcd, so the last point is spared it.
+      // Revoking is slow on etcd, so it is done before the next point and never after the last one.
       if (previous > 0) await trial.run("revoke the rest", () => revokeExpiring(trial, member, previous));
       const driver = trial.driver({ keys: leases }, { flags: { from: previous } });
       const granted = await trial.measure("grant", () => sequence(load("grant", CLIENTS), memory)(member, driver));
@@ -80,7 +83,7 @@ async function massExpiry(
   return { leases, longestWaitMs: must(longestWaitMs), ...cost };
 }
 
-/** The backlog must outlast both timed steps. */
+/** Returns how many leases must expire together. The backlog must outlast both timed steps. */
 function expiringLeases(existing: number, seconds: number): number {
   return Math.max(Math.ceil(existing / 10), (2 * seconds + SPARE_BACKLOG_SECONDS) * REVOKES_PER_SECOND);
 }

@@ -9,7 +9,7 @@ import { CLIENTS, type Trial } from "../trial.ts";
 const KINDS = ["key", "range"] as const;
 type Kind = (typeof KINDS)[number];
 
-/** As in `driver/many-watchers.go`. */
+/** Must match the value in `driver/many-watchers.go`. */
 const SHARED_WATCHERS = 100;
 
 /** Many watchers, of which a put matches only a few. */
@@ -38,7 +38,10 @@ function stepName(kind: Kind, matches: number): string {
   return `put to ${String(matches)} ${kind} ${matches === 1 ? "watcher" : "watchers"}`;
 }
 
-/** Watchers end with their client, so one run of the driver has all phases. Its first phase is the warm-up. */
+/**
+ * Measures all phases in one run of the driver, because the watchers are canceled when their client exits. The first
+ * phase is the warm-up.
+ */
 async function measurePuts(trial: Trial, kind: Kind, watchers: number): Promise<void> {
   const member = (await trial.freshCluster()).member(0);
   let startCpuSeconds: number | undefined;

@@ -15,7 +15,7 @@ import { certificateHolders, tokenHolders, type Caller } from "./callers.ts";
 import { METHOD_REQUESTS } from "./method-requests.ts";
 import { serviceMethods } from "./service-methods.ts";
 
-/** RECORD=1 writes it anew. */
+/** The recorded table. Run with RECORD=1 to regenerate it. */
 const TABLE_FILE = join(import.meta.dirname, "callers.txt");
 
 const NEW_IN_3_7: DeliberateDifference = {
@@ -89,7 +89,7 @@ async function startFixture(binary: string, caFile: string, member: CertificateF
   return server;
 }
 
-/** What each of these servers answers to the same callers. */
+/** Returns the outcomes that the same callers get from each of the given servers. */
 async function collectFromServers(...binaries: readonly string[]): Promise<(readonly OutcomeTable[])[]> {
   const folder = tempFolder();
   const ca = await TestCA.make(folder, "own");

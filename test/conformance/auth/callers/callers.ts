@@ -1,7 +1,7 @@
 import type { CertificateFiles, TestCA } from "../../../support/certificates.ts";
 import { USERS, type ServerFixture, type User } from "./server-fixture.ts";
 
-/** Who asks: what it shows of itself. */
+/** A client and the credentials that it presents. */
 export interface Caller {
   readonly name: string;
   readonly certificate?: CertificateFiles;
@@ -10,7 +10,10 @@ export interface Caller {
   readonly omitsAcceptHeader?: true;
 }
 
-/** Those who show a certificate, or none, and nothing else. `member` is what the members show each other. */
+/**
+ * Returns the callers that have no token and present a certificate or nothing. `member` is the members' peer
+ * certificate.
+ */
 export async function certificateHolders(
   ca: TestCA,
   untrustedCA: TestCA,
@@ -26,7 +29,7 @@ export async function certificateHolders(
   ];
 }
 
-/** Those who have a token: they show a certificate that names nobody. */
+/** Returns the callers that authenticate with a token. They present `certificate`, which has an empty common name. */
 export function tokenHolders(certificate: CertificateFiles): readonly Caller[] {
   const holder = (name: string, token: Caller["token"] & {}): Caller => ({ name: `${name} token`, certificate, token });
   return [

@@ -7,12 +7,12 @@ import { GrpcConnection } from "./grpc-connection.ts";
 import { HttpConnection } from "./http-connection.ts";
 import { METHOD_REQUESTS, type MethodRequest } from "./method-requests.ts";
 
-/** Pages of the client port; those for probes are on the ports for metrics, too. */
+/** The HTTP endpoints of the client port. The probe endpoints are also served on the metrics ports. */
 const CLIENT_HTTP_REQUESTS = "health livez readyz metrics version debug/vars v3/kv/range"
   .split(" ")
   .map((page) => `GET /${page}`);
 
-/** All that members ask each other, and as they ask it. */
+/** All endpoints that members call on each other, with the HTTP method that they use. */
 const PEER_HTTP_REQUESTS = [
   "POST /raft",
   "GET /raft/probing",
@@ -30,7 +30,7 @@ const PEER_HTTP_REQUESTS = [
   "GET /",
 ] as const;
 
-/** Each method, asked over gRPC. */
+/** Calls every method over gRPC as each caller. */
 export async function collectGrpcOutcomes(server: ServerFixture, callers: readonly Caller[]): Promise<OutcomeTable> {
   const connections = callers.map((caller) => new GrpcConnection(caller, server));
   const rows = [];
@@ -42,7 +42,7 @@ export async function collectGrpcOutcomes(server: ServerFixture, callers: readon
   return { title: "gRPC, client port", callers: callers.map(({ name }) => name), rows };
 }
 
-/** Each method that the JSON gateway has. */
+/** Calls every method of the JSON gateway as each caller. */
 export async function collectGatewayOutcomes(server: ServerFixture, callers: readonly Caller[]): Promise<OutcomeTable> {
   const connections = callers.map((caller) => new HttpConnection(caller, server));
   const routes = new Map([...GATEWAY_ROUTES].map(([route, path]) => [path, route]));
@@ -72,7 +72,7 @@ async function sendOnEachConnection<C>(
   return outcomes;
 }
 
-/** What else there is over HTTP on each port. */
+/** Calls the remaining HTTP endpoints on each port. */
 export async function collectHttpOutcomes(
   server: ServerFixture,
   callers: readonly Caller[],

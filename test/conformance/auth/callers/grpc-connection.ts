@@ -32,7 +32,7 @@ export class GrpcConnection {
     });
   }
 
-  /** What comes of a request; a stream's first answer decides. */
+  /** Sends a request and returns its outcome. For a stream, the first response determines the outcome. */
   async send({ method, make }: MethodRequest): Promise<string> {
     const requests = [toBinary(method.input, await make(this.#server))];
     const metadata = new Metadata();

@@ -11,7 +11,7 @@ export interface HttpRequest {
   readonly url: string;
   readonly method?: string;
   readonly body?: string;
-  /** The first line of the answer decides; the others may never come. */
+  /** Whether the first line of the response determines the outcome. Further lines may never arrive. */
   readonly isStream?: boolean;
 }
 
@@ -32,7 +32,7 @@ export class HttpConnection {
     });
   }
 
-  /** What comes of a request at the JSON gateway. */
+  /** Sends a request to the JSON gateway and returns its outcome. */
   async sendToGateway(route: string, { method, make }: MethodRequest): Promise<string> {
     const body = toJsonString(method.input, await make(this.#server), { useProtoFieldName: true });
     const isStream = method.methodKind !== "unary";
@@ -79,7 +79,7 @@ interface GatewayResponse {
   readonly result?: { readonly canceled?: boolean; readonly cancel_reason?: string };
 }
 
-/** In the words of gRPC where the gateway has passed them on. */
+/** Describes a response. If the gateway forwarded a gRPC status, the text has the same format as for a gRPC call. */
 function outcomeOf(status: number, text: string): string {
   const { code, message, error, result } = parseBody(text);
   if (error) return `${String(error.code)} ${error.message}`;

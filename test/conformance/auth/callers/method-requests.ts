@@ -18,16 +18,22 @@ import { Lock } from "../../../../server/proto/gen/v3lock_pb.js";
 import { bytes } from "../../../support/etcd-client.ts";
 import type { ServerFixture } from "./server-fixture.ts";
 
-/** How a method is asked by each caller. */
+/** Describes the request that each caller sends to a method. */
 export interface MethodRequest {
   readonly method: DescMethod;
-  /** Tells requests of one method apart. */
+  /** Distinguishes several requests to the same method. */
   readonly label: string;
-  /** A request that changes something only once is made anew for each caller, with what it needs. */
+  /**
+   * Builds the request and creates the state that it needs. It runs for each caller, because some requests take effect
+   * only once.
+   */
   readonly make: (server: ServerFixture) => Promise<Message>;
-  /** Runs when all have asked. */
+  /** Runs after all callers have sent the request. */
   readonly cleanUp?: (server: ServerFixture) => Promise<void>;
-  /** One caller after the other: what the request needs or does is there once, or etcd loses one of several at a time. */
+  /**
+   * Whether the callers must send the request one at a time. That is necessary if it needs or changes state that exists
+   * only once, or if etcd loses one of several concurrent requests.
+   */
   readonly isSequential: boolean;
 }
 
@@ -44,10 +50,10 @@ function defineRequest<M extends DescMethod>(
   return { method, label, make, isSequential, ...(cleanUp && { cleanUp }) };
 }
 
-/** A cluster has one learner at a time. */
+/** A cluster allows only one learner at a time. */
 const LEARNER_OPTIONS: RequestOptions = { isSequential: true, cleanUp: (server) => server.removeLearners() };
 
-/** Each is one that root may make: whoever is refused is refused for who it is. */
+/** The requests to send. Root is allowed to make all of them, so a denial is always due to the caller's identity. */
 export const METHOD_REQUESTS: readonly MethodRequest[] = [
   defineRequest(KV.method.range, async (server) => ({ key: await server.createKey() })),
   defineRequest(KV.method.rangeStream, async (server) => ({ key: await server.createKey() })),

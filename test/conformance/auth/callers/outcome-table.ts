@@ -1,9 +1,9 @@
 import { must } from "../../../../server/base/assert.ts";
 
-/** Nothing of the request was read. */
+/** The outcome when the server closes the connection without reading the request. */
 export const REFUSED = "the connection is closed";
 
-/** Outcomes and their short forms. A mark tells one message with several codes apart. */
+/** The abbreviation of each outcome. Trailing quote characters distinguish the same message with different codes. */
 const ABBREVIATIONS: Readonly<Record<string, string>> = {
   [REFUSED]: "-",
   "7 etcdserver: permission denied": "denied",
@@ -26,22 +26,25 @@ const ABBREVIATIONS: Readonly<Record<string, string>> = {
   "HTTP 412 incompatible version": "version",
 };
 
-/** What came of the same requests, one row each, asked by the same callers, one column each. */
+/** A table of outcomes with one row per request and one column per caller. */
 export interface OutcomeTable {
   readonly title: string;
   readonly callers: readonly string[];
   readonly rows: readonly { readonly request: string; readonly outcomes: readonly string[] }[];
 }
 
-/** Where our answer is another on purpose. */
+/** A case in which Kvorum's response intentionally differs from etcd's. */
 export interface DeliberateDifference {
   readonly request: RegExp;
-  /** All callers, if none is named. */
+  /** The affected caller. If unset, the difference applies to all callers. */
   readonly caller?: string;
   readonly reason: string;
 }
 
-/** Where our answers are not etcd's and no reason is given; and reasons that nothing has needed. */
+/**
+ * Lists the outcomes that differ from etcd's without a declared reason, and the declared differences that did not
+ * occur.
+ */
 export function findDifferences(
   theirs: readonly OutcomeTable[],
   ours: readonly OutcomeTable[],
@@ -65,7 +68,7 @@ export function findDifferences(
   return [...unexplained, ...[...unused].map(({ reason }) => `there is no such difference any more: ${reason}`)];
 }
 
-/** The answers as text, with the words that are used in it explained first. */
+/** Formats the tables as text, preceded by a legend of the abbreviations that they use. */
 export function formatTables(tables: readonly OutcomeTable[]): string {
   const outcomes = new Set(tables.flatMap(({ rows }) => rows.flatMap((row) => row.outcomes)));
   const abbreviations = Object.entries(ABBREVIATIONS).filter(([outcome]) => outcomes.has(outcome));
@@ -73,7 +76,7 @@ export function formatTables(tables: readonly OutcomeTable[]): string {
   return [legend.join("\n"), ...tables.map(formatTable)].join("\n\n");
 }
 
-/** Names of callers stand over their columns, one word a line. */
+/** Formats one table. Each column is headed by its caller's name, one word per line. */
 function formatTable({ title, callers, rows }: OutcomeTable): string {
   const headerWords = callers.map((name) => name.split(" "));
   const height = Math.max(...headerWords.map((words) => words.length));

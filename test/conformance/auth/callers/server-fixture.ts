@@ -4,24 +4,26 @@ import { Permission_Type as Type } from "../../../../server/proto/gen/auth_pb.js
 import type { CertificateFiles } from "../../../support/certificates.ts";
 import { bytes } from "../../../support/etcd-client.ts";
 
-/** The keys that reader may read and writer may write. */
+/** The prefix of the keys that the user `reader` may read and the user `writer` may write. */
 export const PREFIX = "k/";
-/** Users of both servers; each has a role of its name, but for the idle one. */
+/** The users on both servers. Each has a role of the same name, except `idle`, which has none. */
 export const USERS = ["root", "reader", "writer", "idle"] as const;
 export type User = (typeof USERS)[number];
 
 const passwordOf = (user: string): string => `${user}'s password`;
 
-/** Where a server listens, and who vouches for it. */
+/** A server's URLs and the CA that signed its certificate. */
 export interface ServerEndpoints {
   readonly clientUrl: string;
   readonly peerUrl: string;
-  /** Without TLS. */
+  /** Served without TLS. */
   readonly metricsUrl: string;
   readonly caFile: string;
 }
 
-/** A server of one member with users, as root sees it: makes what a request needs, and undoes what one has done. */
+/**
+ * A single-member cluster with users. Acts as root to create the state that a request needs and to undo its effects.
+ */
 export class ServerFixture implements ServerEndpoints {
   readonly clientUrl: string;
   readonly peerUrl: string;
@@ -39,7 +41,7 @@ export class ServerFixture implements ServerEndpoints {
     this.root = new Client({ endpoints: [clientUrl], tls: { caFile, ...root } });
   }
 
-  /** Makes the users, and lets nobody else in. */
+  /** Creates the users and their roles, and enables auth. */
   async enableAuth(): Promise<void> {
     const { auth } = this.root;
     for (const name of USERS) await auth.userAdd({ name, password: passwordOf(name) });
@@ -54,7 +56,7 @@ export class ServerFixture implements ServerEndpoints {
     await this.#createInvalidatedToken();
   }
 
-  /** Every token is forgotten when auth goes off. */
+  /** Enables auth if it is disabled, and logs the users in again, because disabling auth invalidates all tokens. */
   async reEnableAuth(): Promise<void> {
     if ((await this.root.auth.authStatus({})).enabled) return;
     await this.root.auth.authEnable({});
@@ -63,7 +65,7 @@ export class ServerFixture implements ServerEndpoints {
     }
   }
 
-  /** Of a user; "old" is one of root's rights that counts no more. */
+  /** Returns a user's token. "old" selects an invalidated token of a user with the root role. */
   token(user: User | "old"): string {
     return this.#tokens.get(user) ?? "";
   }
@@ -72,7 +74,7 @@ export class ServerFixture implements ServerEndpoints {
     return { name: user, password: passwordOf(user) };
   }
 
-  /** A name that no request has had, for a key in the range of reader and writer, a user or a role. */
+  /** Returns an unused name for a user, a role, or a key under `PREFIX`. */
   uniqueName(): string {
     return `${PREFIX}${String(++this.#count)}`;
   }
@@ -83,7 +85,7 @@ export class ServerFixture implements ServerEndpoints {
     return key;
   }
 
-  /** With a key. */
+  /** Grants a lease and attaches a key to it. */
   async createLease(): Promise<bigint> {
     const { ID } = await this.root.lease.leaseGrant({ TTL: 10_000n });
     await this.root.kv.put({ key: bytes(this.uniqueName()), lease: ID });
@@ -102,7 +104,7 @@ export class ServerFixture implements ServerEndpoints {
     return name;
   }
 
-  /** A campaign that was won. */
+  /** Wins a new election and returns its leader key. */
   async winElection() {
     const { leader } = await this.root.election.campaign({
       name: bytes(this.uniqueName()),
@@ -119,7 +121,10 @@ export class ServerFixture implements ServerEndpoints {
     return self;
   }
 
-  /** For a member that never starts. Its id comes from its URL, and that of a removed one cannot be had again. */
+  /**
+   * Removes all learners and returns a request to add one that never starts. The URL is unique, because a member's ID
+   * is derived from its URL and the ID of a removed member cannot be reused.
+   */
   async learnerRequest() {
     await this.removeLearners();
     const count = ++this.#count;
@@ -139,7 +144,7 @@ export class ServerFixture implements ServerEndpoints {
     for (const { ID, isLearner } of members) if (isLearner) await this.root.cluster.memberRemove({ ID });
   }
 
-  /** A new password ends the tokens of a user. */
+  /** Obtains a token and invalidates it by changing the user's password. */
   async #createInvalidatedToken(): Promise<void> {
     const name = await this.createUser();
     await this.root.auth.userGrantRole({ user: name, role: "root" });

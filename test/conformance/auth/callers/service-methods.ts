@@ -4,7 +4,7 @@ import type { DescMethod, DescService } from "@bufbuild/protobuf";
 
 const DEFINITIONS = join(import.meta.dirname, "../../../../server/proto/gen");
 
-/** Every method of every service that is defined, also in a file that is new. */
+/** Returns every method of every service. It scans the generated files, so it also finds services in new files. */
 export async function serviceMethods(): Promise<readonly DescMethod[]> {
   const files = readdirSync(DEFINITIONS).filter((name) => name.endsWith("_pb.js"));
   const modules = await Promise.all(files.map((name) => import(join(DEFINITIONS, name)) as Promise<object>));

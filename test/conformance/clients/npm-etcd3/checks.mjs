@@ -1,8 +1,8 @@
-/** Checks a cluster with the npm package etcd3: one line for each feature, "ok" or "FAIL" with the reason. */
+/** Checks a cluster with the npm package etcd3. Prints one line per feature: "ok", or "FAIL" with the reason. */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
-// The package lies where the runner installed it, not beside this file.
+// Load the package from the folder in which the runner installed it.
 const { Etcd3 } = createRequire(`${process.env["CHECK_MODULES"]}/`)("etcd3");
 
 const PREFIX = process.env["CHECK_PREFIX"];

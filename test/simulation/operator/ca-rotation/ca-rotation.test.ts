@@ -8,13 +8,13 @@ import {
 import { exploreTrust } from "./explore-trust.ts";
 import type { Rules } from "./trust-world.ts";
 
-/** Four take a minute. */
+/** The maximum number of events in one sequence. Exploring four takes a minute. */
 const EVENTS = Number(process.env["AUTHORITY_EVENTS"] ?? 3);
-/** Each planted bug is found within so many states. */
+/** The number of states within which the exploration must find each planted bug. */
 const MAX_STATES = 1500;
 const TIMEOUT_MS = 300_000;
 
-// A plain object: a module's exports are slow to read under the test runner.
+// Copy the exports into a plain object, because reading a module's exports is slow under the test runner.
 const RULES: Rules = { ...rotation };
 
 test(

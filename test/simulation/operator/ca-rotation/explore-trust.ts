@@ -10,7 +10,7 @@ import {
   type TrustWorld,
 } from "./trust-world.ts";
 
-/** More writes in a row than these never end. */
+/** The limit on consecutive writes. A longer sequence counts as an endless loop. */
 const MAX_WRITES = 20;
 
 interface Visit {
@@ -19,8 +19,9 @@ interface Visit {
 }
 
 /**
- * Visits every state that so many events lead to, with the operator's writes in every order and at every place between them.
- * It begins with a new authority, and with one that is about to get a successor. `found` is the first violation and its story.
+ * Visits every state that up to `maxEvents` events can lead to, with the operator's writes interleaved in every
+ * possible order. Starts from a new CA and from a CA that is about to be replaced. `found` is the first violation and
+ * the trace that leads to it.
  */
 export function exploreTrust(rules: Rules, maxEvents: number): { readonly states: number; readonly found?: string } {
   const visited = new Set<string>();
@@ -46,7 +47,10 @@ export function exploreTrust(rules: Rules, maxEvents: number): { readonly states
   return { states: visited.size };
 }
 
-/** Left alone, the members get their host within minutes, and the change ends within three years. */
+/**
+ * Checks that, without further events, the members' certificate gets its new host name within minutes and the CA
+ * rotation completes within three years. Returns the violation, if any.
+ */
 function checkLiveness(rules: Rules, from: TrustWorld): string | undefined {
   let world = applyDueWrites(rules, advanceTime(applyDueWrites(rules, from), DELIVERY_MS));
   if (world.needsHost) return "a host is never named";
@@ -62,7 +66,10 @@ function checkLiveness(rules: Rules, from: TrustWorld): string | undefined {
   return world.violation ?? "the change never ends";
 }
 
-/** The world when the operator has nothing more to write: then all Secrets are valid and accept each other. */
+/**
+ * Applies the operator's writes until none is due. Records a violation unless all Secrets are then valid and trust each
+ * other.
+ */
 function applyDueWrites(rules: Rules, from: TrustWorld): TrustWorld {
   let world = from;
   for (let count = 0; count < MAX_WRITES; count++) {

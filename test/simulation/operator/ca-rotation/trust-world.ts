@@ -8,39 +8,42 @@ import {
   MIN_REMAINING_VALIDITY_MS,
 } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 
-/** The decisions under test. */
+/** The CA rotation rules under test. */
 export type Rules = typeof rotation;
 
-/** For so long a member that is away, a stale mount or a running program may go on with what a Secret had. */
+/** How long an offline member, a stale mount or a running application may keep using the old contents of a Secret. */
 const MAX_STALE_MS = 89 * DAY_MS;
 
-/** What a Secret has, or had until then. */
+/** The contents of a Secret, which were current until `replacedMs`. */
 interface SecretVersion extends Leaf {
   readonly replacedMs: number;
 }
 
 /**
- * The Secrets of a cluster. Members are not listed: anybody may hold any of the `stale` copies, which covers every number of
- * members and every order in which they leave, return and read their mounts.
+ * The Secrets of a cluster. Members are not modeled individually. Instead, any of the `stale` versions may still be in
+ * use, which covers every number of members and every order in which they go offline, return and read their mounts.
  */
 export interface TrustWorld {
   readonly nowMs: number;
   readonly cas: ClusterCAs | undefined;
-  /** The members' Secret, then those of clients; undefined: deleted. */
+  /** The members' Secret, followed by the clients' Secrets. A deleted Secret is undefined. */
   readonly secrets: readonly (SecretVersion | undefined)[];
   readonly stale: readonly SecretVersion[];
   readonly needsHost: boolean;
-  /** How many authorities there were. */
+  /** The number of CAs created so far. */
   readonly caCount: number;
-  /** Authorities that may have to sign early: the key before them is lost, or about to expire. */
+  /**
+   * IDs of the CAs that may have to sign early, because their predecessor's key is lost or the predecessor is about to
+   * expire.
+   */
   readonly urgentCAs: readonly string[];
   readonly violation?: string;
 }
 
-/** Something that can happen, and the world after it. */
+/** An event or a write, and the state that results from it. */
 export type Transition = readonly [label: string, next: TrustWorld];
 
-/** A cluster whose certificates are new, and whose authority is that old. */
+/** Returns a cluster with new certificates and a CA that is `ageDays` old. */
 export function initialWorld(ageDays: number): TrustWorld {
   const beginMs = -ageDays * DAY_MS;
   const current = { id: "0", beginMs, endMs: beginMs + CA_LIFETIME_MS, trustedSinceMs: beginMs };
@@ -49,7 +52,10 @@ export function initialWorld(ageDays: number): TrustWorld {
   return { nowMs: 0, cas, secrets: [leaf, leaf], stale: [], needsHost: false, caCount: 1, urgentCAs: [] };
 }
 
-/** What can happen between any two writes. Time that passes while one is due is an operator that is dead, paused or refused. */
+/**
+ * Returns the events that can occur between any two writes. Time that passes while a write is due models an operator
+ * that is down or paused, or whose writes are rejected.
+ */
 export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transition[] {
   const deletions = world.secrets.map((_, index): Transition => [
     `Secret ${String(index)} is deleted`,
@@ -59,7 +65,7 @@ export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transi
     ["another authority is brought", withNewCA(rules, world)],
     ["the authority's key is lost", { ...world, cas: undefined }],
     ["the members get a host", { ...world, needsHost: true }],
-    // To delete all of them is how a user ends all trust on purpose.
+    // The last Secret is never deleted, because deleting all of them is how a user deliberately revokes all trust.
     ...(existingSecrets(world).length > 1 ? deletions : []),
     ["ten minutes pass", advanceTime(world, DELIVERY_MS)],
     ...[80, 100, 290, 350, 4000].map((days): Transition => [
@@ -69,7 +75,7 @@ export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transi
   ];
 }
 
-/** The writes that are due. Any may be the next, for the others may be refused. */
+/** Returns the writes that are due. Any of them can be next, because the API server may reject the others. */
 export function pendingWrites(rules: Rules, world: TrustWorld): readonly Transition[] {
   const { cas, nowMs } = world;
   if (!cas) return [["an authority is made", withNewCA(rules, world)]];
@@ -82,18 +88,18 @@ export function pendingWrites(rules: Rules, world: TrustWorld): readonly Transit
   return [["a successor is made", withNewCA(rules, world)], ...leafWrites];
 }
 
-/** Time passes, and nothing is written. */
+/** Advances the time without any writes. */
 export function advanceTime(world: TrustWorld, ms: number): TrustWorld {
   const nowMs = world.nowMs + ms;
   return { ...world, nowMs, stale: world.stale.filter(({ endMs }) => endMs > nowMs) };
 }
 
-/** The Secrets that there are. */
+/** Returns the Secrets that have not been deleted. */
 export function existingSecrets({ secrets }: TrustWorld): readonly SecretVersion[] {
   return secrets.filter((secret) => secret !== undefined);
 }
 
-/** Whether whoever holds the one accepts the other. */
+/** Checks whether the holder of the first Secret trusts the certificate in the second. */
 export function accepts({ trusted }: Leaf, { issuers }: Leaf): boolean {
   return trusted.some(({ id }) => issuers.includes(id));
 }
@@ -110,7 +116,7 @@ function isExpiring(signer: SigningCA | undefined, nowMs: number): boolean {
   return signer !== undefined && signer.endMs <= nowMs + MIN_REMAINING_VALIDITY_MS;
 }
 
-/** As `certificates/issue-secret` does it, without the cryptography. */
+/** Models the write that `certificates/issue-secret` makes, without the cryptography. */
 function leafWrite(rules: Rules, world: TrustWorld, cas: ClusterCAs, index: number): readonly Transition[] {
   const { nowMs } = world;
   const former = world.secrets[index];
@@ -155,7 +161,11 @@ function checkDroppedCA(world: TrustWorld, leaf: Leaf, former: Leaf | undefined)
   return isDropped ? "an authority leaves while it is in use" : undefined;
 }
 
-/** In a hurry only members that run are waited for, and nobody where the Secret has nothing that could be used meanwhile. */
+/**
+ * Returns a violation if a new CA signs before every version that may be in use trusts it. An urgent rotation has to
+ * wait only for running members. It does not have to wait at all if the Secret has no certificate that can be used in
+ * the meantime.
+ */
 function checkEarlySigning(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
   const { nowMs, cas, urgentCAs } = world;
   if (leaf.issuers.some((id) => former?.issuers.includes(id))) return undefined;

@@ -7,7 +7,7 @@ import { OperatorHarness } from "./operator-harness.ts";
 const EVENTS = "events.k8s.io/v1/events";
 
 let operator: OperatorHarness;
-/** UIDs of the pods before anything goes wrong. */
+/** UIDs of the pods before any fault is injected. */
 let originalPods: readonly string[];
 
 beforeEach(async () => {
@@ -26,7 +26,7 @@ function scaleToFive(): void {
   operator.objects.patch("clusters", "x", { spec: { replicas: 5 } });
 }
 
-/** Three members became five, once, and the first three noticed nothing. */
+/** Asserts that the cluster scaled from three to five members exactly once, without restarting the original pods. */
 function expectScaledToFive(): void {
   const [raft] = operator.members.rafts.values();
   expect(raft?.voters.length).toBe(5);
@@ -39,7 +39,7 @@ function expectScaledToFive(): void {
 test("the API server is away for a minute: the members go on, and so does the operator afterwards", async () => {
   await operator.kube.down();
   await operator.advance(30_000);
-  // What changed meanwhile, nobody has heard of.
+  // The operator gets no watch event for a change that is made during the outage.
   scaleToFive();
   await operator.advance(30_000);
   expect(new Set([...operator.members.processes.values()].map(({ podUid }) => podUid))).toEqual(new Set(originalPods));
@@ -55,7 +55,7 @@ test("the API server forgets what happened: everything is listed again", async (
   operator.kube.endWatches();
   await operator.advance(1000);
   await operator.until("five members are there", () => {
-    // Again and again.
+    // Keep compacting the history on every poll.
     operator.kube.store.compact();
     return operator.isHealthy;
   });

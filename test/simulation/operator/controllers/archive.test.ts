@@ -23,7 +23,7 @@ const archiving = () => findCondition(schedule().conditions, "Archiving");
 const backups = () => simulation.objects.list("backups");
 const hasArchiver = () => simulation.objects.find("deployments", "h-archiver") !== undefined;
 
-/** A running archiver's pod, which reports this state. */
+/** Creates the archiver's pod if it is missing, and makes it report the given state. */
 async function reportArchiveState(archive, extraState = {}) {
   if (!simulation.objects.find("pods", "archiver")) {
     const { metadata } = simulation.objects.get("deployments", "h-archiver").spec.template;

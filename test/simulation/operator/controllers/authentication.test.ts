@@ -17,7 +17,7 @@ function conditionState(type: string): string {
   return `${String(status)} ${String(reason)}`;
 }
 
-/** As etcdctl does it, or a snapshot from another cluster. */
+/** Enables authentication without the operator, as etcdctl or a snapshot from another cluster would. */
 function enableAuthManually(): void {
   const [raft] = simulation.members.rafts.values();
   raft?.users.addUser({ name: "root", options: { noPassword: true } } as never);

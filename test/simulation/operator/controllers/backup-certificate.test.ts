@@ -12,7 +12,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-/** The cluster's Secrets that the Job of a backup mounts. */
+/** Takes a backup, and returns the names of the cluster's Secrets that its Job mounts. */
 async function mountedByBackup(): Promise<readonly string[]> {
   simulation.objects.create("backups", etcdBackup());
   const phase = () => (simulation.objects.get("backups", "b") as unknown as EtcdBackup).status?.phase;

@@ -35,7 +35,7 @@ const secrets = () =>
   ].map((name) => simulation.readSecret(name));
 const hosts = () => secretCertificate(simulation.readSecret("x-kvorum-member-2"))?.subjectAltName;
 
-/** Whether the holder of each of these accepts each of them now. */
+/** Checks whether the holder of each Secret currently trusts the certificates in all of them. */
 function acceptEachOther(contents: readonly SecretData[]): boolean {
   const now = new Date(simulation.clock.nowMs);
   return contents.map(secretCertificate).every((certificate) => {

@@ -28,7 +28,10 @@ function isHealthy(replicas: number): boolean {
   return isDone && voters === replicas && readyReplicas === replicas;
 }
 
-/** As many drains at once as there are pods: each tries again until it has got its pod away. Gives who is still there. */
+/**
+ * Starts one concurrent drain per pod. Each drain retries its eviction until the pod is gone. Returns a live set of the
+ * UIDs of the pods that remain.
+ */
 function drainAll(): Set<string> {
   const remaining = new Set(simulation.objects.list("pods").map(({ metadata }) => metadata.uid));
   simulation.disturb = () => {
@@ -48,7 +51,7 @@ function drainAll(): Set<string> {
   return remaining;
 }
 
-// That three voters or more never lose their quorum is looked at after everything that happens.
+// After every event, the simulation checks that a cluster of three or more voters still has its quorum.
 test.each([1, 2, 3, 4, 5, 6, 7])("all nodes of %i members are drained at once: it ends", async (size) => {
   await createCluster(size);
   const remaining = drainAll();

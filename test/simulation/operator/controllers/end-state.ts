@@ -3,16 +3,18 @@ import type { JsonObject } from "../../../support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
 import { RESOURCES, type Resource } from "./stored-objects.ts";
 
-/** Which object it is, and when and how often it was written: no two courses of events have that in common. */
+/**
+ * Metadata that identifies an object, or records when and how often it was written. It differs between any two runs.
+ */
 const IGNORED_METADATA = ["uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"];
 
-/** Where everything has come to, line by line, in a form in which two courses of events can be compared. */
+/** Returns the final state of a simulation as normalized lines, so that two runs can be compared. */
 export function endState({ objects, members, environment, objectNamesByUid }: Simulation): readonly string[] {
   const names = new Map<string, string>();
   const lines: string[] = [];
   for (const [uid, object] of objectNamesByUid) {
     names.set(uid, `<${object}>`);
-    // As in the name of a last backup.
+    // The name of a final backup contains this short form of the UID.
     names.set(uid.replaceAll("-", "").slice(0, 8), `<${object}, short>`);
   }
   for (const kind of Object.keys(RESOURCES) as Resource[]) {
@@ -46,7 +48,7 @@ function templateHashOf(content: JsonObject): string {
   return template.metadata.annotations[ANNOTATIONS.templateHash] ?? "";
 }
 
-/** What is only in one of two ends, in short. */
+/** Returns the lines that occur in only one of two final states, in diff format. */
 export function differences(expected: readonly string[], actual: readonly string[]): readonly string[] {
   return [
     ...expected.filter((line) => !actual.includes(line)).map((line) => `- ${line}`),
@@ -54,19 +56,22 @@ export function differences(expected: readonly string[], actual: readonly string
   ];
 }
 
-/** It goes first: the short id of a member may occur in it. */
+/**
+ * Masks the digest in the names of recovery objects. This must run first, because the digest may contain a member's
+ * short ID.
+ */
 function maskRecoveryDigest(text: string): string {
   return text.replaceAll(/-recovery-[0-9a-f]{8}-/g, "-recovery-<id>-");
 }
 
 function normalize(line: string, names: ReadonlyMap<string, string>): string {
   let text = maskRecoveryDigest(line);
-  // Twice: a name may have the UID of another object in it.
+  // Replace twice, because a name may contain the UID of another object.
   for (const [id, name] of [...names, ...names]) text = text.replaceAll(id, maskRecoveryDigest(name));
   return (
     text
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>")
-      // The life of after a restore in place has the UID of the restore in it.
+      // After an in-place restore, the incarnation in this annotation contains the UID of the restore.
       .replaceAll(/"kvorum\.io\/template-source":"[^"]*"/g, '"kvorum.io/template-source":""')
       .replaceAll(/10\.0\.\d+\.\d+/g, "<address>")
       .replaceAll(/"(ca\.crt|tls\.crt|tls\.key|since|kvorum\.io\/authority-digest)":"[^"]*"/g, '"$1":""')

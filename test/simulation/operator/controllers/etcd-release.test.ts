@@ -5,7 +5,7 @@ import { createHealthyCluster } from "./scenarios.ts";
 
 const SPEC = { replicas: 1, storage: { size: "1Gi" } } as const;
 let simulation: Simulation;
-/** All releases that any pod has had. */
+/** Every etcd release that any pod has been configured for. */
 let observedReleases: Set<string>;
 
 beforeEach(async () => {

@@ -3,7 +3,7 @@ import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
-/** The failpoints that some situation has passed. */
+/** The failpoints that at least one scenario has reached. */
 const reached = new Set<string>();
 
 for (const scenario of SCENARIOS) {

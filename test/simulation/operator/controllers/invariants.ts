@@ -7,8 +7,9 @@ import { InvariantViolation } from "./simulated-raft.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 
 /**
- * Whether at most one change is in flight in each cluster: at most one place where somebody joins, or where a voter does
- * not take part. A cluster that is put to sleep, wakes up, is deleted or adopted has all its pods stopped at once.
+ * Checks that each cluster has at most one change in progress: at most one ordinal has a learner or a voter that is
+ * down. A cluster that is being hibernated, resumed, deleted, restored or adopted is exempt, because all its pods stop
+ * at once.
  */
 export function checkMembershipInvariants({ objects, members, disturb, lostIncarnation }: Simulation): void {
   for (const object of objects.list("clusters")) {
@@ -20,7 +21,7 @@ export function checkMembershipInvariants({ objects, members, disturb, lostIncar
       isTrue(status?.conditions, "Hibernated") ||
       metadata.deletionTimestamp !== undefined ||
       status?.restoring !== undefined ||
-      // What was left comes up as it comes.
+      // Adopted members start in any order.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
     if (!raft || isAllAtOnce || incarnationOf(cluster) === lostIncarnation) continue;

@@ -11,7 +11,7 @@ import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 
 let simulation: Simulation;
-/** Pods that were ever seen without the Secret that they read. */
+/** Names of the pods that existed at some point without the Secret that they read. */
 let podsWithoutSecret: Set<string>;
 
 beforeEach(async () => {
@@ -48,7 +48,10 @@ function refuse(secret: string | undefined): void {
   simulation.kube.refuse = ({ name }) => (secret !== undefined && name === secret ? refusal : undefined);
 }
 
-/** Pauses the cluster, and makes it what a release has left whose members shared one certificate. */
+/**
+ * Pauses the cluster, and puts it in the state that an earlier release left, in which all members share one
+ * certificate.
+ */
 async function revertToSharedCertificate(): Promise<void> {
   await simulation.settle({ paused: true });
   const { objects, clock } = simulation;

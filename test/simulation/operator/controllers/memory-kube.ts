@@ -17,28 +17,31 @@ import { evict } from "../../../support/fake-kube/eviction.ts";
 import { ObjectStore, StatusError, type Change, type Target } from "../../../support/fake-kube/object-store.ts";
 import { matchesLabelSelector } from "../../../support/fake-kube/request-target.ts";
 
-/** A write that is about to happen. */
+/** A write that is about to be executed. */
 export interface KubeWrite {
   readonly verb: "create" | "dry-run" | "update" | "patch" | "apply" | "delete";
   readonly kind: string;
   readonly name: string;
 }
 
-/** An open connection: a process that is killed hears nothing any more, and nothing that it sends arrives. */
+/**
+ * A connection to the API server. Closing it models a killed process, which receives no events and whose requests never
+ * arrive.
+ */
 export interface Connection {
   readonly client: KubeClient;
   readonly close: () => void;
 }
 
 /**
- * An API server without a wire: the operator's client straight on the objects. What the wire does is tested elsewhere; here
- * thousands of lives of an operator have to fit into seconds.
+ * An in-memory API server whose client operates directly on the stored objects. Other tests cover the HTTP layer.
+ * Skipping it lets these tests run thousands of operator processes in seconds.
  */
 export class MemoryKube {
   readonly store = new ObjectStore();
-  /** Asked before each write: what it gives is thrown instead. */
+  /** A hook that runs before each write. If it returns an error, the write fails with that error. */
   refuse: (write: KubeWrite) => KubeError | undefined = () => undefined;
-  /** What was asked for, in the words of RBAC rules: `patch kvorum.io/etcdclusters/status`. */
+  /** The permissions that requests have needed, in RBAC terms, such as `patch kvorum.io/etcdclusters/status`. */
   readonly requestedPermissions = new Set<string>();
   readonly #watches = new Set<Watch>();
 
@@ -48,7 +51,7 @@ export class MemoryKube {
     });
   }
 
-  /** Whether every watch has handed out all that has happened. */
+  /** Whether every watch has delivered all of its events. */
   get areWatchesDrained(): boolean {
     return [...this.#watches].every(({ isEmpty }) => isEmpty);
   }
@@ -65,7 +68,7 @@ export class MemoryKube {
   }
 }
 
-/** What the operator's client can do, as far as controllers ask for it. */
+/** The subset of the operator's Kubernetes client that the controllers use. */
 class MemoryClient {
   readonly #kube: MemoryKube;
   readonly #connectionState: { isClosed: boolean };
@@ -149,7 +152,7 @@ class MemoryClient {
 
   async apply(kind: ResourceKind, object: DesiredKubeObject): Promise<StoredObject> {
     const { namespace = "", name = "" } = object.metadata ?? {};
-    // To apply what is not there takes both.
+    // Applying an object that does not exist needs both the patch and the create permission.
     this.#recordPermission("patch", kind);
     if (!this.#kube.store.find(targetOf(kind, { namespace, name }))) this.#recordPermission("create", kind);
     return this.#write("apply", kind, name, (store) => {
@@ -197,7 +200,7 @@ class MemoryClient {
   }
 
   async #request<T>(operation: () => T): Promise<T> {
-    // Nothing that a killed process sends arrives, and it waits for an answer for ever.
+    // A request from a killed process never arrives and never gets a response.
     if (this.#connectionState.isClosed) return new Promise<never>(() => {});
     try {
       return operation();
@@ -217,7 +220,7 @@ function rejectClaimTemplateChange(live, applied) {
 
 const OPERATOR = { manager: FIELD_MANAGER, isStatus: false } as const;
 
-/** One watch: what it has still to hand out. */
+/** A watch and its queue of undelivered events. */
 class Watch {
   readonly #resource: string;
   readonly #selector: string | null;

@@ -18,7 +18,7 @@ const hasPolicy = (): boolean => simulation.objects.find("networkPolicies", "x-k
 const isPortOpen = (port: number) =>
   allowsIngress(simulation.objects.get("networkPolicies", "x-kvorum") as never, OUTSIDE_POD, port);
 
-/** What is left after an older release has written the status, or before there was such a thing. */
+/** Removes `status.restricted`, as if an older release had written the status or the cluster predated the field. */
 function clearRestrictedStatus(): void {
   simulation.objects.setStatus("clusters", "x", { restricted: null });
 }

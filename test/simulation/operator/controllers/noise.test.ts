@@ -13,7 +13,7 @@ interface RecordedEvent {
   readonly note: string;
 }
 
-/** Lives a situation, and gives what people were told of it. */
+/** Runs a scenario, and returns the events, log lines and Progressing messages that it produced. */
 async function collectOutput(name: string, onEvent: (event: RecordedEvent, simulation: Simulation) => void = () => {}) {
   const simulation = await Simulation.start();
   try {

@@ -21,14 +21,14 @@ import { SimulatedMembers } from "./simulated-members.ts";
 import { StoredObjects } from "./stored-objects.ts";
 
 const START_MS = Date.parse("2026-11-01T10:20:30Z");
-/** Time that passes between two looks at what has happened. */
+/** The simulated time between two polls. */
 const TICK_MS = 100;
 const TIMEOUT_MS = 900_000;
 const GRACE_MS = 1000;
 
 /**
- * The operator as it runs, queues, retries and caches included, against an API server over HTTP that tests make ill, and
- * against simulated members. Only time is not real.
+ * Runs the complete operator, including its queues, retries and caches, against simulated members and an HTTP API
+ * server into which tests inject faults. The clock is simulated.
  */
 export class OperatorHarness {
   readonly objects: StoredObjects;
@@ -63,7 +63,7 @@ export class OperatorHarness {
     return this.#harness.clock.nowMs;
   }
 
-  /** One more process of the operator, beside those that there are. */
+  /** Starts an operator process in addition to those that are already running. */
   async startProcess(): Promise<void> {
     const { clock } = this.#harness;
     const client = this.#harness.client();
@@ -101,7 +101,7 @@ export class OperatorHarness {
     return this.objects.get("clusters", "x") as unknown as EtcdCluster;
   }
 
-  /** Whether x is as its spec says, with nothing in flight. */
+  /** Whether cluster x matches its spec, with no operation in progress. */
   get isHealthy(): boolean {
     const { metadata, spec, status } = this.cluster();
     if (!status || status.observedGeneration !== metadata.generation || status.operation) return false;
@@ -109,7 +109,7 @@ export class OperatorHarness {
     return hasAllMembers && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
   }
 
-  /** Lets that much time pass. */
+  /** Runs the simulation for the given time. */
   async advance(ms: number): Promise<void> {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) await this.#tick();
   }
@@ -132,12 +132,12 @@ export class OperatorHarness {
     this.environment.step();
     this.#harness.clock.advance(TICK_MS);
     vi.setSystemTime(this.nowMs);
-    // The network is real: give it its time.
+    // The network is real, so allow real time for I/O.
     await sleep(1);
   }
 }
 
-/** Waits are the longest that they can be. */
+/** Replaces the random source, so that every randomized delay has its maximum length. */
 function maxJitter(): number {
   return 1;
 }

@@ -40,7 +40,7 @@ async function takeBackup(manifest = etcdBackup()): Promise<void> {
   await simulation.runUntil("it is verified", () => backup().status?.phase === "Verified");
 }
 
-/** Gives the reason with which the restore completes. */
+/** Runs an in-place restore, and returns the reason of its Complete condition. */
 async function restoreInPlace(name = "r", spec: object = {}): Promise<string | undefined> {
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true, ...spec }, name));
   await simulation.runUntil(
@@ -216,7 +216,7 @@ describe("adopted volumes", () => {
 
   test("keep etcd 3.6 and an open network", async () => {
     const formerUid = await start({ ...PLAIN, replicas: 1, server: { compatibility: "v3.6" } });
-    // As an earlier release made it.
+    // Make the cluster look as if an earlier release had created it.
     simulation.objects.setStatus("clusters", "x", { restricted: null });
     simulation.objects.delete("networkPolicies", "x-kvorum");
     await simulation.upgrade(simulation.platform.image);

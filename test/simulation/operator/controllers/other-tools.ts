@@ -7,7 +7,7 @@ export type Cascade = "background" | "foreground" | "orphan";
 
 const KINDS = Object.keys(RESOURCES) as Resource[];
 
-/** Deletes an object as kubectl and the garbage collector do. The collector finishes before the operator looks. */
+/** Deletes an object as kubectl and the garbage collector do. The collector finishes before the next reconcile. */
 export function deleteWith({ objects }: Simulation, kind: Resource, name: string, cascade: Cascade): void {
   const { uid } = objects.get(kind, name).metadata;
   objects.delete(kind, name);
@@ -21,13 +21,15 @@ export function deleteWith({ objects }: Simulation, kind: Resource, name: string
   }
 }
 
-/** An object as Velero restores it: without UID, owners and status. */
+/** Returns a copy of an object as Velero restores it: without UID, owners and status. */
 export function copyOf({ metadata, status: _status, ...content }: StoredObject): object {
   const { name, namespace, labels, annotations } = metadata as StoredObject["metadata"] & { annotations?: object };
   return { ...content, metadata: { name, namespace, ...(labels && { labels }), ...(annotations && { annotations }) } };
 }
 
-/** Replaces every object but the claims with a copy. Nothing is finalized, as when a whole Kubernetes is lost. */
+/**
+ * Replaces every object except the claims with a copy. No finalizer runs, as when a whole Kubernetes cluster is lost.
+ */
 export async function recreateAll(simulation: Simulation): Promise<void> {
   const { objects } = simulation;
   // Velero skips finished Jobs, and the StatefulSet creates the pods.
@@ -43,7 +45,7 @@ export async function recreateAll(simulation: Simulation): Promise<void> {
   for (const [kind, copy] of copies) objects.create(kind, copy);
 }
 
-/** From now on, collects each event as `Reason: note`. */
+/** Returns a live list that collects each future event as `Reason: note`. */
 export function collectEvents({ kube }: Simulation): readonly string[] {
   const notes: string[] = [];
   kube.store.onChange(({ resource, type, object }) => {

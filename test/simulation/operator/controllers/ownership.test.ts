@@ -21,7 +21,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-/** An object that an application has. */
+/** Creates an object that belongs to another application. */
 function createForeignObject(kind: Resource, name: string, content: object = {}): StoredObject {
   return simulation.objects.create(kind, {
     metadata: { name, namespace: NAMESPACE, labels: { app: "x" } },
@@ -77,13 +77,13 @@ test.each<[kind: Resource, name: string, objectName: string]>([
     expect(simulation.objects.list("pods")).toEqual([]);
     expect(simulation.objects.get(kind, name).metadata).toEqual({
       ...foreign.metadata,
-      // The StatefulSet controller has seen it.
+      // The StatefulSet controller has written its status.
       ...(kind === "statefulSets" && {
         managedFields: expect.anything() as unknown,
         resourceVersion: expect.anything() as unknown,
       }),
     });
-    // Once the application has gone, the cluster is founded.
+    // Once the application's object is deleted, the cluster bootstraps.
     simulation.objects.delete(kind, name);
     await simulation.runUntil("the cluster is well", isHealthy);
   },
@@ -92,7 +92,7 @@ test.each<[kind: Resource, name: string, objectName: string]>([
 test("a cluster that was made before keeps the names of its objects, and its pods", async () => {
   const { metadata } = simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
   const cluster = { ...etcdCluster({ replicas: 3, ...PLAIN }), metadata: { ...metadata, namespace: NAMESPACE } };
-  // As a former operator has made them.
+  // Create the objects as an earlier operator release did.
   const set = statefulSet(cluster, PLATFORM, { replicas: 3, preserved: { account: "x" } });
   simulation.objects.create("statefulSets", set);
   simulation.objects.create("serviceAccounts", serviceAccount(cluster, "x"));

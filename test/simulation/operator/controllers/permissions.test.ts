@@ -3,7 +3,7 @@ import { CHART_ROLE } from "../../../support/chart-role.ts";
 import { Simulation } from "./simulation.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
-/** What no simulation asks for, and why it is needed. */
+/** Permissions that no scenario uses, and why the operator needs each of them. */
 const EXTRA_PERMISSIONS: Readonly<Record<string, string>> = {
   "update kvorum.io/etcdclusters/finalizers": "the objects of a cluster hold up its deletion (blockOwnerDeletion)",
   "update kvorum.io/etcdbackups/finalizers": "so do the Jobs of a backup",
@@ -37,7 +37,7 @@ test("the operator's role allows what the operator does, and nothing else", asyn
     try {
       await prepare(simulation);
       await run(simulation);
-      // A budget and a policy that are no longer wanted go.
+      // Disable the disruption budget and the network policy, so that the operator deletes them.
       for (const { metadata } of simulation.objects.list("clusters")) {
         const access = { networkPolicy: "None" };
         const disruption = { podDisruptionBudget: "None" };

@@ -4,11 +4,11 @@ import type { scheduledBackup as realScheduledBackup } from "../../../../operato
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
-// Nobody would notice either of these, if no operator ever died.
+// Neither of these bugs has any effect unless the operator crashes.
 vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {
   const { recordStatus } = await original<{ recordStatus: typeof realRecordStatus }>();
   return {
-    /** Says of the seed that it has started as soon as it is chosen. */
+    /** Records the seed as started as soon as it is chosen. */
     recordStatus: (...[dependencies, cluster, update]: Parameters<typeof realRecordStatus>) =>
       recordStatus(
         dependencies,
@@ -25,7 +25,7 @@ vi.mock("../../../../operator/resources/backup/requested-backup.ts", async (orig
   let createdCount = 0;
   return {
     finalBackup,
-    /** Makes another one each time, and does not write on it what it is for. */
+    /** Gives the backup a new name on every call, and omits the annotations that record its purpose. */
     scheduledBackup: (...args: Parameters<typeof realScheduledBackup>) => {
       const { metadata, ...rest } = scheduledBackup(...args);
       const { annotations: _dropped, ...remainingMetadata } = metadata;

@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-/** Makes the Secret mine, as a user does; returns which authority is in it. */
+/** Creates a CA Secret, named "mine" by default, as a user would. Returns the CA's fingerprint. */
 async function provideCA(
   labels: Readonly<Record<string, string>>,
   extraMetadata: object = {},
@@ -65,7 +65,7 @@ test("a cluster goes over to another authority without a restart: all trust both
 const ISSUED = "x-kvorum-issued";
 const BY_ISSUER = { mode: "Required", issuerRef: { name: "company" } } as const;
 
-/** Fills the Secret as cert-manager does; the scenario `issuer` runs the real one. */
+/** Creates the Secret as cert-manager would. The e2e scenario `issuer` runs the real cert-manager. */
 function issue(uid: string): Promise<string | undefined> {
   const annotations = {
     "cert-manager.io/common-name": `Kvorum ${uid}`,

@@ -81,7 +81,7 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
   });
 });
 
-/** What the operator writes for a cluster beside the EtcdCluster itself. */
+/** The kinds that the operator writes for a cluster, apart from the EtcdCluster itself. */
 const WRITTEN_KINDS = [
   "ServiceAccount",
   "Service",
@@ -93,10 +93,13 @@ const WRITTEN_KINDS = [
 ];
 const CLUSTER_SCENARIOS = SCENARIOS.filter(({ name }) => !/backup|schedule|user/.test(name));
 
-/** Longer than a status may be wrong. */
+/** How long a write stays rejected. This exceeds the time for which a status may be wrong. */
 const REFUSED_MS = 90_000;
 
-/** Lives a situation in which the first write of a kind, and all such writes for a while after it, are refused. */
+/**
+ * Runs a scenario in which one kind of write is rejected for `REFUSED_MS` from its first attempt. Returns the final
+ * state.
+ */
 async function runWithRefusedWrite({ prepare, run }: Scenario, refusedWrite: string): Promise<readonly string[]> {
   const simulation = await Simulation.start();
   try {

@@ -26,7 +26,7 @@ const requestRenewal = (ordinal) =>
   simulation.objects.patch("claims", `data-x-${ordinal}`, { metadata: { annotations: { "kvorum.io/renew": "true" } } });
 const waitUntilHealthy = () => simulation.runUntil("it is well", () => isClusterHealthy(simulation));
 
-/** Founds the cluster. From then on, the deletion of a voter's claim fails the test. */
+/** Bootstraps the cluster. From then on, the deletion of a voter's claim fails the test. */
 async function start(newSimulation, spec = SPEC) {
   simulation = newSimulation;
   await createHealthyCluster(simulation, spec);
@@ -45,7 +45,7 @@ async function start(newSimulation, spec = SPEC) {
   });
 }
 
-/** Does something once, at the first turn at which a condition holds. */
+/** Runs `action` once, before the first reconcile at which `predicate` holds. */
 function runOnceWhen(predicate, action) {
   let isDone = false;
   simulation.beforeReconcile = () => {
@@ -303,7 +303,7 @@ const scaleTo = async (replicas) => {
   await waitUntilHealthy();
 };
 
-/** `npm run verify` runs these, because they take minutes. */
+/** Scenarios in which the operator is killed at every step. They take minutes, so only `npm run verify` runs them. */
 const KILL_SCENARIOS = [
   { name: "another class", run: changeStorage(FAST) },
   { name: "a smaller size", run: changeStorage(SMALLER) },

@@ -2,14 +2,14 @@ import { differences, endState } from "./end-state.ts";
 import { Simulation, type KillPoint } from "./simulation.ts";
 import type { Scenario } from "./scenarios.ts";
 
-/** What came of a situation. */
+/** The outcome of a scenario. */
 export interface ScenarioResult {
   readonly finalState: readonly string[];
-  /** The moments that were passed, in their order: at each of them the operator could have been killed. */
+  /** The points at which the operator could have been killed, in the order in which they were reached. */
   readonly killPoints: readonly KillPoint[];
 }
 
-/** One course of events from beginning to end; with `killAt` the operator is killed there and another one goes on. */
+/** Runs a scenario to completion. With `killAt`, kills the operator at that point and continues with a new one. */
 export async function runScenario({ name, prepare, run }: Scenario, killAt?: KillPoint): Promise<ScenarioResult> {
   const simulation = await Simulation.start(killAt);
   try {
@@ -23,7 +23,10 @@ export async function runScenario({ name, prepare, run }: Scenario, killAt?: Kil
   }
 }
 
-/** Kills the operator at each moment of a situation in turn: those whose end is another one, and in what. */
+/**
+ * Reruns the scenario once for each kill point. Returns the points that lead to a different final state, with the
+ * differences.
+ */
 export async function findDivergingKillPoints(
   scenario: Scenario,
   { killPoints, finalState }: ScenarioResult,

@@ -17,19 +17,19 @@ import {
 } from "../../../support/operator-objects.ts";
 import type { Simulation } from "./simulation.ts";
 
-/** Something that a user asks for, or that befalls a cluster. */
+/** A user's request or a failure that the operator has to handle. */
 export interface Scenario {
   readonly name: string;
-  /** What is there before. */
+  /** Sets up the initial state. */
   readonly prepare: (simulation: Simulation) => Promise<void>;
-  /** What happens, up to the end of it. */
+  /** Triggers the change, and waits until it is complete. */
   readonly run: (simulation: Simulation) => Promise<void>;
 }
 
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, ...PLAIN } as const;
 const HOUR_MS = 3_600_000;
 
-/** Whether a cluster of that size is as its spec says. */
+/** Checks whether the cluster matches its spec, with all members ready and no operation in progress. */
 export function isClusterHealthy(simulation: Simulation, name = "x"): boolean {
   const { metadata, spec, status } = simulation.cluster(name);
   if (!status || status.observedGeneration !== metadata.generation || status.operation) return false;
@@ -37,7 +37,7 @@ export function isClusterHealthy(simulation: Simulation, name = "x"): boolean {
   return hasAllMembers && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
 }
 
-/** Founds a cluster and waits until it is well. */
+/** Bootstraps a cluster, and waits until it is healthy. */
 export async function createHealthyCluster(simulation: Simulation, spec: EtcdClusterSpecInput = SPEC): Promise<void> {
   simulation.objects.create("stores", etcdBackupStore(BUCKET));
   simulation.objects.create("clusters", etcdCluster(spec));
@@ -52,7 +52,7 @@ async function clusterWithBackup(simulation: Simulation): Promise<void> {
   await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
 }
 
-/** The first two members lose their disks. */
+/** Breaks the quorum by deleting the first two pods, and the claims of those in `diskless`. */
 export async function loseQuorum(simulation: Simulation, diskless = ["x-0", "x-1"]): Promise<void> {
   simulation.lostIncarnation = incarnationOf(simulation.cluster());
   for (const pod of ["x-0", "x-1"]) {
@@ -64,7 +64,7 @@ export async function loseQuorum(simulation: Simulation, diskless = ["x-0", "x-1
   });
 }
 
-/** The same, but the second member keeps its disk, and does not start on it any more. */
+/** Like `loseQuorum`, but the second member keeps its disk and crashes on every start. */
 export async function loseQuorumByCrash(simulation: Simulation): Promise<void> {
   simulation.environment.crashing.add(simulation.objects.get("claims", "data-x-1").metadata.uid);
   await loseQuorum(simulation, ["x-0"]);
@@ -100,13 +100,13 @@ function isUserReady(simulation: Simulation): boolean {
   return findCondition(status?.conditions, "Ready")?.status === "True";
 }
 
-/** Every situation at each of whose steps the operator is killed. */
+/** The shared scenarios. The failpoint tests kill the operator at every step of each one. */
 export const SCENARIOS: readonly Scenario[] = [
   {
     name: "a cluster of three is founded",
     prepare: async () => {},
     run: async (simulation) => {
-      // So slow that the operator looks at every state on the way.
+      // Slow down the environment, so that the operator observes every intermediate state.
       simulation.eventsPerReconcile = 1 / 3;
       simulation.objects.create("clusters", etcdCluster(SPEC));
       await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
@@ -274,7 +274,7 @@ export const SCENARIOS: readonly Scenario[] = [
       await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
       const [raft, ...others] = simulation.members.rafts.values();
       if (others.length > 0 || raft?.membersCreated !== 3) throw new Error("they are not the members that were left");
-      // Who leads is a matter of who came first.
+      // The leader depends on which member started first, so choose one to make the final state deterministic.
       moveLeader(simulation, 0);
       await simulation.runUntil("x-0 leads", () => simulation.cluster().status?.leader === "x-0");
     },

@@ -13,7 +13,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-/** Each value that `Ready` takes from now on, as far as it is about the newest spec. */
+/** Returns a live list of the values that `Ready` takes from now on, ignoring a status that is about an older spec. */
 function recordReadyValues(): readonly boolean[] {
   const values: boolean[] = [];
   simulation.kube.store.onChange(({ resource, object }) => {

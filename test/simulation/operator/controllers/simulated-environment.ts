@@ -7,7 +7,7 @@ import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
 
-/** Holds an object that is being deleted until whoever uses it has let go, as kubelets and claims' protection do. */
+/** A finalizer that keeps a deleted object until it is out of use. It models kubelets and PVC protection. */
 const IN_USE_FINALIZER = "simulation/in-use";
 
 interface StatefulSetSpec {
@@ -19,32 +19,32 @@ interface StatefulSetSpec {
   readonly volumeClaimTemplates: readonly [{ readonly metadata: { readonly labels: object }; readonly spec: object }];
 }
 
-/** What pods look like from outside, which nothing depends on. */
+/** Details of the simulated pods that do not affect their behavior. */
 export interface PodDetails {
-  /** What every address begins with. */
+  /** The prefix of every pod IP address. */
   readonly network: string;
-  /** As long as what a kubelet writes about a pod, which memory is measured by. */
+  /** Padding as large as the data that a kubelet writes to a pod, for tests that measure memory. */
   readonly podFiller: string;
 }
 
 const DEFAULT_POD_DETAILS: PodDetails = { network: "10.0", podFiller: "" };
 
-/** Images that cannot be pulled. */
+/** An image whose name contains this string cannot be pulled. */
 export const BAD_IMAGE = "missing";
 /** A StorageClass whose claims are never bound. */
 export const BAD_CLASS = "missing";
 /** A StorageClass that accepts every expansion and performs none. */
 export const NON_EXPANDING_CLASS = "rigid";
-/** Images whose process exits at once. */
+/** An image whose name contains this string exits immediately. */
 export const CRASHING_IMAGE = "crashing";
 
 /**
- * What happens around the operator of its own accord, one thing at a time: the StatefulSet controller, the kubelets, the
- * Jobs, and the members.
+ * Simulates the operator's environment, one event at a time: the StatefulSet controller, the kubelets, the Jobs and the
+ * members.
  */
 export class SimulatedEnvironment {
   readonly jobs: SimulatedJobs;
-  /** How many pods of members there ever were: a restart too many shows here. */
+  /** The number of member pods created so far. Tests use it to detect unnecessary restarts. */
   podsCreated = 0;
   /** UIDs of the claims on which no process starts. */
   readonly crashing = new Set<string>();
@@ -69,7 +69,7 @@ export class SimulatedEnvironment {
     this.jobs = new SimulatedJobs(objects, members, nowMs);
   }
 
-  /** The next thing that happens, in words; undefined when everything waits for somebody else. */
+  /** Executes the next event and returns its description. Returns undefined if there is nothing to do. */
   step(): string | undefined {
     return (
       this.#members.step() ??
@@ -83,7 +83,7 @@ export class SimulatedEnvironment {
     );
   }
 
-  /** The pods of members, the highest first. */
+  /** Calls `stepPod` for each member pod, highest ordinal first, until a call returns an event. */
   #stepPods(stepPod: (pod: StoredObject) => string | undefined): string | undefined {
     for (const pod of this.#objects.list("pods").toReversed()) {
       if (pod.metadata.labels?.[LABELS.component] !== "member") continue;
@@ -110,7 +110,7 @@ export class SimulatedEnvironment {
     return `${name} is ${isReady ? "" : "not "}ready`;
   }
 
-  /** Claims that the StatefulSet controller has not made. */
+  /** Protects and provisions a claim that the StatefulSet controller did not create. */
   #protectClaims(): string | undefined {
     for (const { metadata } of this.#objects.list("claims")) {
       if (metadata.finalizers?.includes(IN_USE_FINALIZER) === true || isTerminating(metadata)) continue;
@@ -238,7 +238,7 @@ export class SimulatedEnvironment {
     this.podsCreated++;
   }
 
-  /** kubelet: an address, then the process. */
+  /** Models the kubelet, which assigns an IP address and starts the process. */
   #startPod(pod: StoredObject): string | undefined {
     const { name, uid, labels } = pod.metadata;
     if (isTerminating(pod.metadata) || this.#members.processOf(uid)) return undefined;

@@ -16,7 +16,7 @@ interface JobSpec {
   };
 }
 
-/** What a Job says at its end. */
+/** The result that a Job writes when it exits. */
 interface TerminationMessage {
   readonly ok: boolean;
   readonly command?: string;
@@ -24,22 +24,24 @@ interface TerminationMessage {
   readonly [field: string]: unknown;
 }
 
-/** What a command is given as that flag. */
+/** Returns the value of a flag in a command line, or an empty string if the flag is missing. */
 export function flagValue(command: readonly string[] | undefined, name: string): string {
   return command?.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? "";
 }
 
-/** The Jobs of backups and restores: each makes a pod, which does its work against a store in memory and says what came of it. */
+/**
+ * Simulates backup and restore Jobs. Each Job creates a pod, which works on an in-memory store and reports its result.
+ */
 export class SimulatedJobs {
   /** Keys of the snapshots that are stored. */
   readonly stored = new Set<string>();
-  /** How many snapshots were ever stored: a backup that is taken twice shows here. */
+  /** The number of snapshots uploaded so far. Tests use it to detect a backup that is taken twice. */
   snapshotsUploaded = 0;
-  /** Whether what is stored is damaged on the way into a volume. */
+  /** Whether fetching a snapshot into a volume fails because the snapshot is damaged. */
   isFetchDamaged = false;
-  /** What a Job that reads a volume fails with. */
+  /** The error code with which Jobs that read a volume fail. */
   volumeFailure: "VolumeUnreadable" | "StoreRefused" | undefined;
-  /** What a rehearsal fails with. */
+  /** The error code with which rehearsals fail. */
   rehearsalFailure: string | undefined;
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
@@ -96,7 +98,10 @@ export class SimulatedJobs {
     return this.#objects.list("pods").find(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
   }
 
-  /** Fills the volume that it has mounted, unless a member's data are there, or makes other data beside them. */
+  /**
+   * Restores into the mounted volume, unless it holds a member's data. With `--replace`, prepares the restored data
+   * next to the existing data instead.
+   */
   #restore({ volumes, containers }: JobSpec["template"]["spec"]): TerminationMessage {
     if (containers[0].command.includes("rehearse")) {
       if (this.rehearsalFailure !== undefined)

@@ -9,28 +9,28 @@ import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
 import { authHandlers } from "../../../support/auth-handlers.ts";
 
-/** What is on a volume. */
+/** The contents of a volume. */
 export interface Disk {
   readonly claimUid: string;
-  /** Leave to start that was taken, and not used yet. */
+  /** The permit to start a member that the pod has accepted. */
   permit?: Permit;
   /** The member whose data it holds. */
   memberId?: HexId;
-  /** Whether a restore has put data there. */
+  /** Whether a restore has written data to it. */
   isRestored?: boolean;
-  /** The life that all this belongs to. */
+  /** The incarnation that the volume's contents belong to. */
   incarnation?: string;
-  /** The life for which a restore in place has made data beside that. */
+  /** The incarnation for which an in-place restore has prepared data next to the existing data. */
   preparedFor?: string | undefined;
 }
 
-/** The process of a pod, for as long as it runs. */
+/** The running process of a pod. */
 export interface PodProcess {
   readonly podUid: string;
   readonly podName: string;
   readonly ip: string;
   readonly cluster: string;
-  /** The life of the cluster whose data it serves. */
+  /** The incarnation of the cluster whose data it serves. */
   readonly clusterUid: string;
   readonly disk: Disk;
   readonly release: EtcdRelease;
@@ -39,20 +39,22 @@ export interface PodProcess {
 
 const NAMESPACE = "ns";
 
-/** The processes of all pods, what is on their disks, and what they agree on: all that the operator can ask them. */
+/**
+ * Simulates everything that the operator can query from members: the pods' processes, their disks and their Raft state.
+ */
 export class SimulatedMembers {
-  /** By the life of the cluster: before a restore in place, the UID of the EtcdCluster. */
+  /** Raft state by incarnation. Until the first in-place restore, the incarnation is the UID of the EtcdCluster. */
   readonly rafts = new Map<string, SimulatedRaft>();
-  /** By the UID of the claim. */
+  /** Disks by claim UID. */
   readonly disks = new Map<string, Disk>();
-  /** By address. */
+  /** Processes by IP address. */
   readonly processes = new Map<string, PodProcess>();
-  /** Calls to members, each by its name. */
+  /** The names of all calls that were made to members. */
   readonly calls: string[] = [];
   readonly space = new SimulatedSpace();
   /** The members of an etcd that is to be taken over, by host. */
   readonly source = new Map<string, { id: HexId; raft: SimulatedRaft; isUp: boolean }>();
-  /** What an archiver reports, if a test runs one. */
+  /** The state that the archiver reports, if a test runs one. */
   archiverState: object | undefined;
   readonly #nowMs: () => number;
 
@@ -64,7 +66,7 @@ export class SimulatedMembers {
     return [...this.processes.values()].find((process) => process.podUid === podUid);
   }
 
-  /** Whether the pod serves: a voter that takes part. */
+  /** Checks whether the pod's member is a voter in a cluster that serves requests. */
   isReady(podUid: string): boolean {
     const process = this.processOf(podUid);
     const raft = process && this.rafts.get(process.clusterUid);
@@ -72,7 +74,7 @@ export class SimulatedMembers {
     return member?.isLearner === false && raft?.isServing === true;
   }
 
-  /** One thing that members do of their own accord. */
+  /** Executes the members' next background event, and returns its description. */
   step(): string | undefined {
     for (const raft of new Set(this.rafts.values())) {
       const event = raft.step();
@@ -82,7 +84,7 @@ export class SimulatedMembers {
     return this.space.step();
   }
 
-  /** What the operator's clients of the members are made of. */
+  /** The clients through which the operator calls the members. */
   get clients(): EndpointClients {
     const of = (...endpoints: readonly string[]): object => this.#client(endpoints);
     const secured = (...endpoints: readonly string[]): object => this.#client(endpoints, true);
@@ -90,7 +92,7 @@ export class SimulatedMembers {
     return clients as unknown as EndpointClients;
   }
 
-  /** What asking a pod's peer port gives. */
+  /** Handles a request to a pod's peer port. */
   readonly requestPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerResponse> => {
     const { hostname, pathname } = new URL(url);
     if (pathname === "/state" && this.archiverState) return json(200, this.archiverState);
@@ -134,7 +136,7 @@ export class SimulatedMembers {
     return { ...base, phase: "Waiting", volume: "Empty" };
   }
 
-  /** What tells a cluster that is to go on with the volume whose it is. */
+  /** Returns the identity fields from which an adopting cluster learns who owned the volume. */
   #formerOwner({ incarnation, memberId }: Disk): object {
     const raft = this.rafts.get(incarnation ?? "");
     return raft && memberId !== undefined
@@ -142,7 +144,7 @@ export class SimulatedMembers {
       : {};
   }
 
-  /** The volume is another EtcdCluster's from now on, and so are the members that know each other. */
+  /** Transfers the volume and its cluster's Raft state to the adopting EtcdCluster. */
   #adopt({ clusterUid, disk }: PodProcess, { formerClusterUid: former = "", memberId }: Permit): PeerResponse {
     if (disk.incarnation !== former || disk.memberId !== memberId)
       return json(409, { error: "another member was left here" });
@@ -175,7 +177,7 @@ export class SimulatedMembers {
     return json(200, {});
   }
 
-  /** Founds the cluster, or joins it; a permit for a member that was removed leads nowhere. */
+  /** Bootstraps or joins the cluster. A permit for a member that was removed has no effect. */
   #usePermit({ podUid, podName: name, cluster, clusterUid, disk }: PodProcess): boolean {
     const { permit, memberId } = disk;
     if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
@@ -194,7 +196,7 @@ export class SimulatedMembers {
     return true;
   }
 
-  /** Runs an etcd of that many members, which the EtcdCluster with that UID may join. */
+  /** Starts a source etcd of `size` members, which the EtcdCluster with that UID may join. */
   startSource(clusterUid: string, size: number, scheme = "http"): SimulatedRaft {
     const hosts = Array.from({ length: size }, (_, index) => `etcd-${index}.etcd.${NAMESPACE}.svc`);
     const [first, ...others] = hosts.map((host) => `${scheme}://${host}.cluster.local:2380`);
@@ -218,16 +220,16 @@ export class SimulatedMembers {
     return raft.bootstrap(url);
   }
 
-  /** Asks the first endpoint whose member runs. */
+  /** Returns a client that calls the first endpoint whose member is running. */
   #client(endpoints: readonly string[], hasCertificate = false): object {
-    // It is root's, and shown only to those who take TLS.
+    // The client certificate is root's, and the client presents it only to TLS endpoints.
     const isRoot = hasCertificate && endpoints.every((endpoint) => endpoint.startsWith("https:"));
     const rpcMethod = <Request, Result>(name: string, handle: (member: TargetMember, request: Request) => Result) => {
       return async (request: Request): Promise<Result> => {
         this.calls.push(name);
         const member = endpoints.flatMap((endpoint) => this.#memberAt(endpoint) ?? [])[0];
         if (!member) throw new RpcError(Code.UNAVAILABLE, `no connection to ${endpoints.join(", ")}`);
-        // A read is agreed on first, as etcd does it.
+        // As in etcd, a read needs a leader before its credentials are checked.
         if (isRoot || !member.raft.isAuthEnabled) return handle(member, request);
         if (name === "range") requireLeader(member.raft, () => {});
         throw new RpcError(Code.INVALID_ARGUMENT, "etcdserver: user name is empty");
@@ -300,7 +302,10 @@ export class SimulatedMembers {
   }
 }
 
-/** Whether a restore in place has made data for the life that the pod is for, and they have yet to take their place. */
+/**
+ * Checks whether an in-place restore has prepared data for the pod's incarnation that has not replaced the old data
+ * yet.
+ */
 function isPrepared({ clusterUid, disk }: PodProcess): boolean {
   return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;
 }

@@ -21,21 +21,21 @@ import type { ManualClock } from "../../../support/manual-clock.ts";
 import type { Connection, MemoryKube } from "./memory-kube.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 
-/** It outlives every operator: Kubernetes keeps it. */
+/** The signer outlives every operator process, because Kubernetes stores its key. */
 const SIGNER = new PermitSigner(generatePermitKey());
 
-/** What an operator process is started in. */
+/** The environment in which an operator process runs. */
 export interface OperatorEnvironment {
   readonly kube: MemoryKube;
   readonly members: SimulatedMembers;
   readonly clock: ManualClock;
-  /** What the operator is: another image is another release. */
+  /** The operator's platform settings. A different image models a different release. */
   readonly platform: Platform;
-  /** Where its log lines go. */
+  /** The destination of its log lines. */
   readonly log: string[];
 }
 
-/** One process of the operator with its real controllers: all that it knows goes with it. */
+/** One operator process with the real controllers. Its in-memory state is lost when it is killed. */
 export class SimulatedOperator {
   readonly #dependencies: ControllerDependencies;
   readonly #connection: Connection;
@@ -93,7 +93,7 @@ export class SimulatedOperator {
     return new SimulatedOperator(kube, connection, dependencies);
   }
 
-  /** Looks at every object once, one after the other; what went wrong in a way that the next turn may mend. */
+  /** Reconciles every object once, one after the other. Returns the errors that a later reconcile may recover from. */
   async reconcileAll(): Promise<readonly Error[]> {
     const errors: Error[] = [];
     for (const [kind, controller] of this.#controllers) {
@@ -111,13 +111,13 @@ export class SimulatedOperator {
     return errors;
   }
 
-  /** As by kill -9: nothing that it was about to do happens. */
+  /** Stops the operator as kill -9 would: none of its pending work takes effect. */
   kill(): void {
     this.#connection.close();
     this.#dependencies.informers.stop();
   }
 
-  /** Waits until the caches show what is stored. */
+  /** Waits until the informer caches match the store. */
   async #waitForCaches(): Promise<void> {
     do await new Promise((resolve) => setImmediate(resolve));
     while (!this.#kube.areWatchesDrained);

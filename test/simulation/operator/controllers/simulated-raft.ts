@@ -4,7 +4,10 @@ import { WriteBuffer } from "../../../../server/backend/write-buffer.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { hexId, type HexId } from "../../../../operator/types/hex-id.ts";
 
-/** etcd refuses a change while a member has not been in touch for so long: after each one it has to wait. */
+/**
+ * etcd rejects a membership change until every member has been connected for this long, so the operator must wait after
+ * each join.
+ */
 const MIN_CONNECTED_MS = 5000;
 
 /** A member of a simulated cluster. */
@@ -13,25 +16,25 @@ export interface RaftMember {
   readonly peerUrl: string;
   isLearner: boolean;
   isCaughtUp: boolean;
-  /** Whether it ever ran: before that it has no name. */
+  /** Whether the member has ever run. Until then it has no name. */
   hasRun: boolean;
 }
 
-/** Why a founding or a change is against the rules that no operator may break. */
+/** Thrown when the operator breaks a safety rule, for example during a bootstrap or a membership change. */
 export class InvariantViolation extends Error {
   override readonly name = "Breach";
 }
 
-/** The membership of one cluster, as its members agree on it; each change is whole or not at all. */
+/** The committed membership of one cluster. Each change is atomic. */
 export class SimulatedRaft {
   readonly clusterId: HexId;
   members: RaftMember[] = [];
   leader: HexId | undefined;
   term = 1;
   readonly users = new AuthStore(new WriteBuffer());
-  /** How many members there ever were: a change that is done twice shows here. */
+  /** The number of members created so far. Tests use it to detect a change that is made twice. */
   membersCreated = 0;
-  /** How often a second learner was asked for while one was on its way: one operator alone never does. */
+  /** How often a learner was requested while another one was still joining. A single operator never does that. */
   secondLearnerRequests = 0;
   readonly #isAlive: (id: HexId) => boolean;
   readonly #nowMs: () => number;
@@ -45,7 +48,7 @@ export class SimulatedRaft {
     this.#nowMs = nowMs;
   }
 
-  /** Whether authentication is on: whoever has not logged in is told nothing. */
+  /** Whether authentication is enabled, in which case unauthenticated requests are rejected. */
   get isAuthEnabled(): boolean {
     return this.users.isEnabled;
   }
@@ -74,7 +77,7 @@ export class SimulatedRaft {
     return this.members.find((member) => member.id === id);
   }
 
-  /** One thing that raft does of its own accord; undefined when nothing is to do. */
+  /** Executes Raft's next background event and returns its description. Returns undefined if there is nothing to do. */
   step(): string | undefined {
     if (this.leader !== undefined && !(this.#isAlive(this.leader) && this.#isVoter(this.leader))) {
       this.leader = undefined;

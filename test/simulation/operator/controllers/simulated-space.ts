@@ -2,7 +2,7 @@ import type { HexId } from "../../../../operator/types/hex-id.ts";
 import { AlarmRequest_AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { InvariantViolation } from "./simulated-raft.ts";
 
-/** The happenings that one defragmentation lasts. */
+/** The number of simulation steps that one defragmentation takes. */
 const DEFRAGMENT_STEPS = 4;
 
 /** The size of the members' databases, and their alarms. A test sets the data, and the operator frees the space. */
@@ -22,7 +22,7 @@ export class SimulatedSpace {
   readonly #sizes = new Map<HexId, number>();
   #running: { readonly id: HexId; steps: number } | undefined;
 
-  /** A member's database grows with the data, and shrinks only by a defragmentation. */
+  /** Sets the size of the data. A member's database grows with the data, and shrinks only by a defragmentation. */
   store(bytes: number): void {
     this.#inUseBytes = Math.floor(bytes);
     for (const [id, size] of this.#sizes) this.#sizes.set(id, Math.max(size, this.#inUseBytes));

@@ -18,41 +18,50 @@ import { StoredObjects } from "./stored-objects.ts";
 
 const START_MS = Date.parse("2026-11-01T10:20:30Z");
 const ROUND_MS = 1000;
-/** More turns than any situation takes. */
+/** An upper bound on the rounds that any scenario needs. In each round, the operator reconciles every object once. */
 const MAX_ROUNDS = 600;
-/** Nothing moves in so many turns: it is over. A new operator takes one for each object that it finds as it should be. */
+/**
+ * The number of rounds without a change after which the simulation has settled. A new operator needs one round for each
+ * object that is already up to date.
+ */
 const QUIET_ROUNDS = 7;
 const EVENTS = "events.k8s.io/v1/events";
 
 /** Thrown at the failpoint at which the operator is killed. */
 class OperatorKilledError extends Error {}
 
-/** A place in a course of events: a failpoint, and what was being done when it was passed. */
+/**
+ * A point at which the operator can be killed: a failpoint, and the operations that were in progress when it was
+ * reached.
+ */
 export type KillPoint = `${FailpointName} ${string}`;
 
-/** A Kubernetes cluster in memory with an operator, whose clock stands between two turns. */
+/** An in-memory Kubernetes cluster with an operator. The clock advances only between rounds of reconciles. */
 export class Simulation {
   readonly clock = new ManualClock();
   readonly kube = new MemoryKube();
   readonly objects = new StoredObjects(this.kube.store);
   readonly members = new SimulatedMembers(() => this.clock.nowMs);
   readonly environment = new SimulatedEnvironment(this.objects, this.members, () => this.clock.nowMs);
-  /** What happened, in words, for whoever has to find out why it went wrong. */
+  /** A readable record of what happened, for debugging a failure. */
   readonly trace: string[] = [];
-  /** What the operators have logged. */
+  /** The log lines of all operator processes. */
   readonly log: string[] = [];
-  /** The moments that were passed, each at its first time. */
+  /** The kill points that were reached, in the order of their first occurrence. */
   readonly killPoints = new Set<KillPoint>();
   platform = PLATFORM;
-  /** Every object that there ever was, by its UID. */
+  /** The kind and name of every object that has ever existed, by UID. */
   readonly objectNamesByUid = new Map<string, string>();
-  /** Happenings between two turns of the operator; half of one: one at every other turn. */
+  /** The number of environment events per round of reconciles. A value of 0.5 means one event in every other round. */
   eventsPerReconcile = 1;
-  /** What somebody else does before every turn: then he, too, takes members away, and the operator need not wait for him. */
+  /**
+   * Interference from a third party, which runs before every round. It may take members down while the operator makes a
+   * change, so setting it disables the check for concurrent changes.
+   */
   disturb: (() => void) | undefined;
-  /** Runs before every turn, and leaves all invariants in force. */
+  /** A hook that runs before every round, and leaves all invariants in force. */
   beforeReconcile: (() => void) | undefined;
-  /** The life whose quorum the test itself has taken. */
+  /** The incarnation whose quorum the test has broken on purpose. */
   lostIncarnation: string | undefined;
   readonly #statusChecker = new StatusChecker();
   readonly #killAt: KillPoint | undefined;
@@ -61,7 +70,7 @@ export class Simulation {
   #operator!: SimulatedOperator;
   #version = 0;
   #isKilled = false;
-  /** Happenings that may be. */
+  /** The number of environment events that may still run before the next reconcile. */
   #eventBudget = 0;
 
   private constructor(killAt: KillPoint | undefined) {
@@ -75,7 +84,7 @@ export class Simulation {
     });
   }
 
-  /** Starts one; `killAt`: the operator is killed there, once, and started anew. */
+  /** Starts a simulation. With `killAt`, the operator is killed once at that point and then restarted. */
   static async start(killAt?: KillPoint): Promise<Simulation> {
     const simulation = new Simulation(killAt);
     vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
@@ -89,7 +98,7 @@ export class Simulation {
     vi.useRealTimers();
   }
 
-  /** Another release of the operator takes the place of the one that runs. */
+  /** Replaces the running operator with the release that has the given image. */
   async upgrade(image: string): Promise<void> {
     this.platform = { ...this.platform, image };
     this.#operator.kill();
@@ -100,7 +109,7 @@ export class Simulation {
     return this.#isKilled;
   }
 
-  /** From now on moments are noted, and the one comes at which the operator is killed. */
+  /** Starts recording kill points, and kills the operator when it reaches the chosen one. */
   watchFailpoints(): void {
     setFailpointListener((name) => {
       const killPoint: KillPoint = `${name} ${this.#currentOperations()}`;
@@ -117,25 +126,28 @@ export class Simulation {
     return this.objects.get("clusters", name) as unknown as EtcdCluster;
   }
 
-  /** What a Secret holds. */
+  /** Returns the data of a Secret. */
   readSecret(name: string): SecretData {
     return this.objects.get("secrets", name)["data"] as SecretData;
   }
 
-  /** Changes the spec of the cluster x, and lets all happen that follows. */
+  /** Patches the spec of cluster x, and runs the simulation until nothing changes. */
   async settle(spec: object = {}): Promise<void> {
     this.objects.patch("clusters", "x", { spec });
     await this.runUntil("that is all", () => true);
   }
 
-  /** Sets the clock, without running the timers of all those days, and lets all happen that follows. */
+  /**
+   * Moves the clock forward without stepping through the timers of those days, and runs the simulation until nothing
+   * changes.
+   */
   advanceDays(days: number): Promise<void> {
     this.clock.nowMs += days * DAY_MS;
     this.passTime(0);
     return this.settle();
   }
 
-  /** Lets nature and operator take turns until something is so, and nothing moves any more. */
+  /** Alternates between the environment and the operator until `predicate` holds and nothing changes. */
   async runUntil(description: string, predicate: () => boolean): Promise<void> {
     let quietRounds = 0;
     for (let round = 0; round < MAX_ROUNDS && quietRounds < QUIET_ROUNDS; round++) {
@@ -187,7 +199,10 @@ export class Simulation {
     }
   }
 
-  /** What the clusters are at, as their status has it: the same failpoint in another phase is another moment. */
+  /**
+   * Describes the operations in the clusters' status, so that the same failpoint in another phase is a separate kill
+   * point.
+   */
   #currentOperations(): string {
     return this.objects
       .list("clusters")

@@ -34,7 +34,7 @@ const notes = (reason: string) =>
 const setCapacity = (ordinal: number, storage: string) =>
   simulation.objects.setStatus("claims", `data-x-${String(ordinal)}`, { capacity: { storage } });
 
-/** The operator looks at an idle cluster every ten seconds. */
+/** Sets the size of the data, and waits for the operator, which polls an idle cluster every ten seconds. */
 async function setDataSize(bytes: number): Promise<void> {
   space().store(bytes);
   simulation.passTime(10_000);

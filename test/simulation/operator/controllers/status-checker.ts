@@ -6,15 +6,15 @@ import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
 import { InvariantViolation } from "./simulated-raft.ts";
 
-/** So long a status may be wrong while the operator lives. */
+/** How long a status may be wrong while the operator is running. */
 const MAX_STALE_MS = 60_000;
 
-/** Compares what each cluster's status says with what is. */
+/** Compares the status of each cluster with its actual state. */
 export class StatusChecker {
-  /** By cluster: what is wrong, and for how long the operator has had the time to mend it. */
+  /** By cluster UID: what is wrong with the status, and how long the operator has had to correct it. */
   readonly #mismatches = new Map<string, { readonly mismatch: string; readonly durationMs: number }>();
 
-  /** After the operator has had its turn, which took so long. */
+  /** Checks every cluster after a round of reconciles that took `elapsedMs`. */
   check(simulation: Simulation, elapsedMs: number): void {
     for (const object of simulation.objects.list("clusters")) {
       const cluster = object as unknown as EtcdCluster;
@@ -41,7 +41,7 @@ function findMismatch({ objects, members }: Simulation, { metadata, spec, status
   });
   const ready = pods.filter((pod) => pod.metadata.deletionTimestamp === undefined && isReady(pod)).length;
   if (readyReplicas !== ready) return `readyReplicas ${String(readyReplicas)} instead of ${String(ready)}`;
-  // Until a restore in place has stopped them, the members of the life before serve.
+  // The members of the previous incarnation keep serving until an in-place restore stops them.
   const isServing = [...members.rafts].some(
     ([incarnation, raft]) => incarnation.startsWith(metadata.uid) && raft.isQuorate,
   );
@@ -67,7 +67,10 @@ function isReady(pod: StoredObject): boolean {
   return isTrue((pod["status"] as { readonly conditions?: never } | undefined)?.conditions, "Ready");
 }
 
-/** A pod that cannot run makes the cluster Degraded, and some condition names a pending claim that a pod waits for. */
+/**
+ * Checks that a pod that cannot run makes the cluster Degraded, and that a condition names a pending claim that a pod
+ * waits for.
+ */
 function findUnreportedProblem(conditions, pods, claims): string | undefined {
   const failing = pods.find(({ status }) => status?.containerStatuses?.[0].state.waiting);
   if (failing && !isTrue(conditions, "Degraded")) return `not Degraded, while ${failing.metadata.name} cannot run`;

@@ -1,10 +1,10 @@
 import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
 import type { ObjectStore, Target } from "../../../support/fake-kube/object-store.ts";
 
-/** The one namespace of a simulation. */
+/** The only namespace in a simulation. */
 export const NAMESPACE = "ns";
 
-/** The kinds in a simulation, as the API server calls them. */
+/** The API resource of each kind in a simulation. */
 export const RESOURCES = {
   clusters: "kvorum.io/v1alpha1/etcdclusters",
   backups: "kvorum.io/v1alpha1/etcdbackups",
@@ -29,10 +29,10 @@ export const RESOURCES = {
 /** Events record how a state came about, so they are not part of it. */
 const WITH_EVENTS = { ...RESOURCES, events: "events.k8s.io/v1/events" } as const;
 
-/** One of these kinds. */
+/** The short name of a kind in a simulation. */
 export type Resource = keyof typeof WITH_EVENTS;
 
-/** What users, controllers of Kubernetes and kubelets do to objects: the operator is none of them. */
+/** Reads and writes objects on behalf of users, Kubernetes controllers and kubelets. The operator does not use it. */
 export class StoredObjects {
   readonly store: ObjectStore;
 

@@ -7,7 +7,7 @@ import { createHealthyCluster } from "./scenarios.ts";
 
 const SPEC = { replicas: 3, storage: { size: "1Gi" } } as const;
 let simulation: Simulation;
-/** All modes that any pod has had. */
+/** Every TLS mode that any pod has had. */
 let observedModes: Set<string>;
 
 beforeEach(async () => {
@@ -69,7 +69,7 @@ test("a new cluster of a name has TLS alone from its first pod on, whatever is l
     if (resource === "apps/v1/statefulsets")
       modes.add(podTlsMode((object["spec"] as { readonly template: never }).template));
   });
-  // So slow that the former pods are still there when its manifest is applied again.
+  // Slow down the environment, so that the former pods still exist when the manifest is applied again.
   simulation.eventsPerReconcile = 1 / 3;
   simulation.disturb = () => {
     if (simulation.objects.find("clusters", "x")) return;
@@ -90,7 +90,7 @@ test("authentication needs no word about TLS in a new cluster, and says what is 
   await simulation.settle({ tls: null, auth: { enabled: true } });
   expect([isAuthEnabled(), progressing()?.reason]).toEqual([false, "TlsNeeded"]);
   expect(progressing()?.message).toContain("set spec.tls.mode to Required");
-  // Each question is an entry in the members' log.
+  // Each authStatus call adds an entry to the Raft log, so the operator must not repeat it.
   const before = simulation.members.calls.length;
   await simulation.settle({});
   const statusCalls = simulation.members.calls.slice(before).filter((name) => name === "authStatus");

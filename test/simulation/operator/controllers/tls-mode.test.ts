@@ -81,7 +81,7 @@ test("without a wish it stays as it is, also when an older release has forgotten
 
 test("certificates are made as long as a pod uses them", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
-  // No pod can be restarted meanwhile.
+  // Prevent pod restarts, so that the pods keep using TLS.
   simulation.kube.refuse = ({ kind }) =>
     kind === "Pod" ? new KubeError({ kind: "Forbidden" }, "no", { status: 403 }) : undefined;
   simulation.objects.patch("clusters", "x", { spec: { tls: { mode: "Disabled" } } });

@@ -10,7 +10,10 @@ const NAMES = ["x", "y", "z"] as const;
 const NEW_IMAGE = "localhost/kvorum:new";
 
 let simulation: Simulation;
-/** The clusters that were seen with pods of two releases, or without all of their pods, each time that there was one. */
+/**
+ * One entry per pod change, listing the clusters that had pods of two releases or were missing a pod. Empty lists are
+ * omitted.
+ */
 let changing: string[][];
 
 beforeEach(async () => {
@@ -54,7 +57,7 @@ function isRunningImage(name: string, image: string): boolean {
   );
 }
 
-/** Those that were in the middle of it, in their order. */
+/** Returns the clusters whose upgrade has started, in that order. */
 function upgradeOrder(): readonly string[] {
   return [...new Set(changing.flat())];
 }
@@ -76,7 +79,7 @@ test("a release that does not start harms one cluster; the others say what they 
       reason: "UpgradeWaiting",
       message: expect.stringContaining("one cluster at a time: waiting for ns/x") as string,
     });
-  // Back to the old release: nothing else was touched, and x heals.
+  // Roll back to the old release. Cluster x recovers, and the others are never touched.
   await simulation.upgrade("localhost/kvorum:dev");
   await simulation.runUntil("all are well", () => NAMES.every((name) => isRunningImage(name, "localhost/kvorum:dev")));
   expect(upgradeOrder()).toEqual(["x"]);
@@ -112,7 +115,7 @@ test("nobody waits for a cluster that does not get on", async () => {
     if (!belongsToX || (verb !== "patch" && verb !== "apply")) return undefined;
     return new KubeError({ kind: "Forbidden" }, "only dynamically provisioned pvc can be resized", { status: 403 });
   };
-  // Its larger size is refused; later, its new template is, too.
+  // The API server rejects the larger size of x, and later also its new template.
   simulation.objects.patch("clusters", "x", { spec: { storage: { size: "20Gi" } } });
   await simulation.runUntil("it is told", () => reasonOf("x") === "ObjectRefused");
   isTemplateRefused = true;

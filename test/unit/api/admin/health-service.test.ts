@@ -10,7 +10,7 @@ import type { StreamCall } from "../../../../server/rpc/service.ts";
 
 const request = (service: string) => ({ service }) as HealthCheckRequest;
 
-/** A client that asks for one service and listens. */
+/** Creates a fake client that watches one service and records the statuses it receives. */
 function watchClient(service: string) {
   const statuses: ServingStatus[] = [];
   const cancelled = Promise.withResolvers<void>();

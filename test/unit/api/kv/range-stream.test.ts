@@ -16,7 +16,10 @@ import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `k${String(index + 10)}`);
 
-/** Two keys fill a piece. By every other target than the key their order is the reverse within each piece. */
+/**
+ * Returns a machine in which two keys fill a chunk. Within each chunk, every sort target other than the key gives the
+ * reverse of the key order.
+ */
 function filledMachine(): TestMachine {
   const member = new TestMachine();
   for (const [index, key] of KEYS.toReversed().entries()) {
@@ -42,7 +45,7 @@ function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins): Node {
   return { ...components, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
 }
 
-/** A stream of all keys to root, who takes a message only when it is told to. */
+/** Opens a stream of all keys as root. The client consumes a message only when the test lets it. */
 function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, member = filledMachine()) {
   const [clock, pins] = [new ManualClock(), new Pins()];
   const node = fakeNode(member, clock, pins);
@@ -65,7 +68,7 @@ function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, memb
     () => (outcome = "ok"),
     (error: Error) => (outcome = error.message),
   );
-  /** Lets time pass, and tells how the stream has ended, if it has. */
+  /** Advances the clock. Returns the stream's outcome, or undefined if it is still open. */
   const wait = async (ms: number): Promise<string | undefined> => {
     await new Promise(setImmediate);
     clock.advance(ms);
@@ -105,7 +108,7 @@ test("a slow reader keeps a compaction waiting for five minutes, and no longer",
   await stream.wait(0);
   const compaction = stream.pins.waitForExistingPins();
   expect(await stream.readAll(29_000)).toBe("compacted");
-  // The eleventh message is taken after 319 s.
+  // The client consumes the eleventh message after 319 s.
   expect(stream.keys).toEqual(KEYS.slice(0, 22));
   await compaction;
 });

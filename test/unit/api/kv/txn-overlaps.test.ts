@@ -34,7 +34,7 @@ function toRequestOp(spec: OpSpec): RequestOp {
   return create(RequestOpSchema, { request: { case: "requestTxn", value } });
 }
 
-/** As etcd does it: sets of keys, joined from the inside out. */
+/** Checks for overlaps with etcd's algorithm, which merges sets of keys from the innermost transaction outward. */
 function referenceCheck(list: readonly OpSpec[]): {
   readonly puts: Set<string>;
   readonly deletes: (readonly [string, string])[];

@@ -28,7 +28,10 @@ test("a revision counts once, for as long as any stream holds it, and each copy 
   expect(backlogBytes).toEqual([0, 0, 364_000]);
 });
 
-/** What a pass over one revision of so many keys gives to so many overlapping ranges. */
+/**
+ * Reads one revision with `keys` keys in a single pass for `ranges` overlapping ranges. Returns the event lists and the
+ * number of deferred ranges.
+ */
 function readByRanges(keys: number, ranges: number) {
   const lists: (readonly Event[])[] = [];
   let deferredCount = 0;

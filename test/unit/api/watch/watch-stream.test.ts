@@ -23,7 +23,7 @@ import { timeLimit } from "../../../support/time-limit.ts";
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
 
-/** What the key was before each event. */
+/** The key's record before each event. */
 const PREVIOUS_RECORD = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
   createRevision: 1,
   modRevision: 1,
@@ -31,7 +31,7 @@ const PREVIOUS_RECORD = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
   lease: 0n,
 });
 
-/** A stream with watchers of one key, whose client reads only once it is let. */
+/** Creates a stream with watchers on one key. Its client reads nothing until the test calls `read`. */
 function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
   const sinks: WatchSink[] = [];
   const state = { isSynced: true, syncChecks: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
@@ -99,7 +99,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   };
 }
 
-/** Counts how often a queued response is asked for its watcher. Any scan of the queue has to ask each entry. */
+/** Counts how often the watcher of a queued response is read. Any scan of the queue has to read it for each entry. */
 function countQueueReads(): { count: number } {
   const reads = { count: 0 };
   const push = Reflect.get(Fifo.prototype, "push") as (item: unknown) => void;
@@ -149,13 +149,13 @@ test("thousands of watchers that are cancelled with thousands of events unread h
   const tookMs = cpuMsOf(() => {
     for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
   });
-  // To look through the whole queue for each of them takes ten seconds.
+  // Scanning the whole queue for each watcher would take ten seconds.
   expect(tookMs).toBeLessThan(timeLimit(500));
   expect(reads.count).toBeLessThan(100 * WATCHERS);
   expect(watchStats.pendingEvents).toBe(25);
   read();
   await new Promise(setImmediate);
-  // The one that is left has its events, in one answer; of the others there is the word that they are cancelled.
+  // The remaining watcher receives its events in one response. The others receive only a cancellation.
   const withEvents = sent.filter(({ events }) => events.length > 0);
   expect(withEvents.map(({ watchId }) => watchId)).toContain(0n);
   expect(new Set(withEvents.map(({ watchId }) => watchId)).size).toBe(1);
@@ -172,7 +172,10 @@ test("thousands of watchers that are cancelled with thousands of events unread h
   ]);
 });
 
-/** The events of one revision, for some of five watchers; then the stream may send, or be asked for progress. */
+/**
+ * The events of one revision, delivered to some of five watchers. Afterward, the stream may get a chance to send, or a
+ * progress request.
+ */
 const delivery = fc.record({
   to: fc.oneof(fc.constant([0, 1, 2, 3, 4]), fc.subarray([0, 1, 2, 3, 4])),
   events: fc.constantFrom(1, 1, 2, 600),

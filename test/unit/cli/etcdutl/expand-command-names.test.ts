@@ -13,7 +13,7 @@ test.each([
     ["snapshot", "status", "--help"],
   ],
   [["help"], ["--help"]],
-  // Two commands of "snapshot" begin with "s" or "r", none with "x".
+  // No subcommand of "snapshot" begins with "x", so the argument stays unchanged.
   [
     ["snapshot", "x"],
     ["snapshot", "x"],

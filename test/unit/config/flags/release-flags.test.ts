@@ -23,7 +23,10 @@ function warningWith(text: string): unknown {
 
 type Case = readonly [flags: string, older: object, newer: object];
 
-/** The compiler refuses a difference without a case. */
+/**
+ * One case for each flag difference between the releases. The type makes the compiler reject a difference without a
+ * case.
+ */
 const CASE_BY_DIFFERENCE: Readonly<Record<FlagRow, Case>> = {
   removedFlags: [
     "--discovery-proxy=http://a:1",

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { decodeYaml } from "../../../../server/config/sources/go-yaml.ts";
 import { loadRefusal, loadValid, loadWarnings } from "../load.ts";
 
-/** What is odd about the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */
+/** Reproduces the quirks of the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */
 const LIKE_THE_SAMPLE = `
 name: default
 data-dir:

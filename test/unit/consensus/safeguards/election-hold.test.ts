@@ -5,7 +5,7 @@ import { MessageType } from "../../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 
-/** A member that has started just now; `claimants`: those in its mark. */
+/** Creates a member that has just started. `reporters` are the peers that its removal marker lists, if it has one. */
 function startMember(reporters: readonly NodeId[] | undefined) {
   const clock = new ManualClock();
   const warn = vi.fn<(message: string) => void>();

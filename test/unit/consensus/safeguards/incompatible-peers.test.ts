@@ -41,7 +41,7 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
   expect(verdicts).toEqual(expected);
 });
 
-// Six differences, and that this member holds the data alone.
+// The seven log lines are six mismatches and one error that only this member still holds the data.
 test("peers that have lost their disks never end this member, nor do those that know it with another one and do not work", () => {
   const mismatches = [2n, 3n, 77n].flatMap((peer) => [
     [peer, "peer-lost-disk"] as const,

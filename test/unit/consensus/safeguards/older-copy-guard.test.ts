@@ -8,7 +8,10 @@ import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 
 const WITNESS = 9n;
 
-/** Voters of which 1 alone has a write, and of which some are told that they had more. */
+/**
+ * Creates a group in which only voter 1 has the latest write. The members in `copies` learn from a peer that they once
+ * had more entries.
+ */
 function groupWithOlderCopies(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
   const group = new RawNodeGroup({ voters }, { preVote });
   const removed = new Set<NodeId>();

@@ -64,7 +64,7 @@ test("whom a working cluster has refuted is not believed when another member is 
     clock.advance(1000);
   }
   expect(onRemoved).not.toHaveBeenCalled();
-  // What others say later counts.
+  // Later reports from other peers still count.
   reports.report(3n);
   clock.advance(5000);
   expect(onRemoved).toHaveBeenCalled();

@@ -26,7 +26,7 @@ const DEAD = member(2n, OWN_URLS, { name: "x-1", clientUrls: ["http://x-1:2379"]
 const LEARNER = member(3n, OWN_URLS, { isLearner: true });
 const UNRELATED = member(4n, ["http://x-2:2380"]);
 
-/** Nobody waits: time passes as soon as it is waited for. */
+/** A clock that advances by itself as soon as a timer is set, so that tests do not wait. */
 class AutoAdvancingClock extends ManualClock {
   override after(delayMs: number, run: () => void) {
     const timer = super.after(delayMs, run);
@@ -37,7 +37,7 @@ class AutoAdvancingClock extends ManualClock {
   }
 }
 
-/** Joins a cluster that lists these members, as one of them or as whoever is at home. */
+/** Joins a cluster that lists these members, either as `joinsAs` or as the member that has this member's peer URLs. */
 function join(
   members: readonly RemoteMember[],
   joinsAs?: InitialCluster["joinsAs"],

@@ -16,7 +16,7 @@ async function resolveHost(host: string): Promise<string> {
   return address;
 }
 
-/** Lets seconds pass, with all that happens in each. */
+/** Advances the clock one second at a time, and lets pending callbacks run after each step. */
 async function advanceSeconds(clock: ManualClock, seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     await new Promise(setImmediate);

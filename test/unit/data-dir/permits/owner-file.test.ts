@@ -86,7 +86,7 @@ describe("an owner file", () => {
   });
 });
 
-/** Runs until the disk's `dieAt`-th call, which fails, as do all after it. */
+/** Runs `run` on a disk that fails every call from number `crashAt` on. Returns the number of calls. */
 async function runUntilCrash(
   disk: SimulatedDisk,
   crashAt: number,
@@ -113,7 +113,7 @@ function writeStarted(disk: Disk): Promise<void> {
   return writeOwnerFile(disk, folder, STARTED);
 }
 
-/** What is found where a restore has left this marker. */
+/** Writes a restore marker with this content, and returns how `readVolume` reads it. */
 async function readMarker(content: string): Promise<VolumeContents["restored"]> {
   const disk = await freshDisk();
   const file = await disk.open("/data/restored.json", "create");

@@ -14,7 +14,7 @@ function write(folder: string, names: readonly string[], content: string): void 
   }
 }
 
-/** A volume with a member's data, and others beside them. */
+/** Creates a data directory with a member's data, and restored data beside it. */
 function createDataDir(): string {
   const root = tempFolder();
   for (const name of ["lost+found", "lock"]) mkdirSync(join(root, name));
@@ -57,7 +57,10 @@ test.each([true, false])(
   },
 );
 
-/** A disk that is gone at the n-th change of what lies directly in the volume, or in `former`. */
+/**
+ * Returns a disk that fails from change number `crashAt` on. Only changes to direct children of the data directory or
+ * of `former` count.
+ */
 function crashingDisk(root: string, crashAt: number): { readonly disk: Disk; readonly hasDied: () => boolean } {
   let changes = 0;
   const change = (path: string): void => {

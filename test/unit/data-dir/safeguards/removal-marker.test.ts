@@ -5,7 +5,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { SimulatedDisk } from "../../../support/simulated-disk.ts";
 
-/** A data dir in which one process follows the other; between them the power fails. */
+/** A data directory that successive processes use, with a power cut before each start. */
 class Machine {
   readonly clock = new ManualClock();
   #disk = new SimulatedDisk();
@@ -17,7 +17,7 @@ class Machine {
     return RemovalMarker.read({ disk: this.#disk, memberFolder: "/member", clock: this.clock, logger: silentLogger });
   }
 
-  /** Lets time pass, and what it has brought about happen. */
+  /** Advances the clock and lets pending callbacks run. */
   async advance(ms: number): Promise<void> {
     this.clock.advance(ms);
     await new Promise(setImmediate);

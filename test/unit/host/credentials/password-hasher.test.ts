@@ -49,7 +49,7 @@ test("the event loop goes on meanwhile", async () => {
   const timer = setInterval(() => ticks++, 1);
   await hasher.hash("password");
   clearInterval(timer);
-  // Bcrypt at this cost takes hundreds of milliseconds; here there would have been no turn at all.
+  // Bcrypt takes hundreds of milliseconds at this cost. On the main thread, it would prevent every tick.
   expect(ticks).toBeGreaterThan(5);
 });
 
@@ -59,7 +59,8 @@ test("who does not want the answer any more is left out, who comes when too many
   const comparisons = Array.from({ length: MAX_WAITING }, (_, index) =>
     hasher.matches("password", hash, () => index === 0),
   );
-  // At once: if the hashing takes a second, they are rejected before the first one is answered.
+  // Attach the handlers immediately. If hashing takes a second, these requests are rejected before the first one
+  // completes.
   const others = Promise.allSettled(comparisons.slice(1));
   await expect(hasher.matches("password", hash, alwaysWaiting)).rejects.toMatchObject({ fault: "too-many-requests" });
   expect(await comparisons[0]).toBe(true);
@@ -104,7 +105,7 @@ test("an answer that crosses the end of its thread is passed over", async () => 
   let isWaiting = true;
   const abandoned = hasher.matches("password", hash, () => isWaiting);
   isWaiting = false;
-  // The thread answers while this one stands still, and timers come before messages.
+  // The worker responds while this thread is blocked. Afterward, timers run before messages are delivered.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
   await expect(abandoned).rejects.toMatchObject({ fault: "canceled" });
   expect(await hasher.matches("password", hash, alwaysWaiting)).toBe(true);

@@ -91,7 +91,7 @@ test("a token is valid for its time, also one that was seen before", async () =>
   const token = await signer.sign(CLAIMS);
   expect(await signer.verify(token)).toEqual(CLAIMS);
   clock.advance(TTL_MS - 1000);
-  // At once: the signature need not be checked again.
+  // The result is synchronous, because the signature of a cached token is not verified again.
   expect(signer.verify(token)).toEqual(CLAIMS);
   clock.advance(2000);
   expect(await signer.verify(token)).toBe(undefined);
@@ -132,7 +132,7 @@ test.each<[what: string, token: string, isValid: boolean]>([
   expect(await signer.verify(token)).toEqual(isValid ? CLAIMS : undefined);
 });
 
-/** The words of a refusal. */
+/** Asserts that opening a signer fails with a `TokenKeyError`, and returns its message. */
 async function openErrorMessage(options: Partial<SignedTokenOptions>): Promise<string> {
   const error: unknown = await open(options).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(TokenKeyError);

@@ -16,7 +16,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** A disk on which nothing has room as long as a file is there. */
+/** Returns a disk on which writes fail for lack of space while `isFull` returns true. */
 function diskFullWhile(isFull: (path: string) => boolean): Disk {
   return {
     ...nodeDisk,

@@ -37,7 +37,7 @@ test("a log whose folder is gone goes on once it is there again, and is written 
   file.write("12345678\n");
   rmSync(join(folder, "log"), { recursive: true });
   file.write("lost\n");
-  // It is given the number that the log had.
+  // This file gets the descriptor number that the log file had.
   const other = openSync(join(folder, "other"), "a");
   onTestFinished(() => closeSync(other));
   file.write("lost\n");
@@ -65,7 +65,7 @@ test("a line larger than a file may be is written whole", () => {
   expect(readdirSync(folder)).toEqual(["etcd.log"]);
 });
 
-/** Puts a file aside at each of these times. */
+/** Rotates a log file at each of the given times, and returns its folder. */
 function rotateAt(times: readonly string[], rules: Parameters<typeof rotateLogFile>[1]): string {
   const folder = tempFolder();
   writeFileSync(join(folder, "other-2026-01-01T00-00-00.000.log"), "of somebody else");

@@ -151,7 +151,7 @@ test.each([
   await expect(failed).rejects.toThrow(expectedText);
 });
 
-/** Forty batches of 4 kB: five blocks of LevelDB's log. */
+/** Creates a store with 40 batches of 4 kB, which span five blocks of LevelDB's log. */
 async function storeWithLog(): Promise<{ readonly folder: string; readonly log: string }> {
   const folder = join(tempFolder(), "db");
   const store = await openLeveldownStore(folder);
@@ -212,7 +212,7 @@ describe("a store that is opened again after a full disk", () => {
     vi.restoreAllMocks();
   });
 
-  /** The next write finds the disk full, the one after it does not. */
+  /** Makes only the next write fail with a full disk. */
   function fillDisk(): void {
     vi.spyOn(prototype, "_write").mockImplementationOnce((_options, done) => {
       process.nextTick(done, new Error("IO error: /d/000005.ldb: No space left on device"));

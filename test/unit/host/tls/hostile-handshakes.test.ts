@@ -67,7 +67,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** A way to a port on which the caller's bytes come in small pieces. */
+/** Starts a TCP proxy to the port that forwards the client's bytes in small pieces. Returns the proxy's port. */
 function startFragmentingProxy(port: number): Promise<number> {
   return listen(
     createPlainServer((downstream) => {
@@ -186,7 +186,7 @@ test.each<SecureContextOptions>([
   { ciphers: "TLS_AES_128_GCM_SHA256" },
   { ciphers: "TLS_AES_256_GCM_SHA384" },
   { ciphers: "TLS_CHACHA20_POLY1305_SHA256" },
-  // The first key share is of no use to the other side, which asks for a second hello.
+  // The other side cannot use the first key share, so it requests a second ClientHello.
   { ecdhCurve: "ffdhe4096:P-384" },
 ])("certificates are found on both sides with %o", async (options) => {
   const files = memberFiles();
@@ -228,7 +228,7 @@ test("of several common names the last one has to be allowed", async () => {
   await expect(requestOverTls(port, clientNamed("peer,other"))).rejects.toThrow();
 });
 
-/** Hexadecimal bytes behind their length. */
+/** Prefixes hex-encoded bytes with their 16-bit length. */
 const withLength = (hex: string): string => (hex.length / 2).toString(16).padStart(4, "0") + hex;
 
 test.each([

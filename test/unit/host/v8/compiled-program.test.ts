@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
-/** Two files that need each other. */
+/** Creates a folder with two modules that require each other. */
 function programFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-program-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -16,7 +16,10 @@ function programFolder(): string {
   return folder;
 }
 
-/** In a process of its own: V8 remembers what it has compiled. */
+/**
+ * Evaluates the script and returns its result. Uses a separate process, because V8 caches the code that it has
+ * compiled.
+ */
 function evaluate(folder: string, script: string, flags: readonly string[] = []): string {
   const start = `
     const program = new (require("./server/host/v8/compiled-program.ts").CompiledProgram)(${JSON.stringify(folder)});

@@ -4,7 +4,10 @@ import { GCProfiler } from "node:v8";
 import { must } from "../../../../server/base/assert.ts";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
 
-/* Lets its heap grow through five full collections while it asks for young ones, and prints what came of each time that it asked. */
+/*
+ * Grows the heap through five full collections while it requests young collections. Prints the type of collection that
+ * each request caused.
+ */
 
 const collect = must(globalThis.gc);
 const collectionTypes: string[] = [];

@@ -3,7 +3,7 @@ import { MemoryPressure } from "../../../../server/host/v8/memory-pressure.ts";
 
 const MIB = 2 ** 20;
 
-/** The uses, in MiB, at which a process with this limit collects. */
+/** Returns the memory readings, in MiB, that trigger a collection in a process with the given limit. */
 function collections(limitMib: number, usesMib: readonly number[]): number[] {
   const pressure = new MemoryPressure(limitMib * MIB);
   return usesMib.filter((mib) => pressure.isDue(mib * MIB));

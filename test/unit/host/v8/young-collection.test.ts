@@ -5,7 +5,8 @@ import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
 
-// This process's own V8 may begin to mark at any time. The last test has the real thing, in a process of its own.
+// Mocked because V8 may start marking in this process at any time. The last test runs the real module in a separate
+// process.
 vi.mock("../../../../server/host/v8/major-marking.ts", () => ({
   MajorMarking: class {
     check(callback: (isUnderWay: boolean) => void): void {

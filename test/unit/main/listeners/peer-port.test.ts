@@ -10,7 +10,7 @@ afterEach(() => {
   opened?.stop();
 });
 
-/** A port that is bound and not served yet. */
+/** Binds a peer port that does not serve requests yet. */
 async function bindPort(): Promise<{ readonly port: PeerPort; readonly url: string }> {
   const [portNumber = 0] = await freePorts(1);
   const url = `http://127.0.0.1:${String(portNumber)}`;
@@ -31,7 +31,7 @@ test("members of a new cluster that ask each other who is born are not kept wait
 test("every other request waits until the member serves", async () => {
   const { port, url } = await bindPort();
   const pendingResponse = fetch(`${url}/version`);
-  // A question that is answered after it came: the first one is waiting by now.
+  // Once this later request has its response, the first one is known to be waiting.
   await fetch(`${url}/members`);
   port.start((request, response) => void response.end(`served ${request.url ?? ""}`));
   expect(await (await pendingResponse).text()).toBe("served /version");

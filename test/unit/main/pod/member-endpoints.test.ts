@@ -15,7 +15,7 @@ import { NEW, TARGET_POD } from "../../data-dir/permit-table.ts";
 const { podName, podUid, clusterUid } = TARGET_POD;
 const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty", message: "waits" } as const;
 
-/** Serves on a port of its own; resolves with its URL. */
+/** Serves the endpoints on a free port, and returns its URL. */
 async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandler): Promise<string> {
   const endpointHandler = memberEndpointHandler({
     etcdVersion: "3.6.16",

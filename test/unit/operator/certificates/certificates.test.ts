@@ -24,7 +24,7 @@ import {
 import type { CertificatePurpose } from "../../../../operator/types/names.ts";
 import { issueCertificate, type CertificateRequest } from "../../../../server/host/x509/issue-certificate.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
-// After the code that loads what it needs.
+// Must come after the import of issue-certificate.ts, which loads reflect-metadata for this library.
 import {
   BasicConstraintsExtension,
   PemConverter,
@@ -175,7 +175,7 @@ test.each([
   });
 });
 
-/** As cert-manager leaves it in a Secret, each time with another key under the same name. */
+/** Creates a CA Secret in cert-manager's format. Each call uses a new key and the same subject. */
 async function createProvidedCA(days = 3650): Promise<SecretData> {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-384" });
   const certificate = await selfSignedBy(privateKey, { days, hasKeyId: true });
@@ -199,7 +199,7 @@ test("an authority that was brought takes over as one of the operator's own does
   const withBothCAs = await issue("Members", next, current, laterMs);
   expect(fingerprint(withBothCAs)).toBe(fingerprint(current));
   expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(next), fingerprint(caSecret)]);
-  // One that is due is not the first to show a certificate of it.
+  // Even a certificate that is due for renewal is not reissued by the new CA yet.
   const due = await issue("Members", next, members, laterMs);
   expect(fingerprint(due)).toBe(fingerprint(members));
 });
@@ -244,7 +244,7 @@ test("what cannot be a cluster's authority is refused in words", async () => {
   expect(validate(await createCA({ isClientOnly: true }))).toContain("must allow server auth and client auth");
 });
 
-/** An authority's certificate for a key that was made elsewhere. */
+/** Creates a self-signed CA certificate for an existing key. */
 async function selfSignedBy(key: KeyObject, { days = 3650, hasKeyId = false } = {}): Promise<string> {
   const pkcs8 = key.export({ type: "pkcs8", format: "der" });
   const spki = createPublicKey(key).export({ type: "spki", format: "der" });
@@ -256,7 +256,7 @@ async function selfSignedBy(key: KeyObject, { days = 3650, hasKeyId = false } = 
     privateKey: await crypto.subtle.importKey("pkcs8", pkcs8, algorithm, true, ["sign"]),
     publicKey: await crypto.subtle.importKey("spki", spki, algorithm, true, ["verify"]),
   };
-  // Not the digest that is usual: each program may call its keys what it likes.
+  // Deliberately not the usual digest, because each tool may derive key IDs in its own way.
   const keyId = new SubjectKeyIdentifierExtension(createHash("sha256").update(spki).digest("hex").slice(0, 40));
   const extensions = [new BasicConstraintsExtension(true), ...(hasKeyId ? [keyId] : [])];
   const notAfter = new Date(NOW_MS + days * DAY_MS);
@@ -276,7 +276,10 @@ const pem = (data: SecretData) => ({
   key: secretText(data, "tls.key"),
 });
 
-/** Whom a member takes an application for that calls it by that name. */
+/**
+ * Connects an application to a member under the given server name, and returns the client's common name as the member
+ * sees it.
+ */
 async function authenticatedClientName(
   member: SecretData,
   application: SecretData,
@@ -320,7 +323,7 @@ test("a host that leaves while another one comes stays in the certificate until 
 
 test("a certificate has its issuer's name in the issuer's own bytes", async () => {
   const keys = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign", "verify"]);
-  // A UTF8String, as openssl writes names; left alone our library would choose PrintableString.
+  // Encodes the name as a UTF8String, as OpenSSL does. By default, the library would choose PrintableString.
   const name = `CN=#0c0d${Buffer.from("own authority").toString("hex")}`;
   const signingAlgorithm = { name: "ECDSA", hash: "SHA-256" };
   const own = await X509CertificateGenerator.createSelfSigned({ keys, name, signingAlgorithm });

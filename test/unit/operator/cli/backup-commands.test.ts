@@ -25,8 +25,8 @@ import { PLATFORM } from "../../../support/operator-platform.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 /**
- * The commands of Jobs and init containers as the builders write them into pods, run as the program in the pod runs them:
- * a flag that one of the two sides does not know is found here.
+ * These tests take the commands that the resource builders generate for Jobs and init containers, and run them through
+ * the operator's CLI as a pod would. This catches a flag that only one of the two sides supports.
  */
 const golden = Buffer.from(goldenFile("snapshots/keys100.db"));
 const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "uid-x", backup: "nightly" });
@@ -40,7 +40,7 @@ const UPLOAD = {
 } as const;
 const cluster = { metadata: { name: "y", namespace: "ns", uid: "uid-y" } } as EtcdCluster;
 
-/** How a Job reaches the store, with what kubelet would mount in a folder of this test. */
+/** Returns a Job's store access settings. A temporary folder holds the credentials that the kubelet would mount. */
 function accessTo(fake: FakeS3): StoreAccess {
   const credentialsSecretRef = { name: "keys" };
   const s3 = {

@@ -12,7 +12,7 @@ import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { target } from "../../../support/fake-kube/kube-harness.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 
-/** A `kvorum-operator run` in a process of its own. */
+/** Runs `kvorum-operator run` in a child process. */
 class OperatorProcess {
   readonly #child: ChildProcess;
   readonly exited: Promise<number | string>;
@@ -28,7 +28,7 @@ class OperatorProcess {
     });
   }
 
-  /** The first line of the log with that message. */
+  /** Waits for the first log line with the given message, and returns it parsed. */
   waitForLog(message: string): Promise<Record<string, unknown>> {
     return waitUntil(`"${message}" in the log`, () => {
       const line = this.err.split("\n").find((text) => text.includes(`"msg":"${message}"`));
@@ -117,7 +117,7 @@ test("without election an operator writes no lease", async () => {
   expect(leaseHolder()).toBeUndefined();
 });
 
-/** A command in this process: its exit code and what it wrote. */
+/** Runs a command in this process, and returns its exit code and output. */
 async function runInProcess(...args: readonly string[]): Promise<{ code: number; out: string; err: string }> {
   const written = { out: "", err: "" };
   const code = await operatorMain(args, {

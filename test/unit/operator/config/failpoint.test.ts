@@ -97,7 +97,7 @@ async function runFailpoints(): Promise<void> {
   await failpoint("after-move-leader");
 }
 
-/** Runs a process that comes by an armed failpoint, and gives how it ended. */
+/** Runs a child process that reaches an armed failpoint, and returns its exit status and output. */
 function runUntilExit(prologue: string) {
   const script = `
     import { armFailpoints, failpoint } from "./operator/config/failpoint.ts";

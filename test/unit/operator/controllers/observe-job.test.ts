@@ -5,7 +5,10 @@ const NOW = Date.parse("2026-11-01T12:00:00Z");
 const NOTE = 'Error creating: pods "b-upload-" is forbidden: error looking up service account ns/s: not found';
 const EXPECTED_MESSAGE = `the Job b-upload cannot create a pod: ${NOTE}`;
 
-/** How a Job of that age stands whose events say that its pods are refused, and how often they were asked for. */
+/**
+ * Observes a Job of the given age whose events report that its pods are rejected. Returns the outcome and the requests
+ * that listed events.
+ */
 async function observeJobAtAge(ageSeconds: number, pods: readonly unknown[] = []) {
   const creationTimestamp = new Date(NOW - ageSeconds * 1000).toISOString();
   const job = { metadata: { name: "b-upload", namespace: "ns", uid: "job", creationTimestamp } };

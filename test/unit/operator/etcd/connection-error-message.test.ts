@@ -5,7 +5,10 @@ import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
 
 const neverRespond = (): void => {};
 
-/** What is told of a peer port that answers so; undefined: nobody listens. */
+/**
+ * Returns the error message for a peer port that handles connections with `onConnection`. If that is undefined, the
+ * port is closed.
+ */
 async function errorMessageFor(onConnection: ((socket: Socket) => void) | undefined): Promise<string> {
   const server: Server = createServer((socket) => socket.on("error", () => {}));
   if (onConnection) server.on("connection", onConnection);
@@ -27,7 +30,7 @@ test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, t
   ["that hangs up", (socket) => socket.destroy(), /^x reset the connection: .* service mesh/],
   [
     "that wants TLS",
-    // The alert with which OpenSSL answers plain HTTP.
+    // The TLS alert that OpenSSL sends in response to plain HTTP.
     (socket) => socket.end(Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])),
     /^x did not respond with plain HTTP: it may require TLS$/,
   ],

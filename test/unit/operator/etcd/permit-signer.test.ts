@@ -15,7 +15,7 @@ const permit: Permit = {
   issuedAt: "2026-01-02T03:04:05Z",
 };
 
-/** The 32 bytes of an ed25519 key in SubjectPublicKeyInfo have this before them (RFC 8410). */
+/** The prefix that precedes the 32 bytes of an ed25519 key in SubjectPublicKeyInfo (RFC 8410). */
 const SPKI_PREFIX = Buffer.from("302a300506032b6570032100", "hex");
 
 function isSignedBy(publicKey: string, payload: Buffer, signature: string): boolean {

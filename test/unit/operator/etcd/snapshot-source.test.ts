@@ -63,7 +63,7 @@ test("one that is alone is taken without a quorum behind it, also as a learner",
 });
 
 test("when nobody can give a snapshot, it is said of each why", async () => {
-  // The port of a stopped server could be given to another.
+  // Uses a fixed closed port, because a stopped server's port could be reassigned to another server.
   const unreachable = { endpoint: NO_PEER };
   const unhealthy = await member({ id: 2n, isUnhealthy: true });
   const learner = await member({ id: 3n, isLearner: true });

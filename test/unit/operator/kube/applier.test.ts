@@ -37,7 +37,7 @@ function desired(replicas: number, labels: Record<string, string> = { app: "kvor
 
 const apply = (object: DesiredKubeObject) => applier.apply(statefulSetKind, object, live, cache);
 const writes = () => harness.kube.writes.length;
-/** What the informer would have brought. */
+/** Updates the live object as the informer would. */
 const refresh = async () => {
   live = await client.find(statefulSetKind, db);
 };

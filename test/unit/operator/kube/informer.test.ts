@@ -59,7 +59,7 @@ const listCount = () => harness.kube.callsOf("list").length;
 const waitForWatch = () => harness.until("a watch", () => harness.kube.watches > 0);
 const cachedLabel = (informer: Informer<Pod>, name: string) => informer.get(`a/${name}`)?.metadata.labels?.["text"];
 
-/** Changes something and waits until it is known: the watch works. */
+/** Changes a pod's label and waits until the informer has the change, which shows that the watch works. */
 async function expectWatchWorks(informer: Informer<Pod>, name: string, text: string): Promise<void> {
   setLabel(name, text);
   await harness.untilInTime(`${name} is ${text}`, () => cachedLabel(informer, name) === text);
@@ -174,7 +174,7 @@ describe("trouble", () => {
     await expectWatchWorks(informer, "p", "after");
     expect(listCount()).toBe(1);
     expect(new Set(problems)).toEqual(new Set(["failed to watch pods: Unavailable"]));
-    // Never more often than every quarter of a second, and ever less often.
+    // Retries are at least 250 ms apart, and the delay grows.
     expect(problems.length).toBeLessThan(20);
   });
 
@@ -203,7 +203,7 @@ describe("trouble", () => {
         harness.kube.fail(({ verb }) => (verb === "watch" ? { kind: "status", code: 410 } : undefined), 1);
       else harness.kube.store.compact();
       const before = keys.length;
-      // The muted watch is cut by the server's own end.
+      // Stopping the server closes the muted watch.
       await harness.kube.down();
       await harness.kube.up();
       await harness.untilInTime("the list", () => informer.get("a/r") !== undefined);
@@ -294,7 +294,7 @@ describe("trouble", () => {
     harness.kube.store.setVersionBack(50);
     setLabel("p", "earlier");
     await harness.kube.up();
-    // The watch from a version that is still to come is as silent as that of the real server.
+    // As on the real server, a watch from a future resource version delivers nothing.
     await harness.untilInTime("the earlier state", () => cachedLabel(informer, "p") === "earlier", 1000);
     expect(informer.get("a/later")).toBeUndefined();
     await expectWatchWorks(informer, "p", "on from there");

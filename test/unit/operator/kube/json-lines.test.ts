@@ -12,7 +12,7 @@ async function read(chunks: readonly Buffer[]): Promise<readonly unknown[]> {
   return values;
 }
 
-/** The same bytes, cut at other places: in the middle of a character as well. */
+/** Splits bytes into chunks at the given points, which may be in the middle of a character. */
 function splitAt(bytes: Buffer, splitPoints: readonly number[]): readonly Buffer[] {
   const offsets = [
     0,

@@ -103,7 +103,7 @@ describe("lists", () => {
     expect(new Set(items.map(({ kind, apiVersion }) => `${apiVersion} ${kind}`))).toEqual(new Set(["v1 Pod"]));
     expect(resourceVersion).toBe(String(harness.kube.store.version));
     expect(harness.kube.callsOf("list").map(({ query }) => query.get("limit"))).toEqual(["500", "500", "500"]);
-    // Never from a cache that may be old.
+    // Without a resource version, the server does not respond from a cache that may be stale.
     expect(harness.kube.callsOf("list").every(({ query }) => query.get("resourceVersion") === null)).toBe(true);
   });
 
@@ -111,7 +111,7 @@ describe("lists", () => {
     createPods(600);
     harness.kube.fail(({ query }) => {
       if (query.get("continue") === null) return undefined;
-      // Time passes between two pages.
+      // Simulates a compaction between two pages.
       harness.kube.store.passVersions(1);
       harness.kube.store.compact();
       return undefined;

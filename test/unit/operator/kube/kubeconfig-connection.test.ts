@@ -30,7 +30,7 @@ const context = (name: string, namespace?: string) => ({
   context: { cluster: "c", user: "u", ...(namespace !== undefined && { namespace }) },
 });
 
-/** A kubeconfig with one cluster, two contexts, and a third that has no cluster. */
+/** Writes a kubeconfig with one cluster, two contexts that use it, and a third context without a cluster. */
 function writeKubeconfig(cluster: object, user: object): string {
   const file = join(folder, "kubeconfig");
   const config = {
@@ -80,7 +80,7 @@ describe("a kubeconfig", () => {
   });
 });
 
-/** Answers with the name in the client's certificate. */
+/** Starts a server that responds with the common name of the client's certificate. */
 async function listen(): Promise<{ readonly url: string; stop(): void }> {
   const options = {
     cert: readFileSync(serverCertificate.certFile),

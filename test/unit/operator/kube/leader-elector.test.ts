@@ -8,7 +8,9 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 const lease = { namespace: "operator", name: "kvorum-operator" };
 const leaseTarget = target("coordination.k8s.io/v1/leases", "operator", "kvorum-operator");
 
-/** One process that stands for election, with its own clock: one that is stopped does not notice time. */
+/**
+ * A process that takes part in the election. It has its own clock, so that its timers do not run while it is paused.
+ */
 class Candidate {
   readonly clock = new ManualClock();
   readonly events: string[] = [];
@@ -51,11 +53,11 @@ function startCandidate(identity: string): Candidate {
   return candidate;
 }
 
-/** Time passes; the invariant of it all is looked at after each step. */
+/** Advances all clocks in steps, and checks after each step that there is at most one leader. */
 async function advanceTime(ms: number, stepMs = 500): Promise<void> {
   for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += stepMs) {
     for (const { clock, isPaused } of candidates) {
-      // For a process that is stopped time passes too, but it does nothing.
+      // Time also passes for a paused process, but its timers do not run.
       if (isPaused) clock.nowMs += stepMs;
       else clock.advance(stepMs);
     }
@@ -129,7 +131,7 @@ describe("a leader", () => {
     a.isPaused = true;
     await advanceTime(20_000);
     expect(b.elector.isHolding()).toBe(true);
-    // It wakes up: no timer has run yet, no answer has come, and still it must not act.
+    // No timer has run and no response has arrived since the pause, but the old leader must already refuse to act.
     expect(a.events).toEqual(["acquired"]);
     expect(a.elector.isHolding()).toBe(false);
     a.isPaused = false;
@@ -149,7 +151,7 @@ describe("a leader", () => {
         ? { kind: "hang" }
         : undefined;
     });
-    // `pass` looks after each step that there are never two.
+    // `advanceTime` checks after each step that there are never two leaders.
     await advanceTime(30_000);
     expect(leader!.events.at(-1)).toBe("lost: the Lease could not be renewed for 10 s");
     expect(leader!.elector.isHolding()).toBe(false);
@@ -229,7 +231,7 @@ test("a candidate goes by its own clock, not by the times that others have writt
   expect(a.elector.isHolding()).toBe(true);
 });
 
-/** A sequence of numbers below 1 that is the same each time. */
+/** Returns a deterministic generator of pseudorandom numbers from 0 up to, but excluding, 1. */
 function seededRandom(seed: number): () => number {
   let state = seed;
   return () => {

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { isSame, mergePatch } from "../../../../operator/kube/merge-patch.ts";
 
-/** RFC 7386, section 2, as it is written there. */
+/** Applies a merge patch exactly as RFC 7386, section 2, specifies. */
 function applyMergePatch(target: unknown, patch: unknown): unknown {
   if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
   const result: Record<string, unknown> =
@@ -14,7 +14,7 @@ function applyMergePatch(target: unknown, patch: unknown): unknown {
   return result;
 }
 
-/** Objects without null, which no object of Kubernetes has either. */
+/** Random JSON values without null, which Kubernetes objects do not contain either. */
 const { value } = fc.letrec((tie) => ({
   value: fc.oneof(
     { maxDepth: 3 },

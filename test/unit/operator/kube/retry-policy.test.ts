@@ -21,7 +21,7 @@ const faults: readonly KubeFault[] = [
   { kind: "Cancelled" },
 ];
 
-/** Without jitter: the longest waits. */
+/** A random source that removes the jitter and yields the longest delays. */
 const maxRandom = () => 1;
 
 test.each<[fault: KubeFault, idempotentDelayMs: number | undefined, nonIdempotentDelayMs: number | undefined]>([

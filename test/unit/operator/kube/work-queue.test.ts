@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { WorkQueue, type WorkQueueOptions, type WorkResult } from "../../../../operator/kube/work-queue.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-/** One key in the hands of a worker, which the test ends. */
+/** A key that a worker is processing. The test decides when it succeeds or fails. */
 interface Task {
   readonly key: string;
   readonly signal: AbortSignal;
@@ -20,7 +20,7 @@ beforeEach(() => {
   errors = [];
 });
 
-/** Lets everything that is settled have its consequences. */
+/** Waits one event-loop iteration, so that the callbacks of settled promises run. */
 const flushPromises = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 function createQueue(options: Partial<WorkQueueOptions> = {}): WorkQueue {
@@ -39,7 +39,7 @@ function createQueue(options: Partial<WorkQueueOptions> = {}): WorkQueue {
       }),
     concurrency: 2,
     clock,
-    // The longest waits.
+    // Removes the jitter and yields the longest delays.
     random: () => 1,
     onError: (key, error, failures, retryMs) => errors.push(`${key} ${String(error)} ${failures} ${retryMs}`),
     ...options,
@@ -165,7 +165,7 @@ describe("failures", () => {
     const failing = tasks.map((task) => task.fail("down"));
     await Promise.all(failing);
     clock.advance(100);
-    // The first hundred at once, then ten a second.
+    // The first 100 keys are retried at once, and then ten per second.
     expect(tasks.length - 300).toBe(101);
     clock.advance(10_000);
     expect(tasks.length - 300).toBe(201);
@@ -261,7 +261,7 @@ test("whatever comes in whatever order: one worker a key, no more workers than a
         clock = new ManualClock();
         tasks = [];
         const runningTasks = new Set<Task>();
-        /** Keys that were added after the last time that their handling began. */
+        /** The keys that were added or have failed since their processing last started. */
         const pendingKeys = new Set<string>();
         const queue = startQueue({
           concurrency,

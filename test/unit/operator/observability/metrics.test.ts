@@ -3,7 +3,7 @@ import { ClusterMetrics, type ClusterSample } from "../../../../operator/observa
 import { OperatorMetrics } from "../../../../operator/observability/operator-metrics.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
 
-/** The series of metrics whose name begins so. */
+/** Returns the series of all metrics whose name starts with the prefix. */
 async function series(registry: Registry, prefix: string): Promise<readonly string[]> {
   const { text } = await registry.text();
   return text.split("\n").filter((line) => line.startsWith(prefix));

@@ -8,10 +8,13 @@ import type {
 } from "../../../../operator/plan/cluster/observation.ts";
 import type { RunningMember } from "../../../../operator/types/cluster/running-member.ts";
 
-/** The moment of every observation in these tests. */
+/** The time of every observation in these tests. */
 export const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
 
-/** A cluster `x` of so many members, all of it well, led by x-0; and what is different about it. */
+/**
+ * Returns an observation of a healthy cluster `x` with `size` members and x-0 as its leader, with the overrides
+ * applied.
+ */
 export function observed(size: number, { cluster, ...overrides }: ObservationOverrides = {}): Observation {
   const ordinals = Array.from({ length: size }, (_, ordinal) => ordinal);
   return {
@@ -57,7 +60,7 @@ export function pod(ordinal: number, overrides: Partial<Pod> = {}): Pod {
   };
 }
 
-/** A pod whose process waits with such a volume. */
+/** Returns a pod whose process is waiting with a volume in the given state. */
 export function waiting(ordinal: number, volume: "Empty" | "Granted" | "Owned" | "Lost" | "Foreign"): Pod {
   return pod(ordinal, { process: { kind: "Waiting", volume } });
 }

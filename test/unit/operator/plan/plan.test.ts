@@ -19,7 +19,7 @@ function inFlight(overrides: Partial<Operation>): { readonly clusterId: string; 
   return { clusterId: "c1", operation };
 }
 
-/** A pod whose member wants a login. */
+/** Returns a pod whose member requires a login. */
 function loginRequiredPod(ordinal: number, healthy = true): Observation["pods"][number] {
   const process = { kind: "LoginRequired", memberId: `m${ordinal}`, clusterId: "c1", healthy } as const;
   return pod(ordinal, { process, ready: healthy });
@@ -30,12 +30,12 @@ const podsWithOneUnreachable = (ordinal: number, size: number): Observation["pod
   return Array.from({ length: size }, (_, index) => (index === ordinal ? unreachable(index) : pod(index)));
 };
 
-/** x-1 on its way in beside x-0. */
+/** Returns a cluster with the voter x-0 and the learner x-1. */
 function withLearner(overrides: Partial<Observation> = {}): Observation {
   return observed(2, { members: [voter(0), learnerAt(1)], ...overrides });
 }
 
-/** x-2 has lost its disk, and a successor was added for it. */
+/** Returns a cluster in which x-2 has lost its disk, and a learner has been added to replace it. */
 function withSuccessor(overrides: Partial<Observation> = {}): Observation {
   const members = [voter(0), voter(1), voter(2), learnerAt(2, "m9")];
   return observed(3, { members, pods: [pod(0), pod(1), waiting(2, "Lost")], ...overrides });

@@ -3,13 +3,13 @@ import { passTime } from "../../../simulation/operator/faults.ts";
 import { PlanRunner } from "../../../simulation/operator/plan-runner.ts";
 import { TEMPLATES, type World, emptyWorld, healthyWorld, slotAt } from "../../../simulation/operator/world.ts";
 
-/** What it takes to bring in a member whose pod waits. */
+/** Returns the steps that add a member whose pod is waiting. */
 const joinSteps = (ordinal: number): readonly string[] => [
   `AddLearner ${ordinal}`,
   `GrantJoin x-${ordinal}`,
   `Promote ${ordinal}`,
 ];
-/** What it takes to let a member go that does not lead. */
+/** Returns the steps that remove a member that is not the leader. */
 const removalSteps = (ordinal: number): readonly string[] => [
   `RemoveMember ${ordinal}`,
   `DeleteClaim ${ordinal}`,
@@ -275,7 +275,8 @@ describe("what breaks", () => {
     for (const removed of ["Tell", "Crash"] as const) {
       const story = new PlanRunner(healthyWorld(3, 3, 0), removed);
       story.change((world) => (world.members = world.members.slice(0, 2)));
-      // Its process cannot say whose its data are: that it has been silent for long has to do.
+      // A crashed process cannot report which member its data belongs to, so the operator waits until it has been
+      // unresponsive for long enough.
       if (removed === "Crash") expect(story.untilSettled()).toEqual(["Wait ScalingUp"]);
       expect(story.change(passTime).untilSettled()).toEqual(["DeleteClaim 2", "DeletePod x-2", ...joinSteps(2), DONE]);
     }
@@ -312,7 +313,7 @@ describe("rollouts", () => {
 
   test("20: with a member down nothing is restarted", () => {
     const story = cluster(3).change(setTemplate(TEMPLATES.next)).change(takeDown(2));
-    // The one that is down has nothing to lose.
+    // Restarting the member that is already down does no harm.
     expect(story.untilSettled()).toEqual(["DeletePod x-2", "Wait RolloutInProgress"]);
     expect(story.change(bringUp(2)).untilSettled().at(-1)).toBe(DONE);
   });

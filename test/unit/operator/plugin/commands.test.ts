@@ -48,7 +48,7 @@ beforeEach(async () => {
   const contexts = [{ name: "here", context: { cluster: "c", namespace: "ns" } }];
   writeFileSync(kubeconfig, stringify({ clusters, contexts, "current-context": "here" }));
   vi.stubEnv("KUBECONFIG", kubeconfig);
-  // Without kubectl, the plugin reads the kubeconfig itself. test/conformance/kubectl covers the way through kubectl.
+  // Without kubectl, the plugin reads the kubeconfig itself. test/conformance/kubectl tests the plugin with kubectl.
   vi.stubEnv("PATH", tempFolder());
   vi.stubEnv("FORCE_COLOR", undefined);
   objects.create("stores", etcdBackupStore(BUCKET));
@@ -78,7 +78,7 @@ async function run(line, input = "") {
 
 const writes = () => kube.calls.filter(({ verb }) => !["get", "list"].includes(verb));
 
-/** Gives the next object of a kind this status, as the operator would. */
+/** Sets this status on each new object of the given kind, as the operator would. */
 function setStatusOnCreate(kind, resource, status) {
   kube.store.onChange(({ type, object }) => {
     if (type === "ADDED" && object.kind === kind)

@@ -3,7 +3,7 @@ import type { PodSpec } from "../../../../operator/resources/kubernetes-objects.
 import { BUCKET } from "../../../support/operator-objects.ts";
 import { everyJob } from "../../../support/operator-jobs.ts";
 
-/** The container that speaks to the store. */
+/** Returns the container that accesses the store. */
 const storeContainer = ({ initContainers, containers }: PodSpec) => (initContainers ?? containers)[0];
 
 test.each(Object.entries(everyJob(BUCKET)))(

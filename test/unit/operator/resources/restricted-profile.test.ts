@@ -18,7 +18,7 @@ const ALLOWED_VOLUMES = new Set([
   "secret",
 ]);
 
-/** What the restricted profile has against a pod. */
+/** Returns a pod's violations of the restricted profile. */
 function profileViolations(pod: PodSpec): readonly string[] {
   const { securityContext, initContainers = [], containers, volumes } = pod;
   const violations: string[] = [];

@@ -10,7 +10,7 @@ interface SchemaField {
   readonly schema: Schema;
 }
 
-/** Every field below a schema. */
+/** Returns all fields of a schema, recursively. */
 function fieldsOf(schema: Schema, path: string): readonly SchemaField[] {
   const inner = [
     ...Object.entries(schema.properties ?? {}).map(([name, field]) => ({ path: `${path}.${name}`, schema: field })),

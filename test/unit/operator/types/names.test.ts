@@ -85,7 +85,7 @@ test("every name that follows from an allowed name is a DNS label", () => {
         podName(cluster, ordinal),
         peerServiceName(cluster),
         clientServiceName(cluster),
-        // What the StatefulSet controller labels pods with.
+        // The revision label that the StatefulSet controller adds to pods.
         `${cluster}-7d9c8b6f5d`,
         backupJobName(finalBackupName(cluster, clusterUid), "upload"),
         ...Object.values(clusterLabels(cluster)),

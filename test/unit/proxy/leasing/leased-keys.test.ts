@@ -7,7 +7,7 @@ import { bytes, text } from "../../../support/test-machine.ts";
 
 const KEY = bytes("k");
 
-/** Owned keys with a clock; `own` owns one since a revision. */
+/** Creates a `LeasedKeys` with a manual clock. `own` acquires a key at a revision. */
 function setUp(maxOwned?: number) {
   const clock = { nowMs: 0 };
   const keys = new LeasedKeys(() => clock.nowMs, maxOwned);

@@ -20,10 +20,10 @@ import { putOp, readOp } from "../leasing-fixtures.ts";
 const KEYS = ["a", "b", "c"] as const;
 const OPERATIONS = 120;
 const MAX_IN_FLIGHT = 6;
-/** Far more than any run needs: whoever is still waiting then waits for ever. */
+/** Far more steps than any run needs. A call that is still pending after this many is stuck. */
 const MAX_STEPS = 200_000;
 
-/** Everything that has to wait, let go one by one in an order of its own. */
+/** Resumes paused tasks one at a time, in random order. */
 class RandomScheduler {
   readonly #random: Random;
   readonly #waiting: (() => void)[] = [];
@@ -34,7 +34,7 @@ class RandomScheduler {
 
   readonly pause = (): Promise<void> => new Promise((resolve) => this.#waiting.push(resolve));
 
-  /** False: nobody waits. */
+  /** Resumes one task. Returns false if no task is waiting. */
   async next(): Promise<boolean> {
     const [resume] = this.#waiting.splice(this.#random.below(this.#waiting.length), 1);
     resume?.();
@@ -43,7 +43,10 @@ class RandomScheduler {
   }
 }
 
-/** One run: two proxies, whose messages go at different speeds, get lost and are cut off, and clients of both. */
+/**
+ * Runs one simulation of two proxies and their clients. The proxies' messages are randomly delayed, lost and blocked by
+ * partitions.
+ */
 async function run(seed: number): Promise<{ readonly calls: number; readonly reads: number }> {
   const random = seededRandom(seed);
   const scheduler = new RandomScheduler(random);
@@ -67,7 +70,7 @@ async function run(seed: number): Promise<{ readonly calls: number; readonly rea
     const read = random.below(2) === 0 ? readOne : readInTxn;
     const done = (isRead ? read(cluster, kv, random) : writeOne(cluster, kv, random))
       .catch((error: unknown) => {
-        // What is lost is told, and that a lease has ended; nothing else may go wrong.
+        // Only lost messages and expired leases may cause errors.
         if (!(error instanceof RpcError) || !/away|lease-not-found/.test(error.message)) throw error;
       })
       .finally(() => inFlight.delete(done));
@@ -109,7 +112,10 @@ const describeState = (kv: KeyValue | undefined): string =>
     ? `${text(kv.value)} created ${String(kv.createRevision)} changed ${String(kv.modRevision)} version ${String(kv.version)}`
     : "none";
 
-/** What is read was so at some time while the read was under way, and at the revision that it says. */
+/**
+ * Reads a key. Checks that the result matches the key's state at some point during the read, and at the revision in the
+ * response header.
+ */
 async function readOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random): Promise<void> {
   const key = KEYS[random.below(KEYS.length)]!;
   const startRevision = cluster.revision;
@@ -125,8 +131,8 @@ async function readOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random): 
 }
 
 /**
- * What a transaction has read together was so together at some time while it was under way, and at the revision that it
- * says; and it has taken the branch for that. Its other branch may change something.
+ * Reads two keys in a transaction whose untaken branch may contain a write. Checks that both results and the chosen
+ * branch match a single revision during the call, and also the revision in the response header.
  */
 async function readInTxn(cluster: LeasedCluster, kv: UpstreamKv, random: Random): Promise<void> {
   const keys = [KEYS[random.below(KEYS.length)]!, KEYS[random.below(KEYS.length)]!] as const;
@@ -158,7 +164,7 @@ async function readInTxn(cluster: LeasedCluster, kv: UpstreamKv, random: Random)
 
 let written = 0;
 
-/** What is said to be written is there at the revision that the answer says. */
+/** Performs a random write. Checks that its effect is visible at the revision in the response header. */
 async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random): Promise<void> {
   const key = KEYS[random.below(KEYS.length)]!;
   const value = `v${String(++written)}`;
@@ -171,7 +177,7 @@ async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random):
     const { header } = await kv.deleteRange(create(DeleteRangeRequestSchema, { key: bytes(key) }), NO_ORIGIN);
     expect(valueAt(header!.revision)).toBe("");
   } else if (roll < 8) {
-    // With a lease, which ends soon.
+    // Put the key with a lease that expires soon.
     const lease = cluster.grant(1 + random.below(20));
     const { header } = await kv.put(
       create(PutRequestSchema, { key: bytes(key), value: bytes(value), lease }),
@@ -193,7 +199,7 @@ async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random):
     const txn = create(TxnRequestSchema, { compare: [compare], success: [putOp(key, value)], failure });
     const { header, succeeded, responses } = await kv.txn(txn, NO_ORIGIN);
     const [firstResponse] = responses.map(({ response }) => response);
-    // What deletes nothing has no revision of its own.
+    // A delete that removes no keys does not create a revision.
     const changes = firstResponse?.case === "responseDeleteRange" && firstResponse.value.deleted === 0n ? 0n : 1n;
     const before = cluster.keyAt(key, header!.revision - changes)?.version ?? 0n;
     expect(succeeded).toBe(before === version);

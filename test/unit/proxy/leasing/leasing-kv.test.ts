@@ -18,7 +18,7 @@ import {
   readValue,
 } from "../leasing-fixtures.ts";
 
-/** A way that can be cut. */
+/** Returns a network link that is partitioned while `cut` is true. */
 function partitionableLink() {
   const link = { cut: false, pause: () => new Promise<void>((resolve) => setImmediate(resolve)) };
   return Object.assign(link, { isCut: () => link.cut });
@@ -130,7 +130,7 @@ test("answers to own changes that overtake each other leave the last change", as
   isHeld = true;
   const writes = [put(first.kv, "k", "1"), remove(first.kv, "k"), put(first.kv, "k", "3")];
   await settled();
-  // All have reached the cluster, in their order; the answers come back in the opposite one.
+  // All writes reach the cluster in order. Their responses return in reverse order.
   for (const release of heldMessages.splice(0)) release();
   await settled();
   const concurrentRead = read(first.kv, "k");
@@ -145,7 +145,7 @@ test("answers to own changes that overtake each other leave the last change", as
   isHeld = false;
   expect((await read(first.kv, "k")).kvs).toEqual((await read(cluster.direct, "k")).kvs);
   expect(first.calls).toHaveLength(callsBefore);
-  // While changes were on their way the cluster was asked.
+  // The read went to the cluster because writes were in flight.
   expect(first.calls.at(-1)).toBe("range");
   for (const release of heldMessages.splice(0)) release();
   await settled();
@@ -160,7 +160,7 @@ test("a key of another is asked for, given up and then changed, and the other re
   await put(second.kv, "k", "2");
   expect(await readValue(first.kv, "k")).toBe("2");
   expect(cluster.leasingKeys()).toEqual([]);
-  // Somebody has just asked for it: for a while nobody takes it again.
+  // A key that was just revoked is not acquired again for a while.
   await cluster.advance(1000);
   await read(first.kv, "k");
   expect(cluster.leasingKeys()).toEqual([]);
@@ -305,7 +305,7 @@ describe("with an owner of etcd's", () => {
     expect([await readValue(first.kv, "k"), await readValue(first.kv, "k")]).toEqual(["1", "1"]);
     await put(cluster.direct, "k", "2");
     expect(await readValue(first.kv, "k")).toBe("2");
-    // It is not tried again at once: that would be a write each time.
+    // The proxy does not retry the acquisition immediately, because each attempt is a write.
     expect(first.calls.filter((call) => call === "txn")).toHaveLength(1);
   });
 });
@@ -323,7 +323,7 @@ test("an owner that is cut off holds up a writer until its lease ends, and reads
   expect(isDone).toBe(false);
   await cluster.advance(1000);
   await write;
-  // What it reads now has to wait for the cluster.
+  // This read has to wait for the cluster.
   const late = readValue(first.kv, "k");
   link.cut = false;
   expect(await late).toBe("2");
@@ -394,7 +394,7 @@ test("after a change whose answer is lost, the cluster is asked what has become 
   fails = undefined;
   expect(await readValue(first.kv, "k")).toBe("2");
   await cluster.advance(1000);
-  // It had given the key up, and has taken it again.
+  // The proxy released the key, and acquires it again here.
   await read(first.kv, "k");
   const callsBefore = first.calls.length;
   expect(await readValue(first.kv, "k")).toBe("2");

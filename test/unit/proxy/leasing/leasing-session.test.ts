@@ -5,7 +5,7 @@ import { LeasingSession } from "../../../../server/proxy/leasing/leasing-session
 import type { WatchSink } from "../../../../server/proxy/watch/watch-ranges.ts";
 import { ManualTiming, settled } from "../../../support/manual-timing.ts";
 
-/** A session over a cluster that does as the test says. */
+/** Creates a session against a fake cluster that the test controls. */
 function setUp() {
   const timing = new ManualTiming();
   const log: string[] = [];
@@ -28,7 +28,7 @@ function setUp() {
     },
     keys: { key: new Uint8Array(), rangeEnd: new Uint8Array() },
     checkReadAccess: async () => undefined,
-    // What sleeps wakes up later than it should where the process was stopped.
+    // `lateMs` simulates a process pause, after which timers fire late.
     timing: { nowMs: () => timing.nowMs() + cluster.lateMs, sleep: (ms, signal) => timing.sleep(ms, signal) },
     logger: {
       debug: () => undefined,

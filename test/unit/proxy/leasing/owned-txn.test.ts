@@ -18,14 +18,16 @@ type Init = MessageInitShape<typeof TxnRequestSchema>;
 
 const run = (kv: UpstreamKv, init: Init, origin = NO_ORIGIN) => kv.txn(create(TxnRequestSchema, init), origin);
 
-/** Two proxies, the first of which owns a, which has been changed, and b, which does not exist; nobody owns c. */
+/**
+ * Creates two proxies. The first owns `a`, which has been modified, and `b`, which does not exist. Neither owns `c`.
+ */
 async function setUp() {
   const fixture = await startLeasingProxies();
   for (const value of ["0", "1"]) await put(fixture.cluster.direct, "a", value);
   await put(fixture.cluster.direct, "c", "1");
   for (const key of ["a", "b"]) await read(fixture.first.kv, key);
   const { first } = fixture;
-  /** Which calls of the cluster a transaction takes. */
+  /** Runs a transaction on the first proxy and returns the calls that it made to the cluster. */
   const upstreamCallsFor = async (init: Init, origin = NO_ORIGIN): Promise<readonly string[]> => {
     const callsBefore = first.calls.length;
     await run(first.kv, init, origin).catch(() => undefined);
@@ -34,7 +36,7 @@ async function setUp() {
   return { ...fixture, upstreamCallsFor };
 }
 
-/** All of an answer but whose it is. */
+/** Drops the header fields that identify the responder, and keeps the revision. */
 const comparable = ({ header, ...rest }: TxnResponse) => ({ ...rest, revision: header?.revision });
 
 const NO_CALLS: readonly string[] = [];

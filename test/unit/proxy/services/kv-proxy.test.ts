@@ -25,7 +25,10 @@ const CALL: CallContext = {
 };
 const read = create(RangeRequestSchema, { key: KEY, serializable: true });
 
-/** A cluster in which each read is answered with the number of reads so far; a put waits until it is let go. */
+/**
+ * Creates a proxy for a fake cluster that responds to each read with the number of reads so far. A put blocks until
+ * `release` is called.
+ */
 function setUp() {
   let reads = 0n;
   const released = Promise.withResolvers<void>();

@@ -5,7 +5,7 @@ import { discoverEndpoints } from "../../../../server/proxy/tcp/srv-discovery.ts
 
 const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** A name server that knows these services. */
+/** Creates a fake DNS resolver with the given SRV records. */
 function fakeDns(services: Readonly<Record<string, readonly Partial<SrvRecord>[]>>) {
   const queriedNames: string[] = [];
   const lookup = async (name: string): Promise<SrvRecord[]> => {

@@ -8,7 +8,9 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 import { recordingGuard } from "../../../support/strict-guard.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 
-/** A member that says its name to whoever has ended its side, after what it was told. */
+/**
+ * Starts a fake member. When a client half-closes, the member responds with its own name and the data that it received.
+ */
 async function startMember(name: string, port = 0): Promise<Remote & { readonly stop: () => Promise<void> }> {
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     let received = "";
@@ -39,7 +41,7 @@ async function startGateway(remotes: readonly Remote[], random = seededRandom(1)
   return { port, clock, lines, bugs };
 }
 
-/** What is answered to a word; empty: the connection was cut. */
+/** Sends a message and returns the response, which is empty if the connection was dropped. */
 function send(port: number, message: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true });

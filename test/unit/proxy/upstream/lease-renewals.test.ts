@@ -17,7 +17,7 @@ interface FakeStream {
   fail(error: Error): void;
 }
 
-/** A cluster whose streams of renewals answer as the test says. */
+/** Creates a fake cluster whose keep-alive streams the test controls. */
 function fakeCluster(): { readonly upstream: Upstream; readonly streams: FakeStream[] } {
   const streams: FakeStream[] = [];
   const duplex = () => {

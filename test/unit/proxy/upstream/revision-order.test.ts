@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { RevisionOrder } from "../../../../server/proxy/upstream/revision-order.ts";
 
-/** Members that answer with these revisions, one after the other; the last one for ever. */
+/** Simulates members that respond with these revisions in order, and then repeat the last one. */
 function fakeMembers(...revisions: bigint[]) {
   let count = 0;
   return {

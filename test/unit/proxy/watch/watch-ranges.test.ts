@@ -20,7 +20,7 @@ interface FakeWatch {
   send(response: MessageInitShape<typeof WatchResponseSchema>): void;
 }
 
-/** A cluster whose watches say what the test wants. */
+/** Creates a fake cluster whose watch responses the test controls. */
 function fakeCluster(): { readonly ranges: WatchRanges; readonly watches: FakeWatch[] } {
   const watches: FakeWatch[] = [];
   const ranges = new WatchRanges((_keys, token, sink) => {
@@ -43,7 +43,7 @@ function fakeCluster(): { readonly ranges: WatchRanges; readonly watches: FakeWa
 interface Watcher {
   readonly receiver: WatchReceiver;
   readonly notifications: WatchNotification[];
-  /** The revisions of the events that it has got. */
+  /** Returns the revisions of the events received so far. */
   readonly revisions: () => bigint[];
 }
 
@@ -150,7 +150,7 @@ test("who reads history is not joined to the others before its events are", () =
   watches[0]!.send(created(10n));
   ranges.add(KEYS, old.receiver, undefined);
   watches[1]!.send(created(10n));
-  // The header is that of the store, far ahead of the events.
+  // The header has the store's revision, which is far ahead of the events.
   watches[1]!.send({ ...put(2n, 3n), header: { revision: 10n } });
   watches[0]!.send(put(11n));
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, true]);
@@ -264,7 +264,7 @@ test("whoever comes and goes, and however watches keep pace and break: each gets
         } else if (nextAction.kind === "leave") {
           for (const { watcher: removed } of active.splice(nextAction.which, 1)) ranges.remove(removed.receiver);
         } else if (nextAction.kind === "break") {
-          // A watch that has begun goes on where it says.
+          // An established watch resumes at its sink's `nextRevision`.
           const broken = watches.filter(({ isOpen }) => isOpen)[nextAction.which];
           if (broken && positions.has(broken)) positions.set(broken, broken.sink.nextRevision);
         } else

@@ -8,7 +8,7 @@ import { MemoryStore } from "../../../support/memory-store.ts";
 
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** Member 1 of three, or of as many as there are answers; one list of answers for each of the others. */
+/** Sets up the check on member 1. Each argument adds a peer and lists its successive responses. */
 function setUp(...others: readonly (readonly EntryOutcome[])[]) {
   const machine = new TestMachine();
   const failures: unknown[] = [];
@@ -29,7 +29,7 @@ function setUp(...others: readonly (readonly EntryOutcome[])[]) {
     logger,
     calls,
     flusher: { flush: async () => machine.flush() } as unknown as StoreFlusher,
-    // What waits goes on at once.
+    // Timers fire without a delay.
     clock: { after: (_: number, task: () => void) => void setImmediate(task) } as never,
     onFailure: (error) => failures.push(error),
   });

@@ -18,7 +18,7 @@ const SELF = 1n;
 const INTERVAL_MS = 60_000;
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** A peer's answer, or why there is none; by the revision that is asked for. */
+/** A fake peer. Returns its response, or an error, for the requested revision. */
 type Peer = (revision: number) => PeerHashKv | Error;
 
 function hash(revision: number, value: number, compactRevision = revision): PeerHashKv {
@@ -27,12 +27,15 @@ function hash(revision: number, value: number, compactRevision = revision): Peer
 
 interface SetupOptions {
   readonly isLeader?: boolean;
-  /** What this member has when it has caught up with the log. */
+  /** This member's state after it has caught up with the log. */
   readonly later?: readonly [revision: number, hash: number, compactRevision?: number] | undefined;
   readonly periods?: Pick<CorruptionCheckOptions, "compactHashCheckMs" | "corruptCheckMs">;
 }
 
-/** The hashes of this member's finished compactions, newest first, and its peers, of which the first is member 2. */
+/**
+ * Sets up the check. `localHashes` are the hashes of this member's finished compactions, newest first. The first of
+ * `peers` is member 2.
+ */
 function setUp(
   localHashes: readonly (readonly [revision: number, hash: number])[],
   peers: readonly Peer[],

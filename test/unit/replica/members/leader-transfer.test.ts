@@ -6,7 +6,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 
 const SELF = 1n;
 
-/** A member; `sinceMs` is since when it is connected. */
+/** Describes a member. `sinceMs` is the time at which it connected. */
 interface MemberSpec {
   readonly isLearner?: boolean;
   readonly isLeaving?: true;
@@ -14,7 +14,7 @@ interface MemberSpec {
   readonly match?: number;
 }
 
-/** This member is the first; it leads unless another leader is named. */
+/** Sets up a cluster in which this member is the first. It is the leader unless `leader` names another. */
 function setUp(specs: readonly MemberSpec[], leader = SELF) {
   const clock = new ManualClock();
   const leadership = new Leadership();

@@ -11,12 +11,18 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** `healthy`, `fresh` (connected just now) and `down` voters, `unstarted` ones (no name), and a `learner`; the first is this member. */
+/**
+ * The state of a member. A `fresh` voter has only just connected, and an `unstarted` one has no name yet. All kinds but
+ * `learner` are voters.
+ */
 type MemberKind = "healthy" | "fresh" | "down" | "unstarted" | "learner";
 
 type ChangesLog = MemberChangesOptions["log"];
 
-/** Member changes on the leader of a cluster of such members; whatever gets past the guards is refused by raft's stand-in. */
+/**
+ * Creates `MemberChanges` for the first of these members, which is the leader. The fake log rejects any change that
+ * passes the checks with the error "proposed".
+ */
 function createMemberChanges(
   kinds: readonly MemberKind[],
   match: readonly number[] = [],
@@ -70,7 +76,7 @@ function createMemberChanges(
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 
-/** A log that takes nothing until it can. */
+/** Returns a fake `proposeConfChange` that drops proposals until `canPropose` returns true. */
 function proposeIf(canPropose: () => boolean): ChangesLog["proposeConfChange"] {
   return () => (canPropose() ? Promise.reject(new Error("proposed")) : Promise.resolve("dropped"));
 }
@@ -87,7 +93,7 @@ describe("a change that nobody waits for any more is never begun", () => {
     clock.advance(1000);
     canPropose = true;
     clock.advance(100);
-    // The log's stand-in would say that it was proposed.
+    // If the change had been proposed, the fake log would have failed it with "proposed".
     await failed;
     expect(withdrawProposals).toHaveBeenCalled();
   });

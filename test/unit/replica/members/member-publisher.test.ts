@@ -29,7 +29,8 @@ const settle = (): Promise<unknown> => new Promise(setImmediate);
 
 test("a new member is there as soon as a database that it received names it", async () => {
   const { clock, state, isPublished } = setUp(undefined);
-  // As its founders wrote it down: found by DNS, a member has another name, and nobody knows its client URLs.
+  // These are attributes as recorded at bootstrap. A member that was discovered through DNS has a different name, and
+  // its client URLs are unknown.
   for (const initialAttributes of [undefined, { name: "0", clientUrls: [] }, { name: "m1", clientUrls: [] }]) {
     state.attributes = initialAttributes;
     clock.advance(500);

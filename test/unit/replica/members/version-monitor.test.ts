@@ -22,7 +22,7 @@ function peerVersion(etcdserver: string, kvorum?: string): PeerVersion {
   return { etcdserver, etcdcluster: "not_decided", storage: "", ...(kvorum !== undefined && { kvorum }) };
 }
 
-/** Member 1 with two peers that say these versions; undefined: no answer. */
+/** Sets up member 1 with two peers that report these versions. Undefined stands for a peer that does not respond. */
 function monitorWith(
   versions: readonly (PeerVersion | undefined)[],
   names: readonly string[] = ["m1", "m2", "m3"],

@@ -26,7 +26,10 @@ function diskFullError(operation: string, path: string): DiskError {
   return new DiskError(operation, path, Object.assign(new Error("no space left"), { code: "ENOSPC" }));
 }
 
-/** Stores in memory, each beside a file in its folder, so that renames and removals take it along. */
+/**
+ * Creates in-memory stores. A file in each store's folder identifies the store, so that it follows renames and
+ * removals.
+ */
 function createStores(disk: SimulatedDisk): { open: (path: string) => Promise<Store>; closed: Store[] } {
   const stores: Store[] = [];
   const closed: Store[] = [];

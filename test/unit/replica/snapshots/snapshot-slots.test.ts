@@ -2,7 +2,10 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SnapshotSlots } from "../../../../server/replica/snapshots/snapshot-slots.ts";
 
-/** Connections are named by their host and a number. Each asks so often; returns who was served, oldest slot given back first. */
+/**
+ * Requests the given number of slots for each connection, and then releases `releaseCount` slots, oldest first. Returns
+ * the connections in the order in which they got a slot. A connection's name is its host's letter and a number.
+ */
 async function grantOrder(requestCounts: Record<string, number>, releaseCount: number): Promise<string> {
   const slots = new SnapshotSlots();
   const grants: { name: string; release: () => void }[] = [];

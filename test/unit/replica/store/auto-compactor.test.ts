@@ -9,7 +9,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 const MINUTE_MS = 60_000;
 const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** A member whose revision the test sets; remembers to which revisions it was compacted. */
+/** Sets up a member whose revision the test controls, and records the revisions that it compacts to. */
 function setUp(policy: AutoCompaction, isLeader = true) {
   const clock = new ManualClock();
   const leadership = new Leadership();
@@ -33,7 +33,7 @@ test("in mode revision the leader keeps so many revisions, looking every five mi
   mvcc.currentRevision = 2500;
   clock.advance(5 * MINUTE_MS);
   expect(compacted).toEqual([1500]);
-  // The answer to the proposal is what ends it.
+  // The compaction counts as done only when its proposal resolves.
   await Promise.resolve();
   clock.advance(20 * MINUTE_MS);
   expect(compacted).toEqual([1500]);
@@ -45,7 +45,7 @@ test("in mode periodic history of the period stays, and compaction comes once a 
     mvcc.currentRevision = 100 * minute;
     clock.advance(MINUTE_MS);
   }
-  // At minute 11, 21 and 31 the revision of ten minutes before.
+  // At minutes 11, 21 and 31, it compacts to the revision from ten minutes earlier.
   expect(compacted).toEqual([100, 1100, 2100]);
 });
 

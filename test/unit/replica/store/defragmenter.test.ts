@@ -7,7 +7,7 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const CLOSED = new DiskError("compact", "store", new Error("the store is closed"));
 
-/** A defragmentation whose store fails, after something else has happened. */
+/** Runs a defragmentation in which the store calls `beforeFailure` and then fails. */
 function runFailingDefragmentation(
   beforeFailure: (components: { replica: { store: object }; flusher: { isStopped: boolean } }) => void,
 ) {

@@ -20,7 +20,7 @@ import { MACHINE_OPTIONS, TestMachine } from "../../../support/test-machine.ts";
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const LEASES = [5n, 6n];
 
-/** A member whose index is saved after so many records, over a store in memory. */
+/** Sets up a member with an in-memory store. Its index is saved after `minRecords` records. */
 function setUp(minRecords: number) {
   const member = new TestMachine();
   const store = new MemoryStore();
@@ -34,7 +34,7 @@ function setUp(minRecords: number) {
   return { member, store, clock, flusher, saver, failures };
 }
 
-/** All that a machine knows of its keys. */
+/** Returns everything that a state machine records about its keys. */
 function contents({ mvcc, lessor, sizes }: StateMachine) {
   const keys: unknown[] = [];
   mvcc.index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
@@ -44,7 +44,7 @@ function contents({ mvcc, lessor, sizes }: StateMachine) {
   return { keys, keyCount, currentRevision, compactRevision, inUse: sizes.dbSizeInUse, dbSize: sizes.dbSize };
 }
 
-/** What a start would find now. */
+/** Returns the state machine that a restart would load from this store. */
 async function loadFromStore(store: MemoryStore): Promise<StateMachine> {
   const rows = await store.scan({ from: new Uint8Array(), to: undefined }).next(Infinity);
   const copy = new MemoryStore();
@@ -67,7 +67,7 @@ function applyRandomChange(member: TestMachine, random: Random): void {
   else compact(member, 1 + random.below(member.machine.mvcc.currentRevision), random.below(3) > 0);
 }
 
-/** One that is not finished goes on with the next one, as after a restart. */
+/** Applies a compaction. An unfinished one resumes with the next compaction, as it would after a restart. */
 function compact(member: TestMachine, revision: number, isFinished: boolean): void {
   const { mvcc } = member.machine;
   member.apply({ compaction: { revision: BigInt(revision) } });
@@ -100,7 +100,7 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
 
 type Fixture = ReturnType<typeof setUp>;
 
-/** Lets the saver do what it wants to, and says what is saved then. */
+/** Gives the saver time to finish its work, and returns the head of the saved index. */
 async function runSaver({ store, clock, saver }: Fixture): Promise<SavedIndexHead | undefined> {
   saver.onApplied();
   for (let iteration = 0; iteration < 5; iteration++) {

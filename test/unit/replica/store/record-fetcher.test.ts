@@ -3,7 +3,7 @@ import { rowKey } from "../../../../server/backend/revision.ts";
 import { RecordFetcher } from "../../../../server/replica/store/record-fetcher.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-/** A store in which each row's value is its key. It notes the size of each lookup. */
+/** Returns a store in which each row's value is its key. It records the size of each lookup. */
 function echoStore() {
   const lookups = [];
   return { lookups, getMany: (keys) => (lookups.push(keys.length), Promise.resolve(keys)) };

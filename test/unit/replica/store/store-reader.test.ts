@@ -46,7 +46,7 @@ test("a read is given up with whoever asked for it, and pins nothing any more", 
   expect(unpin).toHaveBeenCalledOnce();
 });
 
-/** A client that has taken its answer once it is given up. */
+/** Creates a response consumer that finishes when it is aborted. */
 function createConsumer(isBehind: boolean) {
   const finished = Promise.withResolvers<void>();
   const onFinished = (run: () => void): void => void finished.promise.then(run);

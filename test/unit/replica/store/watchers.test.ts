@@ -14,7 +14,7 @@ import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
 const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** A sink that can be made to refuse. */
+/** A sink that can be made to apply backpressure. */
 class TestSink implements WatchSink {
   readonly received: string[] = [];
   compactedAt: Revision | undefined;
@@ -162,7 +162,7 @@ describe("watchers", () => {
     const deliver = sink.deliver.bind(sink);
     sink.deliver = (events, revision, headerRevision) => {
       const takesMore = deliver(events, revision, headerRevision);
-      // Its reader takes everything in the next microtask, while the store is still being read.
+      // The client drains the sink in the next microtask, while the store is still being read.
       if (!takesMore) queueMicrotask(() => Object.assign(sink, { hasRoom: true, accepts: 2 }));
       return takesMore;
     };

@@ -8,12 +8,12 @@ const ONE = 1n;
 const TWO = 2n;
 
 interface MemberSpec extends Partial<Omit<PeerDataCheckOptions, "hasLeader" | "logs" | "onRejoined">> {
-  /** Whom it knows with which log. */
+  /** The log IDs that this member has recorded for its peers. */
   readonly knownLogs?: readonly (readonly [NodeId, string])[];
   readonly isLed?: boolean;
 }
 
-/** A founder without data, unless something else is said. */
+/** Creates a member. By default, it is an initial member that started without data. */
 function createMember(selfId: NodeId, { knownLogs = [], isLed = false, ...overrides }: MemberSpec = {}) {
   const logs = new Map(knownLogs);
   const rejoined: NodeId[] = [];
@@ -40,7 +40,7 @@ function createMember(selfId: NodeId, { knownLogs = [], isLed = false, ...overri
   return { check, logs, rejoined, recordedIndexes };
 }
 
-/** As they arrive: Node writes names in small letters. */
+/** Returns headers as the receiver sees them: Node converts their names to lower case. */
 function asReceived(headers: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
 }
@@ -48,7 +48,8 @@ function asReceived(headers: Readonly<Record<string, string>>): Record<string, s
 const JOINED: MemberSpec = { dataOrigin: undefined };
 const WITH_OLD_DISK: MemberSpec = { knownLogs: [[TWO, "dead"]] };
 
-// What one finds in two's headers, and two in one's.
+// Each row ends with the mismatch that member 1 finds in member 2's headers, and the one that member 2 finds in member
+// 1's.
 test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatch | undefined]>([
   ["founders that meet", {}, {}, undefined, undefined],
   ["one restored and one empty", { dataOrigin: "a" }, {}, "origin", "origin"],

@@ -24,7 +24,7 @@ const scenarios = fc.record({
   lost: fc.array(fc.nat(1000), { maxLength: 4 }),
 });
 
-/** A cluster and its archiver on virtual time. Writes happen between two marks. */
+/** Simulates a cluster and its archiver in virtual time. Writes happen between two time marks. */
 class ArchiveSimulation {
   nowMs = START_MS;
   revision = 1;

@@ -12,7 +12,7 @@ const ROWS = [
   { main: 5, sub: 1, isTombstone: true, record: Buffer.from("b") },
   { main: 6, sub: 0, isTombstone: false, record: Buffer.from("c") },
 ];
-/** Written by the first release that had format 1. */
+/** A segment in format 1, as written by the first release that used this format. */
 const FORMAT_1 =
   "S1ZPUlVNU0cBQym1kZz14dlvYy8Q0CWsMM94Wfs8lt+moKhfu/0ug1sotS/9AFgVAwDihhcbcGtzxbGREZqqUSTS6NC9iwOjf0/TpPoc35IU6thGDsf20WMbATxSntFgyxzLkHiMHh8okB+8ye9aXe24LAkihJKi5FfhdHFM8m+1HQX5t44hjk/qeULBrbdMU28CAA==";
 

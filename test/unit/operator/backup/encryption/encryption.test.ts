@@ -20,14 +20,14 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
 const key = snapshotKey(location);
 
-/** A Secret's file with these identities. */
+/** Writes a key file with these identities, as mounted from a Secret, and returns its path. */
 function writeKeyFile(...identities: readonly string[]): string {
   const path = join(tempFolder(), "key.txt");
   writeFileSync(path, `# created by age-keygen\n${identities.join("\n")}\n`);
   return path;
 }
 
-/** A store on a volume, and what can be done with it. */
+/** Creates a volume store, with functions that take, verify and restore a backup in it. */
 function fixture() {
   const [root, workFolder, data] = [tempFolder(), tempFolder(), tempFolder()];
   const [store, dependencies] = [new VolumeStore(nodeDisk, root), testJobDependencies()];
@@ -165,7 +165,7 @@ test("what the age tool has encrypted is restored, too", async () => {
   writeFileSync(file, encrypted);
   const keyFile = goldenPath("snapshots/keys100.key.txt");
   expect(await restore(keyFile)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
-  // There is no manifest whose checksum would tell.
+  // There is no manifest with a checksum, so decryption must detect the damage.
   encrypted[30_000]! ^= 1;
   writeFileSync(file, encrypted);
   await expect(verify(keyFile)).rejects.toMatchObject({

@@ -12,7 +12,10 @@ import { uploadResult } from "../../../../support/upload-result.ts";
 
 const CLUSTER = { namespace: "ns", cluster: "x" };
 
-/** A store with a backup for each word: `uid/name@hour`, with `!` one whose manifest is missing, with `?` one that is none, with `*` one of a volume. */
+/**
+ * Creates a store with one backup for each space-separated `uid/name@hour`. The suffix `!` omits the manifest, `?`
+ * makes the manifest invalid, and `*` marks a backup that was read from a volume.
+ */
 async function createStore(backupSpecs: string): Promise<VolumeStore> {
   const root = tempFolder();
   const store = new VolumeStore(nodeDisk, root);

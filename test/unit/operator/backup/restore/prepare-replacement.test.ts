@@ -55,14 +55,14 @@ function permitFor(clusterUid: string, mode: "New" | "Restore" = "Restore"): Per
   };
 }
 
-/** The member of such a cluster serves. */
+/** Writes the owner file of a started member of the given cluster. */
 async function markStarted(data: string, clusterUid: string): Promise<void> {
   const permit = permitFor(clusterUid);
   const owner: OwnerFile = { state: "started", permit, member: permittedMember(permit) };
   await writeOwnerFile(nodeDisk, dataFolder(data, undefined), owner);
 }
 
-/** The volume of a member that has served, with the snapshot's own revision 14. */
+/** Creates the volume of a member that has already run. Its data is at the snapshot's original revision, 14. */
 async function createUsedVolume(): Promise<string> {
   const data = tempFolder();
   await restoreFetch(optionsFor(data, "uid", testJobDependencies()));

@@ -255,7 +255,7 @@ test("restored data that are gone before a member took them over are made again"
   expect((await readVolume(nodeDisk, dataFolder(data, undefined))).data).toBe("whole");
 });
 
-/** The disk of a process that dies at its n-th change: that one and all later ones do not happen. */
+/** Simulates the disk of a process that crashes after `maxChanges` changes. All later changes fail without effect. */
 function crashingDisk(maxChanges: number) {
   let changes = 0;
   const hasCrashed = (): boolean => changes >= maxChanges;

@@ -46,14 +46,14 @@ interface Row {
   readonly isTombstone: boolean;
 }
 
-/** Per key its newest row up to a revision: etcd's keep, without the rows that are deletions. */
+/** Returns each key's newest row up to a revision. This is etcd's keep set without the tombstones. */
 function liveRowsAt(rows: readonly Row[], revision: number): readonly Row[] {
   const newest = new Map<string, Row>();
   for (const row of rows) if (row.main <= revision) newest.set(row.key, row);
   return [...newest.values()].filter(({ isTombstone }) => !isTombstone);
 }
 
-/** What a compaction to `revision` leaves; it may have been interrupted after some of the rows. */
+/** Returns the rows that remain after a compaction to `revision`, which is interrupted after `rowsDone` rows. */
 function compactRows(rows: readonly Row[], revision: number, rowsDone = Infinity): readonly Row[] {
   const keep = new Set(liveRowsAt(rows, revision));
   let visitedRows = 0;
@@ -74,7 +74,7 @@ function metaRow(name: string, revision: number): SnapshotRow {
   return { bucket: "meta", key: new TextEncoder().encode(name), value: encodeRevision(revision, 0, false) };
 }
 
-/** HashKV by its definition, with every key in memory. */
+/** Computes HashKV by its definition, with every key in memory. */
 function naiveHash(rows: readonly Row[], revision: number, compactRevision: number): number {
   const keep = new KeepSet(compactRevision);
   for (const { main, sub } of liveRowsAt(rows, revision)) keep.add(main, sub);
@@ -83,7 +83,10 @@ function naiveHash(rows: readonly Row[], revision: number, compactRevision: numb
   return hash.result().hash;
 }
 
-/** Transactions of a few changes each, then up to two compactions, of which the last may be unfinished. */
+/**
+ * Random histories: transactions of a few changes each, then up to two compactions. The last compaction may be
+ * unfinished.
+ */
 const histories = fc.record({
   changes: fc.array(
     fc.array(fc.record({ key: fc.constantFrom("a", "b", "c", "d", "e"), isPut: fc.boolean() }), {
@@ -135,7 +138,7 @@ test("HashKV of a snapshot is that of the definition, with compactions done, und
   expect(unfinished).toBeGreaterThan(20);
 });
 
-/** A deletion of a key that is not there changes nothing, as in etcd. */
+/** Converts transactions to rows. As in etcd, deleting a key that does not exist changes nothing. */
 function buildRows(changes: readonly (readonly { readonly key: string; readonly isPut: boolean }[])[]): readonly Row[] {
   const live = new Set<string>();
   const rows: Row[] = [];

@@ -15,10 +15,10 @@ const STORE = "member/store-0000000000000000";
 const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "u", backup: "b" });
 
 let cluster: Cluster;
-/** What the member itself said last. */
+/** The state that the member reported just before it was killed. */
 let finalState: { readonly revision: number; readonly hashKV: number; readonly memberID: string };
 
-/** A member is killed whose store has revision 2, and whose log has three more. */
+/** Sets up a killed member whose store is at revision 2 and whose WAL holds three more revisions. */
 beforeAll(async () => {
   cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 1 });
   const member = cluster.member(0);
@@ -50,7 +50,7 @@ function copyVolume(): string {
   return folder;
 }
 
-/** By the command that the operator writes into the Job. */
+/** Backs up a volume with the command that the operator puts in the Job. */
 async function backUp(folder: string): Promise<JobResult | undefined> {
   const task = { key, endpoint: "", backup: "b", backupUid: "b", clusterUid: "u", clusterId: "9", claim: "data-x-1" };
   const access = { args: [`--store=file://${tempFolder()}`], volumes: [], volumeMounts: [] };

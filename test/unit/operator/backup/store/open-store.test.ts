@@ -12,7 +12,7 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 const describeStore = async (flags: Parameters<typeof openStore>[0]) =>
   (await openStore(flags, testJobDependencies())).description;
 
-/** A Secret as kubelet mounts it: a file for each of its keys. */
+/** Writes a Secret the way kubelet mounts it, with one file for each key, and returns the folder. */
 function mountSecret(files: Readonly<Record<string, string>>): string {
   const folder = tempFolder();
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
@@ -49,7 +49,7 @@ test.each([
   [{ accessKeyId: "id" }, "StoreRefused", /its Secret needs non-empty accessKeyId and secretAccessKey$/],
   [{ secretAccessKey: "s" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
   [{ accessKeyId: "\n", secretAccessKey: "" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
-  // It may come with the next apply: that is waited for.
+  // The Secret may be created by the next apply, so the Job waits for it.
   [{}, "ReferenceNotFound", /create the Secret named in the store's spec.s3.credentialsSecretRef$/],
 ])("a Secret with %o is %s", async (files, code, message) => {
   const opening = openStore({ store: "s3://b", s3CredentialsFolder: mountSecret(files) }, testJobDependencies());

@@ -12,10 +12,10 @@ import { fakeSts } from "../../../../support/fake-sts.ts";
 import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
-/** Only the proxy knows this host, so a request that passes it by fails. */
+/** A host name that only the proxy can resolve, so a request that bypasses the proxy fails. */
 const PROXY_ONLY_HOST = "behind-the-proxy.invalid";
 const PASSWORD = "p@ss:w%rd/";
-/** Large enough for parts, and for the SDK's `Expect: 100-continue`. */
+/** Large enough to trigger a multipart upload and the SDK's `Expect: 100-continue`. */
 const LARGE = Buffer.alloc(9 << 20, 7);
 
 afterEach(() => {
@@ -26,7 +26,7 @@ const isLoggedIn = ({ headers }: IncomingMessage): boolean =>
   headers["proxy-authorization"] === `Basic ${btoa(`backup:${PASSWORD}`)}`;
 const withProxyOnlyHost = (url: string): string => url.replace("127.0.0.1", PROXY_ONLY_HOST);
 
-/** A proxy that demands a login, and leads every host name to this machine. */
+/** Starts a proxy that requires a login and routes every host name to this machine. */
 async function startProxy(): Promise<{ readonly url: string; readonly targets: readonly string[] }> {
   const targets: string[] = [];
   const server = createServer((incoming, response) => {
@@ -115,7 +115,7 @@ test("a refused login names the store's field and does not show the password", a
 });
 
 test("uploads to Google Cloud Storage carry no If-None-Match, which it defines only for reads", async () => {
-  // The proxy leads this host name to the mock.
+  // The proxy routes this host name to the mock.
   const { s3, flags } = await fixture({ hasTls: false });
   const s3Endpoint = s3.endpoint.replace("127.0.0.1", "storage.googleapis.com");
   await put({ ...flags, s3Endpoint }, LARGE);

@@ -42,7 +42,7 @@ const failedWith = (code: "StoreUnreachable" | "StoreRefused", text: string): Js
   state({
     terminated: { exitCode: 1, message: `a line of a log\n${JSON.stringify(failedResult(new JobError(code, text)))}` },
   });
-/** The same of the container that fetches for a restore. */
+/** Turns a pod's container status into that of the init container that downloads the snapshot for a restore. */
 const asFetchContainer = ({ containerStatuses }: JsonObject): JsonObject => ({
   initContainerStatuses: (containerStatuses as readonly JsonObject[]).map((containerStatus) => ({
     ...containerStatus,
@@ -54,7 +54,7 @@ const deleteSucceeded = state({
 });
 const failed = { type: "Failed", reason: "BackoffLimitExceeded", message: "too often" };
 
-/** The same pod with an injected container, which kubelet lists first. */
+/** Adds an injected sidecar to a pod's status. kubelet lists the sidecar first. */
 const withSidecar = (status: JsonObject, proxy: JsonObject = { running: {} }): JsonObject => ({
   ...status,
   containerStatuses: [{ name: "istio-proxy", state: proxy }, ...(status["containerStatuses"] as readonly JsonObject[])],

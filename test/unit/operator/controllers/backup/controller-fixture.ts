@@ -18,7 +18,7 @@ import { KubeHarness, target } from "../../../../support/fake-kube/kube-harness.
 import { PLATFORM } from "../../../../support/operator-platform.ts";
 import { uploadResult } from "../../../../support/upload-result.ts";
 
-/** The kinds that controllers of backups deal with, as the fake API server calls them. */
+/** The resource names, in the fake API server, of the kinds that the controllers under test use. */
 export const KINDS = {
   clusters: "kvorum.io/v1alpha1/etcdclusters",
   backups: "kvorum.io/v1alpha1/etcdbackups",
@@ -36,23 +36,23 @@ const EVENTS = "events.k8s.io/v1/events";
 
 type Kind = keyof typeof KINDS;
 
-/** A controller, as far as a test drives it. */
+/** The part of a controller that a test calls. */
 interface Reconciler {
   reconcile(key: string): Promise<WorkResult | undefined>;
 }
 
-/** How a round ended that was driven to its rest. */
+/** The result of the last reconcile, and the number of conflicts before the controller settled. */
 export interface DriveResult {
   readonly result: WorkResult | undefined;
   readonly conflicts: number;
 }
 
-/** A fake API server with an operator's caches in front of it, and hands that play users, Jobs and kubelet. */
+/** A fake API server with an operator's caches, and methods that simulate users, the Job controller and kubelet. */
 export class ControllerFixture {
   readonly harness: KubeHarness;
   dependencies!: ControllerDependencies;
   readonly #operators: ControllerDependencies[] = [];
-  /** How often an object changed that is no event. */
+  /** The number of changes to objects other than events. */
   #changes = 0;
 
   private constructor(harness: KubeHarness) {
@@ -62,7 +62,7 @@ export class ControllerFixture {
     });
   }
 
-  /** The fake API server stamps objects with the time of the process: it stands, too. */
+  /** Starts the fixture. It also freezes `Date`, because the fake API server stamps objects with the process time. */
   static async start(): Promise<ControllerFixture> {
     vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
     const harness = await KubeHarness.start();
@@ -72,14 +72,14 @@ export class ControllerFixture {
     return fixture;
   }
 
-  /** Another operator process: nothing but what is stored survives. */
+  /** Simulates an operator restart. Only the objects in the API server survive. */
   async restart(): Promise<void> {
     for (const { informers } of this.#operators.splice(0)) informers.stop();
     armFailpoints(undefined);
     this.dependencies = await this.startOperator();
   }
 
-  /** A further operator process beside those that there are. */
+  /** Starts an additional operator next to the existing ones, and returns its dependencies. */
   async startOperator(): Promise<ControllerDependencies> {
     const { clock } = this.harness;
     const client = this.harness.client();
@@ -121,7 +121,7 @@ export class ControllerFixture {
     return this.harness.clock.nowMs;
   }
 
-  /** Somebody makes an object, with its status if it has one. */
+  /** Creates an object as another client would, including its status if it has one. */
   async put(kind: Kind, object: { readonly metadata: { readonly name: string } }): Promise<StoredObject> {
     const body = structuredClone(object) as unknown as JsonObject;
     const { name } = object.metadata;
@@ -132,7 +132,7 @@ export class ControllerFixture {
     return this.get(kind, name);
   }
 
-  /** Somebody changes an object. */
+  /** Patches an object as another client would. */
   async patch(kind: Kind, name: string, patch: JsonObject): Promise<void> {
     const objectTarget = target(KINDS[kind], "ns", name);
     this.harness.kube.store.mergePatch(objectTarget, patch, { manager: "somebody", isStatus: false });
@@ -167,14 +167,14 @@ export class ControllerFixture {
     return (this.get(kind, name)["status"] ?? {}) as JsonObject;
   }
 
-  /** A condition as `status reason`. */
+  /** Returns a condition in the form `status reason`. */
   condition(kind: Kind, name: string, type: string): string {
     const conditions = (this.status(kind, name)["conditions"] ?? []) as readonly Readonly<Record<string, string>>[];
     const found = conditions.find((condition) => condition["type"] === type);
     return `${found?.["status"] ?? "-"} ${found?.["reason"] ?? "-"}`;
   }
 
-  /** The events so far, as `reason: note`, except those that only report changed conditions. */
+  /** Returns the events so far as `reason: note`, except those that only report changed conditions. */
   async events(): Promise<readonly string[]> {
     await this.dependencies.events.flush();
     const events = this.harness.kube.store.list({ resource: EVENTS, namespace: "ns" });
@@ -187,12 +187,12 @@ export class ControllerFixture {
     return (await this.events()).map((text) => text.split(":")[0] ?? "");
   }
 
-  /** How often something was written that is no event. */
+  /** The number of writes to objects other than events. */
   get writes(): number {
     return this.harness.kube.writes.filter(({ resource }) => resource !== EVENTS).length;
   }
 
-  /** Reconciles until a round changes nothing any more, as the queue would; conflicts are tried again. */
+  /** Reconciles until a reconcile changes nothing, as the work queue would. Retries after a conflict. */
   async drive(controller: Reconciler, key: string): Promise<DriveResult> {
     let conflicts = 0;
     for (let round = 0; round < 60; round++) {
@@ -200,7 +200,7 @@ export class ControllerFixture {
       try {
         const result = await controller.reconcile(key);
         await this.waitForCaches();
-        // Nothing may be under way when a test moves the clock: it would seem to take hours.
+        // No request may be in flight when a test advances the clock, because it would appear to take hours.
         await this.dependencies.events.flush();
         if (this.#changes === before) return { result, conflicts };
       } catch (error) {
@@ -212,7 +212,7 @@ export class ControllerFixture {
     throw new Error("it never comes to rest");
   }
 
-  /** Drives until the process would be dead at that point, and then as a new process to the end. */
+  /** Reconciles until the failpoint simulates a crash. Then restarts the operator and reconciles until it settles. */
   async crashAt(
     point: FailpointName,
     createController: (dependencies: ControllerDependencies) => Reconciler,
@@ -230,7 +230,7 @@ export class ControllerFixture {
     return this.drive(createController(this.dependencies), key);
   }
 
-  /** Every first try of a write of that kind fails with a conflict. */
+  /** Makes the first attempt of every patch, update and delete fail with a conflict, except for events. */
   conflictOnce(): void {
     const attemptedWrites = new Set<string>();
     this.harness.kube.fail(({ verb, resource, name, subresource }) => {
@@ -243,7 +243,7 @@ export class ControllerFixture {
     });
   }
 
-  /** Waits until the caches show what is stored. */
+  /** Waits until the caches match the objects in the API server. */
   async waitForCaches(): Promise<void> {
     await this.harness.until("the caches", () =>
       (Object.keys(KINDS) as Kind[]).every((kind) => {
@@ -258,7 +258,7 @@ export class ControllerFixture {
     );
   }
 
-  /** A pod of a Job, as the Job controller and kubelet show it. */
+  /** Creates a Job's pod as the Job controller and kubelet would report it, and returns its name. */
   async addJobPod(job: string, container: JsonObject, extra: JsonObject = {}): Promise<string> {
     const { metadata } = this.get("jobs", job);
     const name = `${job}-${String(this.names("pods").length).padStart(5, "z")}`;
@@ -272,7 +272,7 @@ export class ControllerFixture {
     return name;
   }
 
-  /** A pod of a Job ends with those last words. */
+  /** Creates a Job's pod that has terminated with the given result as its termination message. */
   addFinishedJobPod(job: string, result: JobResult | string, exitCode = 1): Promise<string> {
     const message = typeof result === "string" ? result : `${JSON.stringify(result)}\n`;
     const code = typeof result === "string" ? exitCode : result.ok ? 0 : 1;
@@ -284,7 +284,7 @@ export class ControllerFixture {
     );
   }
 
-  /** The Job controller says that a Job has ended. */
+  /** Marks a Job as complete or failed, as the Job controller would. */
   async finishJob(job: string, type: "Complete" | "Failed", reason = type as string, failed = 0): Promise<void> {
     const lastTransitionTime = new Date(this.nowMs).toISOString();
     this.setStatus("jobs", job, {
@@ -295,7 +295,7 @@ export class ControllerFixture {
   }
 }
 
-/** What an upload says that went well. */
+/** Returns the Job result of a successful upload. */
 export function successfulUpload(
   backup: string,
   clusterUid: string,
@@ -317,7 +317,7 @@ export function successfulUpload(
   });
 }
 
-/** The status of a cluster of three that is well; x-1 leads. */
+/** Returns the status of a healthy three-member cluster whose leader is x-1. */
 export function healthyStatus(): JsonObject {
   return {
     observedGeneration: 1,

@@ -31,13 +31,13 @@ const status = () => fixture.status("schedules", "h");
 const readyCondition = () => fixture.condition("schedules", "h", "Ready");
 const backupNames = () => fixture.names("backups");
 
-/** Moves the clock to the first, second … full hour from now on, and a few minutes on. */
+/** Advances the clock by `hours` and `minutes` from the start of the current hour. */
 function advanceToHour(hours: number, minutes = 0): void {
   const { clock } = fixture.harness;
   clock.advance(Math.floor(fixture.nowMs / HOUR) * HOUR + hours * HOUR + minutes * MINUTE - fixture.nowMs);
 }
 
-/** The name of the backup for a time. */
+/** Returns the name of the backup that is scheduled for a time. */
 function backupNameAt(ms: number): string {
   return `h-${new Date(ms).toISOString().replaceAll(/\D/g, "").slice(0, 14)}`;
 }
@@ -66,7 +66,7 @@ async function finishBackup(name: string, phase: "Verified" | "Failed"): Promise
   await fixture.waitForCaches();
 }
 
-/** A backup of the schedule that ended so long ago. */
+/** Creates a backup of the schedule that finished `hoursAgo` hours ago. */
 async function createOldBackup(
   name: string,
   hoursAgo: number,

@@ -3,7 +3,7 @@ import { scheduleTimes } from "../../../../../operator/controllers/backup/schedu
 
 const formatTime = (ms: number): string => new Date(ms).toISOString().replace(":00.000Z", "");
 
-/** Due times and the next one, as text. */
+/** Returns the due times and the next time as a string, or the problem if the schedule is invalid. */
 function formatScheduleTimes(schedule: string, timeZone: string, from: string, now: string): string {
   const result = scheduleTimes({ schedule, timeZone }, Date.parse(from), Date.parse(now));
   if (result.kind === "Invalid") return result.problem;

@@ -35,7 +35,7 @@ async function createRestore(spec: Partial<EtcdRestoreSpecInput> = {}): Promise<
   await fixture.put("restores", etcdRestore(spec));
 }
 
-/** The Job that fills the first volume has another pod, with that state. */
+/** Adds a pod with the given container state to the Job that restores the first volume. Creates the Job if needed. */
 async function addRestorePod(container: JsonObject): Promise<void> {
   if (!fixture.find("jobs", "y-restore"))
     await fixture.put("jobs", restoreJob(fixture.get("clusters", "y").metadata.uid) as never);
@@ -49,7 +49,7 @@ function restoreJob(clusterUid: string): JsonObject {
   return { apiVersion: "batch/v1", kind: "Job", metadata, spec: { template: {} } };
 }
 
-/** The first member's claim says that its volume is filled. */
+/** Creates the first member's claim, with the annotations that mark its volume as restored. */
 async function createRestoredClaim(revision: number): Promise<void> {
   await fixture.put("claims", {
     apiVersion: "v1",
@@ -460,7 +460,7 @@ describe("whatever happens on the way", () => {
     const controller = createController(fixture.dependencies);
     for (let step = 0; step < 2; step++) await controller.reconcile("ns/r");
     await fixture.waitForCaches();
-    // Not in the cache yet when the restore makes its own.
+    // This cluster is not in the cache yet when the restore tries to create its own.
     const clusterTarget = {
       resource: "kvorum.io/v1alpha1/etcdclusters",
       apiVersion: "",

@@ -15,7 +15,7 @@ import { clientWith, clusterSecrets, securedMember, type SecuredMember } from ".
 import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 const ROLE = userRole("shop");
-/** Who uses the Secret x-connection has this name. */
+/** The user name of clients that connect with the Secret x-connection. */
 const USER = "client of x";
 
 let fixture: ControllerFixture;
@@ -25,7 +25,7 @@ beforeEach(async () => {
 afterEach(() => fixture.stop());
 
 let controller: EtcdUserController;
-/** A round that changes only etcd is followed by another one soon. */
+/** Reconciles until the user settles. A reconcile that changes only etcd requests another one within a second. */
 async function drive(name = "shop"): Promise<void> {
   const reconcileAndGetDelayMs = async () =>
     (await fixture.drive(controller, `ns/${name}`)).result?.requeueAfterMs ?? Infinity;
@@ -33,7 +33,7 @@ async function drive(name = "shop"): Promise<void> {
 }
 const readyCondition = (name = "shop") => fixture.condition("users", name, "Ready");
 
-/** EtcdCluster x, whose only member is a process of ours; every address leads to it. */
+/** Creates EtcdCluster x, whose only member is a local process. Every address connects to that member. */
 async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void> {
   const spec = { replicas: 1, tls: { mode: "Required" }, auth: { enabled: true } } as const;
   const status = { clusterID: "c1", tls: { mode: "Required" } };
@@ -56,7 +56,7 @@ async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void
 }
 
 test("a user may do what its EtcdUser says with the certificate from its Secret, on a real member, until it is deleted", async () => {
-  // The member judges certificates by the machine's clock.
+  // The member validates certificates against the real clock.
   fixture.harness.clock.nowMs = vi.getRealSystemTime();
   vi.setSystemTime(fixture.nowMs);
   const member = await securedMember();
@@ -80,7 +80,7 @@ test("a user may do what its EtcdUser says with the certificate from its Secret,
   expect([await put("/shop/a"), await put("/other")]).toEqual(["done", "etcdserver: permission denied"]);
   expect(await put("/shop/a", clientWith(member.endpoint, member.secrets.Connection))).toBe("done");
 
-  // Changed by hand, it is as the spec says again after the next look at etcd.
+  // The next periodic check of etcd reverts a manual change to match the spec.
   await root.auth.roleGrantPermission({ name: ROLE, perm: { permType: 2, key: bytes("/other") } });
   await drive();
   expect(await put("/other")).toBe("done");
@@ -89,7 +89,7 @@ test("a user may do what its EtcdUser says with the certificate from its Secret,
   expect(await put("/other")).toBe("etcdserver: permission denied");
   expect(await fixture.reasons()).toEqual(["UserReady", "UserRepaired"]);
 
-  // Somebody else's user is not touched, and neither is one that another EtcdUser has.
+  // The operator changes neither a user that it did not create nor one that another EtcdUser owns.
   await root.auth.userAdd({ name: "alice", password: "secret" });
   await fixture.put("users", etcdUser({}, "alice"));
   await fixture.put("users", etcdUser({ name: USER }, "other"));
@@ -131,7 +131,7 @@ test("a user with a password logs in at the JSON gateway, and gets another one w
   expect(await logIn(first)).toBe(200);
   await expect(clientWith(member.endpoint, first).kv.put({ key: bytes("a") })).rejects.toThrow("etcdserver:");
 
-  // A look that finds all well must not end the user's tokens.
+  // A check that finds nothing to repair must not invalidate the user's tokens.
   const { authRevision } = await root.auth.authStatus({});
   fixture.harness.clock.advance(300_000);
   await drive();
@@ -159,7 +159,7 @@ test("a user waits for its cluster, and goes without it", async () => {
   expect(fixture.find("users", "shop")).toBeUndefined();
 });
 
-/** The user is in etcd already, as it should be. */
+/** Creates a cluster and an EtcdUser whose account already exists in etcd and matches the spec. */
 async function createExistingUser(secrets: object): Promise<void> {
   await createCluster({ endpoint: "https://127.0.0.1:1", secrets: secrets as never });
   const auth = { userGet: () => ({ roles: [ROLE] }), roleGet: () => ({ perm: [] }) };

@@ -12,7 +12,7 @@ const lost: MemberStatus = {
   message: "x-1 is waiting with an empty volume",
 };
 
-/** Without a quorum. */
+/** A cluster that has lost its quorum. */
 const cluster = {
   ...etcdCluster({ replicas: 3, storage: { size: "1Gi" } }),
   status: {

@@ -12,8 +12,9 @@ const HOUR = 3_600_000;
 const NOW = 1000 * HOUR;
 
 /**
- * `v9` is a verified backup of nine hours ago, `c9` a completed one, `f9` a failed one; `!` is being restored. `old:v9` is of
- * an earlier life of the cluster.
+ * Parses a list of backups from a short notation. `v9` is a verified backup from nine hours ago, `c9` a completed one,
+ * and `f9` a failed one. A trailing `!` marks a backup that is being restored. `old:v9` belongs to an earlier
+ * incarnation of the cluster.
  */
 function parseBackups(text: string): readonly FinishedBackup[] {
   const outcomes = { v: "Verified", c: "Completed", f: "Failed" } as const;
@@ -110,7 +111,7 @@ describe("what is beyond a schedule's retention", () => {
             expect(newestEndMs(inIncarnation(remaining).filter(isSuccessful))).toBe(
               newestEndMs(inIncarnation(all).filter(isSuccessful)),
             );
-          // The newest verified one and those in use are on top of the count.
+          // The newest verified backup and those in use are kept in addition to the count.
           const spared = inIncarnation(remaining).filter(({ isInUse }) => isInUse).length + 1;
           expect(inIncarnation(remaining).filter(isSuccessful).length).toBeLessThanOrEqual(
             (retention.keepLast ?? Infinity) + spared,

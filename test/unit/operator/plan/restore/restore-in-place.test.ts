@@ -6,7 +6,7 @@ import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-clu
 import type { EtcdRestore } from "../../../../../operator/types/restore/etcd-restore.ts";
 import { etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
 
-/** A restore into a cluster of what one of its members had, while it has a quorum or not. */
+/** Returns an in-place restore from a snapshot of one of the cluster's own members, with or without a quorum. */
 function observation(hasQuorum: boolean): RestoreObservation {
   const conditions = [{ type: "QuorumHealthy", status: hasQuorum ? "True" : "False", reason: "", message: "" }];
   const cluster = { ...etcdCluster(), status: { clusterID: "c1", conditions } } as unknown as EtcdCluster;

@@ -22,7 +22,7 @@ function tlsCluster(overrides: Partial<EtcdCluster["metadata"]> = {}, spec = {},
   return { ...cluster, metadata: { ...cluster.metadata, ...overrides }, status: { tls: { mode } } as never };
 }
 
-/** A user that is known to be the operator's, and perhaps was ready. */
+/** Returns an EtcdUser whose etcd user is recorded as managed by the operator, optionally in the ready state. */
 function managedUser(isReady = false): EtcdUser {
   const user = { ...etcdUser(), status: { user: "shop", clusterUID: "uid-of-x" } };
   return isReady ? { ...user, status: userStatus(user, { reason: "UserReady", message: "" }, NOW_MS) } : user;
@@ -189,7 +189,7 @@ describe("the deletion of an EtcdUser", () => {
   });
 });
 
-/** One of several that name the user u. */
+/** Returns one of several EtcdUsers that all specify the user name `u`. */
 function competingUser(name: string, creationTimestamp: string, status?: EtcdUser["status"]): EtcdUser {
   const user = etcdUser({ name: "u" }, name);
   return { ...user, metadata: { ...user.metadata, creationTimestamp }, ...(status && { status }) };

@@ -11,7 +11,7 @@ import { allowsIngress, type Caller } from "../../../../support/network-policy.t
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 
-/** The policy of a cluster with that spec. */
+/** Returns the NetworkPolicy of a cluster with the given access and Service settings. */
 function policyOf(
   access: EtcdClusterSpecInput["access"],
   isRestricted = true,
@@ -42,7 +42,7 @@ const CALLERS = {
 
 type CallerName = keyof typeof CALLERS;
 
-/** Who gets through to a port. */
+/** Returns the names of the callers that the policy admits to a port. */
 function admittedCallers(policy: NetworkPolicy | undefined, port: number): readonly string[] {
   return Object.entries(CALLERS).flatMap(([name, caller]) =>
     policy && allowsIngress(policy, caller, port) ? [name] : [],

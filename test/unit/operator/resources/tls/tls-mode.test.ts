@@ -17,10 +17,13 @@ const mode = constantFrom<TlsMode>("Disabled", "Optional", "Required");
 
 const SEED = { podUid: "u", grantedAt: "2026-01-02T03:04:05Z", started: false };
 const ADOPTING_SPEC = { bootstrap: { adopt: "former" } };
-/** What an operator without a default had written of a cluster before anything was made of it. */
+/** The status that an operator without a TLS default wrote before it bootstrapped the cluster. */
 const LEGACY_STATUS = { observedGeneration: 1, endpoints: { client: "http://x-client.ns.svc:2379" } };
 
-/** What a cluster is in when its spec says nothing of TLS: the template that there is, its status, and the rest of the spec. */
+/**
+ * The desired mode of a cluster, mostly with no mode in its spec. Each row has the existing template's mode, the
+ * status, the spec and the expected mode.
+ */
 test.each<[string, TlsMode | undefined, EtcdClusterStatus, EtcdClusterSpecInput, TlsMode]>([
   ["a new cluster has TLS", undefined, {}, {}, "Required"],
   ["so has one that begins with a snapshot", undefined, {}, restoringSpec(), "Required"],

@@ -14,7 +14,7 @@ const UPGRADED_PLATFORM = { ...PLATFORM, image: "localhost/kvorum:new" };
 const SMALL: EtcdClusterSpecInput = { storage: { size: "2Gi" } };
 const LARGE: EtcdClusterSpecInput = { storage: { size: "8Gi" } };
 
-/** The same cluster with another spec. */
+/** Returns the same cluster with another spec and a new generation. */
 function withSpec(spec: EtcdClusterSpecInput) {
   const cluster = etcdCluster(spec);
   return { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { EXTRA_ARGS } from "../../../../../operator/types/cluster-spec/server-flags.ts";
 import { OPTION_GROUPS } from "../../../../../server/config/flags/options.ts";
 
-/** The one flag that is read before there are options. */
+/** All server flags. `config-file` is listed separately because it is read before the other options. */
 const SERVER_FLAGS = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];
 
 test("every flag that the rules name is one of the server's", () => {

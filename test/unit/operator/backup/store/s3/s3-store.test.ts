@@ -24,7 +24,7 @@ function createStore(fake: FakeS3, options: Partial<S3Options> = {}) {
   return { store, lines };
 }
 
-/** Bytes that tell where they come from. */
+/** Returns bytes in which every 32-bit word holds its own offset. */
 function content(size: number): Buffer {
   const bytes = Buffer.alloc(size);
   for (let offset = 0; offset + 4 <= size; offset += 4) bytes.writeUInt32LE(offset, offset);

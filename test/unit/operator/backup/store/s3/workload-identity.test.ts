@@ -17,7 +17,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-/** A bucket and an STS server of one private authority, and a token as kubelet mounts it. */
+/** Starts a bucket and an STS server that share a private CA, and writes a token file as kubelet mounts it. */
 async function fixture() {
   const folder = tempFolder();
   const ca = await TestCA.make(folder, "private");

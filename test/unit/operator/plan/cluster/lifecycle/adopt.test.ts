@@ -7,13 +7,13 @@ import { NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observ
 
 const retainedClaim = (ordinal: number): Claim => claim(ordinal, { isOwned: false, formerUid: "former" });
 
-/** A pod on a volume of that cluster, which an EtcdCluster of that UID has left. */
+/** Returns a pod whose volume holds data of `clusterId` and was retained from the EtcdCluster with `clusterUid`. */
 function podOnRetainedVolume(ordinal: number, clusterId = "c1", clusterUid = "former"): Pod {
   const former = { clusterUid, clusterId };
   return pod(ordinal, { process: { kind: "Waiting", volume: "Foreign", memberId: `m${ordinal}`, former } });
 }
 
-/** An EtcdCluster without an id, beside the claims of another one. */
+/** Returns an observation of a new EtcdCluster that has no cluster ID yet and adopts the claims of a former one. */
 function adoptingCluster(overrides: Parameters<typeof observed>[1] = {}): Observation {
   return observed(3, {
     recorded: {},

@@ -25,7 +25,7 @@ interface Case {
   readonly different?: Partial<Observation>;
 }
 
-/** The next step for a deleted cluster whose pods have stopped. */
+/** Returns the next step for a deleted cluster whose pods have stopped. */
 function nextStep(volumeBackups: readonly DeletionBackup[], testCase: Case): string {
   const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, different } = testCase;
   const startedMs = NOW_MS - minutes * MINUTE_MS;

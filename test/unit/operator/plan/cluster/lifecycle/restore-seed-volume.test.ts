@@ -5,7 +5,7 @@ import { plan } from "../../../../../../operator/plan/plan.ts";
 import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
 import { claim, NOW_MS, observed, unreachable, waiting } from "../../observed.ts";
 
-/** A cluster of three that begins with a backup and has nothing yet. */
+/** Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. */
 function restoring(job: JobOutcome, overrides: Partial<Observation> = {}): Observation {
   return observed(0, {
     cluster: { desired: 3, restore: true },

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { beginTakeOver } from "../../../../../../operator/plan/cluster/takeover/check-source.ts";
 
-/** The decision about a healthy etcd of one member, which is the default of Bitnami's chart. */
+/** Returns the takeover decision for a healthy single-member etcd, which is the default of Bitnami's chart. */
 function decisionFor(etcdVersion) {
   const source = { kind: "Running", healthy: true, errors: [], etcdVersion, dbSize: 0, clusterId: "c1", clientUrl: "" };
   const members = [
