@@ -22,7 +22,7 @@ import { waitUntil } from "../support/wait-until.ts";
 const HELP = `npm run suite -- archive [--keys N] [--events N] [--rate N] [--seconds N] [--members N] [--only load|rebuild]
 
 Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store in a folder:
-1. The members' CPU time under a fixed rate of puts, in turns without and with the archiver, and the archiver's memory.
+1. The members' CPU time under a fixed rate of puts, alternately without and with the archiver, and the archiver's memory.
 2. The writes that are lost when the members and the archiver are killed under that load.
 3. The time and memory of a rebuild from a backup of --keys keys and --events later puts.`;
 
@@ -102,7 +102,7 @@ async function startArchiver({ name, cluster, clusterId }, uid) {
     "--keep=1h",
     `--port=${port}`,
   );
-  await waitUntil("the archive has begun", async () => (await lastSegment(name, uid)) && true);
+  await waitUntil("the archive has its first segment", async () => (await lastSegment(name, uid)) && true);
   return archiver;
 }
 
@@ -200,7 +200,7 @@ async function rebuild(bench) {
   await write(bench, events, (n) => (n * 7919) % (keys / 10));
   const revision = await currentRevision(bench.client);
   await waitUntil(
-    "all is archived",
+    "all writes are archived",
     async () => (await lastSegment(bench.name, "uid")).last === revision || undefined,
     { timeoutMs: 600_000, everyMs: 1000 },
   );

@@ -20,20 +20,20 @@ const HELP = `npm run bench -- [options]
 npm run bench -- production [options]   Kubernetes workloads on a filled store, beside etcd 3.7; see its --help
 npm run bench -- growth [options]       how costs grow with keys, bytes, leases, watchers and members; see its --help
 
-etcd's own load generator against real etcd and Kvorum, which take turns with each load; each round has fresh clusters: puts
-of 16-byte keys and 256-byte values, ranges of one key, linearizable and serializable, with 1 and 3 members and 1, 100 and
-1000 clients on 1, 10 and 100 connections; beside each, empty calls over the same transport. The same with certificates on both
-sides; lists of 1000 keys, mixed transactions, watches, leases and STM. Then syncs per put, idle CPU, memory, starts, and
+Runs etcd's load generator against etcd and Kvorum in alternation, with fresh clusters in each round. It measures puts
+of 16-byte keys and 256-byte values, and linearizable and serializable reads of one key, with 1 and 3 members and 1, 100 and
+1000 clients on 1, 10 and 100 connections. Empty calls over the same transport give a ceiling. It also measures mutual
+TLS, lists of 1000 keys, mixed transactions, watches, leases, STM, syncs per put, idle CPU, memory, startup time, and
 writes while members are killed. Results are written as JSON and markdown to --out.
 
   --short           one member with 100 clients and one case of three members; for CI
-  --rounds N        rounds whose median counts (default 5, short 1)
-  --scale F         requests of each run times F (default 1)
-  --only REGEXP     only what it matches, as "1 put 100" (members, operation, clients) or "start|RSS"; writes nothing
+  --rounds N        number of rounds; the median is reported (default 5, short 1)
+  --scale F         multiply the requests of each run by F (default 1)
+  --only REGEXP     only matching cases, such as "1 put 100" (members, operation, clients) or "start|RSS"; writes nothing
   --server NAME     ${SERVER_HELP}
   --out FOLDER      default test/bench/results; "none" writes nothing
 
-Fails when a figure misses its floor beside etcd's (test/bench/floors.ts, test/bench/other-figures.ts).
+Fails when a figure misses its target relative to etcd (test/bench/floors.ts, test/bench/other-figures.ts).
 `;
 
 if (process.argv[2] === "production") process.exit(await exitStatus(production(process.argv.slice(3))));
@@ -180,7 +180,7 @@ function checkTargets({ members, access, run, throughputRatio, cpuRatio, p99Rati
   if (floor.cpu === undefined) return;
   verdicts.check(
     cpuRatio <= floor.cpu,
-    `${name} clients: ${cpuRatio.toFixed(2)} of etcd's CPU an operation, at most ${String(floor.cpu)}`,
+    `${name} clients: ${cpuRatio.toFixed(2)} of etcd's CPU per operation, at most ${String(floor.cpu)}`,
   );
 }
 

@@ -81,7 +81,7 @@ function parse(text: string, rate: Command["rate"]): BenchmarkResult {
   if (errors) throw new Error(`calls failed:${errors[1]?.trimEnd() ?? ""}`);
   const numbers = (pattern: RegExp): readonly number[] => {
     const found = [...text.matchAll(pattern)].map((match) => Number(match[1]));
-    if (found.length === 0) throw new Error(`no ${String(pattern)} in what benchmark printed:\n${text}`);
+    if (found.length === 0) throw new Error(`no ${String(pattern)} in the output of benchmark:\n${text}`);
     return found;
   };
   const rates = numbers(/Requests\/sec:\s+([\d.]+)/g);

@@ -25,7 +25,7 @@ export async function ceiling(runs: readonly BenchmarkRun[]): Promise<readonly B
     const endpoint = `127.0.0.1:${String(port)}`;
     await Promise.race([
       once(child.stdout, "data"),
-      once(child, "exit").then(() => Promise.reject(new Error("ended"))),
+      once(child, "exit").then(() => Promise.reject(new Error("the empty server exited"))),
     ]);
     const results: BenchmarkResult[] = [];
     // Warm up first, so that both sides of the comparison run JIT-compiled code.

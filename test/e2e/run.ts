@@ -13,18 +13,18 @@ import { ALL_SCENARIOS, MAIN_SCENARIOS } from "./scenarios.ts";
 
 const HELP = `node test/e2e/run.ts [options]
 
-The operator on a throwaway Kubernetes of this machine (root and Linux needed): each scenario in a namespace of its own,
-while a background observer appends, watches and looks at members, and judges the invariants I1 to I7 at the end. A cluster
-that this started goes at the end; one that ran before stays.
+Tests the operator on a local throwaway Kubernetes (requires root and Linux). Each scenario runs in its own namespace,
+while a background observer writes, watches and polls the members, and checks the invariants I1 to I7 at the end.
+Kubernetes is shut down afterward, unless it was already running.
 
   --all               every scenario; otherwise the main ones (${MAIN_SCENARIOS.map(({ id }) => id).join(", ")})
-  --scenario ID,…     these alone
-  --plain             clusters without TLS and authentication, where the scenario does not say how they are
+  --scenario ID,…     only these scenarios
+  --plain             clusters without TLS and authentication, unless the scenario configures them
   --judge-time        fail on slow starts, long write gaps and low write rates; otherwise they are only reported
   --keep              keep the namespaces, and the cluster
-  --installed         with the image and the operator that are there
-  --image-from FOLDER build the image from another checkout, which nobody edits meanwhile
-  --list              name the scenarios
+  --installed         use the image and the operator that are already installed
+  --image-from FOLDER build the image from another checkout, which must not change during the build
+  --list              list the scenarios
 `;
 
 const { values } = parseArgs({
@@ -98,13 +98,13 @@ async function runScenario(environment: TestEnvironment, { id, title, needsS3 = 
     const forbidden = await environment.operator.forbiddenCalls(test.namespace);
     test.check(forbidden.length === 0, ["the chart's Role allowed every call", ...forbidden].join("; "));
   } catch (error) {
-    test.check(false, `the scenario came to its end: ${formatError(error)}`);
+    test.check(false, `the scenario ran to completion: ${formatError(error)}`);
   }
   if (test.hasFailed) console.log(await collectDiagnostics(test.namespace, environment.operator).catch(String));
   // The collected observations are still informative if the scenario failed partway.
   await test
     .checkAllInvariants()
-    .catch((error: unknown) => test.check(false, `the observer judged: ${formatError(error)}`));
+    .catch((error: unknown) => test.check(false, `the observer checked the invariants: ${formatError(error)}`));
   await test.close();
   if (!values.keep) await test.remove();
   console.log(`${test.hasFailed ? "FAIL" : "ok  "} ${id}: ${title} (${seconds(startMs)} s)`);

@@ -22,9 +22,9 @@ import { WriteLoad } from "../support/write-load.ts";
 
 const HELP = `npm run suite -- backup [options]
 
-Backups of a cluster of three under writes, in a real S3 server, with the connection cut in the middle of parts; restored,
-and judged by real etcd and etcdutl. Then all that can be wrong with a store or a backup, each with its sentence and with
-nothing touched.
+Backs up a three-member cluster under write load to a real S3 server, and cuts the connection in the middle of parts. Restores
+the backups and verifies them with real etcd and etcdutl. Then checks that each kind of invalid store or backup gives the
+expected error and leaves the volume untouched.
 
   --mebibytes N    data in the cluster (default 208)
   --server NAME    ${SERVER_HELP}
@@ -378,12 +378,12 @@ async function backupUnderWrites(fixture: Fixture): Promise<StoredBackup> {
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
   verdicts.check(
     acknowledged > 100 && lost.length + wrong.length === 0,
-    `writes went on meanwhile: ${String(acknowledged)}, ${String(lost.length)} lost`,
+    `writes continued during the backup: ${String(acknowledged)}, ${String(lost.length)} lost`,
   );
   const { hash, compactRevision } = await leader.client.hashKv(BigInt(backup.revision), 120_000);
   verdicts.check(
     hash === backup.hashKV && Number(compactRevision) === backup.compactRevision,
-    `the cluster says the same HashKV at the backup's revision ${String(backup.revision)}: ${String(hash)}`,
+    `the cluster reports the same HashKV at the backup's revision ${String(backup.revision)}: ${String(hash)}`,
   );
   checkSnapshotFile(gateway.file(`team-a/${backup.key}`), backup);
   return backup;
@@ -521,7 +521,7 @@ async function checkInvalidBackups(fixture: Fixture, backup: StoredBackup): Prom
   await checkRejected("cut short", backup.key, "Damaged", /is corrupt: its SHA-256 is/);
   writeFileSync(file, intact);
   const verified = await verify(fixture, backup.key, "--sha256", backup.sha256);
-  verdicts.check(verified.result?.ok === true, "whole again, it is verified");
+  verdicts.check(verified.result?.ok === true, "the intact file passes verification");
   await checkRejected(
     "a bare file with one flipped byte",
     storeFile("flipped.db", flipped),
@@ -556,7 +556,7 @@ async function checkInvalidBackups(fixture: Fixture, backup: StoredBackup): Prom
   checkFailure(await restore(fixture, backup.key, dataDir), "an occupied volume", "VolumeOccupied", /contains photos/);
   verdicts.check(
     listPaths(dataDir) === JSON.stringify([join(dataDir, "photos")]),
-    "in all of this no volume was touched",
+    "no failed restore touched the volume",
   );
 }
 
@@ -625,7 +625,7 @@ async function checkStoreFailures(fixture: Fixture): Promise<void> {
   const opening = readFileSync(gateway.file(`team-a/${later.key}`))
     .subarray(0, 18)
     .toString();
-  verdicts.check(opening === "age-encryption.org" && outcome.rssMax < RSS_MAX, "nothing of it is stored in the clear");
+  verdicts.check(opening === "age-encryption.org" && outcome.rssMax < RSS_MAX, "the backup is not stored in plaintext");
 }
 
 /** Kills uploads at several lines of their log and runs them again. */
@@ -638,7 +638,10 @@ async function checkKilledUploads(fixture: Fixture): Promise<void> {
     const repeated = requireUploaded(await upload(fixture, name));
     const isDone =
       killed.exitCode === null && retried.backupName === name && repeated.completedAt === retried.completedAt;
-    verdicts.check(isDone, `killed at ${String(killPoint)}, run again, and then done for good: ${retried.completedAt}`);
+    verdicts.check(
+      isDone,
+      `killed at ${String(killPoint)}, run again, and not repeated by a third run: ${retried.completedAt}`,
+    );
   }
   const file = fixture.gateway.file(`team-a/${keyOf("killed-1")}`);
   const deletion = ["backup-delete", ...storeFlags(fixture), "--key", keyOf("killed-1")];
@@ -647,7 +650,10 @@ async function checkKilledUploads(fixture: Fixture): Promise<void> {
     verdicts.check(result?.ok === true, `deleted, attempt ${String(attempt)}`);
   }
   const remaining = readdirSync(dirname(dirname(file)));
-  verdicts.check(!remaining.includes("killed-1") || readdirSync(dirname(file)).length === 0, "nothing of it is left");
+  verdicts.check(
+    !remaining.includes("killed-1") || readdirSync(dirname(file)).length === 0,
+    "no file of the backup remains",
+  );
 }
 
 async function runBackupTests(): Promise<void> {

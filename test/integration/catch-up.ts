@@ -14,22 +14,22 @@ import { WriteLoad } from "../support/write-load.ts";
 
 const HELP = `npm run suite -- catch-up [options]
 
-A follower was away beyond the log's start and catches up by snapshot, while writes go on. The transfer is cut once in the
+A follower falls behind the compacted log and catches up by snapshot while writes continue. The transfer is cut once in the
 middle. The leader's anonymous memory may grow by less than 64 MiB, its event loop may be late by at most 10 ms (p99.9) and
-50 ms (longest) more than a process that does nothing, and in the end HashKV is equal everywhere.
+50 ms (longest) more than an idle process, and all members must end with the same HashKV.
 
-What grows and what is late because of the transfer is told from what does so by itself: under the writes alone the heap
-grows by some 50 MiB until V8 collects it, and the garbage that filling the cluster left goes with the first collection.
-So the follower comes back after that one, and after two more: the second follows the first within seconds, since V8 takes
-up what that one has shown to be free, and only from there to the third is a whole round, which is what is compared with.
+The test separates the cost of the transfer from the normal cost of the writes. Under the writes alone, the heap
+grows by about 50 MiB until V8 collects it. The first collection also frees the garbage from filling the cluster.
+The follower therefore restarts after that collection and two more. The second follows within seconds, because V8 reclaims
+the memory that the first found free. Only the time from the second to the third is a full cycle, which is the baseline.
 
   --keys N         keys of 1 KiB that the follower has missed (default 1000000)
-  --rate N         writes per second that go on (default 500)
-  --rounds N       such rounds of the leader's heap before the follower comes back (default 2; 0 compares with 5 s of writes)
+  --rate N         background writes per second (default 500)
+  --rounds N       further collections in the leader before the follower restarts (default 2; 0 compares with 5 s of writes)
   --server NAME    ${SERVER_HELP};
                    with etcd, whose heap is not V8's, --rounds is 0
-  --shared-machine print how late the event loop was without judging it: other work on the machine makes it late, too
-  --no-priority    do not run the leader before everything else on this machine (nice, root), as it would on its own
+  --shared-machine print how late the event loop was without checking it, because other work on the machine also delays it
+  --no-priority    do not raise the leader's priority (nice, needs root) to imitate a dedicated machine
   --keep           keep data and logs
 `;
 
@@ -158,11 +158,11 @@ async function checkCatchUp(
   const isSameLeader = (await cluster.leader()) === leader;
   await load.stop();
 
-  console.log(`caught up ${(tookMs / 1000).toFixed(1)} s after its start; ${load.rate.toFixed(0)} writes/s went on`);
+  console.log(`caught up ${(tookMs / 1000).toFixed(1)} s after its start; ${load.rate.toFixed(0)} writes/s continued`);
   const growth = peak - baseline;
   verdicts.check(cutter.cuts === 1, `the transfer was cut once in the middle: ${String(cutter.cuts)} times`);
   verdicts.check(hasAppliedSnapshot(follower), "the follower was sent a snapshot");
-  verdicts.check(isSameLeader, "the leader led all the time");
+  verdicts.check(isSameLeader, "the leader did not change");
   const memoryText = `the leader's RssAnon grew by ${mebibytes(growth)} (${mebibytes(baseline)} → ${mebibytes(peak)}), limit ${mebibytes(MEMORY_GROWTH_MAX)}`;
   if (binary.isKvorum) verdicts.check(growth < MEMORY_GROWTH_MAX, memoryText);
   else console.log(`     ${memoryText}`);
@@ -181,7 +181,7 @@ async function checkCatchUp(
 /** Returns the leader's peak memory while only the writes run. */
 async function measureBaseline(leader: ClusterMember, memory: MemorySampler): Promise<number> {
   await sleep(BASELINE_MS);
-  await waitUntil("the log's start is gone", async () => {
+  await waitUntil("the start of the log is compacted", async () => {
     const { raftAppliedIndex } = await leader.client.status();
     return raftAppliedIndex > MISSED_ENTRIES ? true : undefined;
   });

@@ -44,16 +44,24 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
   ["another cluster domain", ["clusterDomain=corp.example"], /- --cluster-domain=corp.example\n/],
   ["two operators", ["replicas=2"], /replicas: 2\n/],
-  ["no election", ["leaderElection=false"], /type: Recreate\n/],
+  ["no leader election", ["leaderElection=false"], /type: Recreate\n/],
   ["an image by digest", [`image.digest=sha256:${"0".repeat(64)}`], /kvorum@sha256:0{64}/],
-  ["no definitions", ["crds.install=false"], /^(?![^]*CustomResourceDefinition)/],
-  ["an account of one's own", ["serviceAccount.create=false,serviceAccount.name=mine"], /serviceAccountName: mine\n/],
-  ["editors write users", ["rbac.aggregate=true"], /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/],
+  ["no CRDs", ["crds.install=false"], /^(?![^]*CustomResourceDefinition)/],
+  [
+    "a user-provided ServiceAccount",
+    ["serviceAccount.create=false,serviceAccount.name=mine"],
+    /serviceAccountName: mine\n/,
+  ],
+  [
+    "an aggregated role that lets editors write EtcdUsers",
+    ["rbac.aggregate=true"],
+    /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/,
+  ],
   ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
   ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
   ["alerts", ["prometheusRule.enabled=true"], /EtcdCluster \{\{ \$labels.cluster \}\} expires/],
   [
-    "alerts with a label and links, and without one of them",
+    "alerts with a label and runbook links, and one alert disabled",
     [
       "prometheusRule.enabled=true,prometheusRule.disabled={KvorumSlowSyncs},prometheusRule.alertLabels.team=storage",
       "prometheusRule.docsUrl=https://example.com/manual/",
@@ -122,7 +130,7 @@ const monitoringKind = (kind: string, singular = kind.toLowerCase()): object => 
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
   const lint = helm("lint", CHART, "--strict", KUBE_VERSION);
-  verdicts.check(lint.isDone && !/\[(WARNING|ERROR)\]/.test(lint.text), `helm lint has nothing to say: ${lint.text}`);
+  verdicts.check(lint.isDone && !/\[(WARNING|ERROR)\]/.test(lint.text), `helm lint reports nothing: ${lint.text}`);
   for (const [values, expectedName] of INVALID_VALUES) {
     const { isDone, text } = template([values]);
     verdicts.check(
@@ -133,14 +141,14 @@ await verdicts.conclude(async () => {
   const server = await BareApiServer.start();
   try {
     await prepare(server);
-    checkAccepted(server, "the definitions", template([]), /kind: CustomResourceDefinition\n/);
+    checkAccepted(server, "the CRDs", template([]), /kind: CustomResourceDefinition\n/);
     // The CRDs are the same for all values and are most of the API server's work, so these runs omit them.
     for (const [title, values, expected] of VALID_VALUES)
       checkAccepted(server, title, template(["crds.install=false", ...values]), expected);
     checkChangedCharts(server);
     for (const name of readdirSync(EXAMPLES).filter((file) => file.endsWith(".yaml"))) {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
-      verdicts.check(isDone, `the example ${name} is taken${isDone ? "" : `: ${text}`}`);
+      verdicts.check(isDone, `the example ${name} is accepted${isDone ? "" : `: ${text}`}`);
     }
     if (HAS_POLICIES) await checkPolicies(server);
   } finally {
@@ -154,11 +162,11 @@ async function prepare(server: BareApiServer): Promise<void> {
   for (const kind of ["PodMonitor", "PrometheusRule"])
     server.kubectl(["apply", "-f", "-"], JSON.stringify(monitoringKind(kind)));
   const { isDone, text } = server.kubectl(["apply", "-f", join(repositoryRoot, "crds")]);
-  verdicts.check(isDone, `the definitions are installed${isDone ? "" : `: ${text}`}`);
+  verdicts.check(isDone, `the CRDs are installed${isDone ? "" : `: ${text}`}`);
   const wait = ["wait", "--for=condition=Established", "crd", "--all", "--timeout=20s"];
   await waitUntil("the kinds are served", () => server.kubectl(wait).isDone || undefined);
   await waitUntil(
-    "they are known",
+    "kubectl can list the kinds",
     () => server.kubectl(["get", "etcd,podmonitors.monitoring.coreos.com"]).isDone || undefined,
   );
 }
@@ -166,8 +174,8 @@ async function prepare(server: BareApiServer): Promise<void> {
 function checkAccepted(server: BareApiServer, title: string, rendered: KubectlResult, expected: RegExp): void {
   if (!rendered.isDone) return void verdicts.check(false, `${title}: ${rendered.text}`);
   const { isDone, text } = dryRun(server, ["-f", "-"], rendered.text);
-  verdicts.check(isDone, `${title}: the API server takes it${isDone ? "" : `: ${text}`}`);
-  verdicts.check(expected.test(rendered.text), `${title}: what is printed shows it`);
+  verdicts.check(isDone, `${title}: the API server accepts it${isDone ? "" : `: ${text}`}`);
+  verdicts.check(expected.test(rendered.text), `${title}: the output contains the expected text`);
 }
 
 function checkChangedCharts(server: BareApiServer): void {
@@ -198,13 +206,16 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
   const create = (namespace: string) =>
     dryRun(server, [`--namespace=${namespace}`, "-f", join(EXAMPLES, "cluster.yaml")]);
   const remove = (namespace: string) => server.kubectl(["delete", "namespace", namespace, "--dry-run=server"]);
-  await waitUntil("the policies count", () => !remove(watched).isDone || undefined);
+  await waitUntil("the policies are enforced", () => !remove(watched).isDone || undefined);
   const warning = `does not watch namespace ${other}: add it to watchNamespaces of Helm release kvorum`;
   const { isDone, text } = create(other);
-  verdicts.check(isDone && text.includes(warning), "a cluster in another namespace is taken with a warning");
-  verdicts.check(!create(watched).text.includes("Warning"), "one in a namespace of the list is taken without");
-  verdicts.check(remove(watched).text.includes("remove it from watchNamespaces"), "that namespace cannot be deleted");
-  verdicts.check(remove(other).isDone, "another one can");
+  verdicts.check(isDone && text.includes(warning), "a cluster in another namespace is accepted with a warning");
+  verdicts.check(!create(watched).text.includes("Warning"), "a cluster in a watched namespace gets no warning");
+  verdicts.check(
+    remove(watched).text.includes("remove it from watchNamespaces"),
+    "a watched namespace cannot be deleted",
+  );
+  verdicts.check(remove(other).isDone, "an unwatched namespace can be deleted");
 }
 
 function dryRun(server: BareApiServer, args: readonly string[], input?: string): KubectlResult {

@@ -20,12 +20,12 @@ import { prepareRun, type Run, type RunOptions } from "./control-plane/run.ts";
 
 const HELP = `npm run suite -- control-plane [options]
 
-A real Kubernetes control plane (API server, controller manager, scheduler) over three members that speak TLS and ask for
+A real Kubernetes control plane (API server, controller manager, scheduler) on three members that use TLS and require client
 certificates. Deployments are scaled round by round, simulated nodes run their pods, ConfigMaps and Secrets are written, the
-API server compacts, and each minute a member is killed with -9. No object may be lost, no watch may go astray, no program
-of the control plane may end. The programs are built once, about ten minutes on two cores.
+API server compacts, and each minute a member is killed with -9. No object may be lost, no watch may miss events, and no program
+of the control plane may exit. The programs are built once, about ten minutes on two cores.
 
-A short form of three minutes: --minutes 2 --deployments 10 --rounds 4
+A short run of three minutes: --minutes 2 --deployments 10 --rounds 4
 
   --minutes N       how long (default 20)
   --deployments N   (default 50)
@@ -33,7 +33,7 @@ A short form of three minutes: --minutes 2 --deployments 10 --rounds 4
   --replicas N      most pods of a deployment (default 10)
   --nodes N         simulated (default 20)
   --compaction N    seconds between two of the API server's compactions (default 300, in runs of less than 15 minutes 30)
-  --kill-every N    seconds between two deaths (default 60)
+  --kill-every N    seconds between two kills (default 60)
   --server NAME     ${SERVER_HELP}
   --seed N          sizes and writes (default: KVORUM_SEED, or 1)
   --keep            keep data and logs

@@ -10,14 +10,14 @@ import { LatencyProbe } from "./cost/latency-probe.ts";
 
 const HELP = `node test/integration/cost.ts [options]
 
-Well-formed requests that are expensive: nested transactions of thousands of operations, ranges and deletions of all keys, compares of
-every value; and small ones that come over many connections at once. They go to three members one after the other, while a
-neighbour puts and gets a key of its own. The leader stays, and the neighbour's longest wait is at most that beside real etcd in
-the same run, and 250 ms.
+Sends valid but expensive requests: nested transactions of thousands of operations, ranges and deletions of all keys, compares of
+every value, and small requests over many connections at once. A three-member cluster gets them one at a time, while
+another client puts and gets its own key. The leader must not change, and that client's longest wait may exceed its wait on etcd in
+the same run by at most 250 ms.
 
-  --only TEXT     requests whose name has the text
+  --only TEXT     requests whose name contains the text
   --server NAME   ${SERVER_HELP}
-  --no-etcd       judge by a wait of 500 ms instead of etcd's
+  --no-etcd       use a limit of 500 ms instead of comparing with etcd
 `;
 
 const { values } = parseArgs({
@@ -59,11 +59,14 @@ await verdicts.conclude(async () => {
     const [result, etcdResult] = [serverResults[index], etcdResults?.[index]];
     if (!result) throw new Error(`"${name}" was not measured`);
     const limitMs = (etcdResult?.waitMs ?? DEFAULT_BASELINE_MS) + MAX_EXTRA_WAIT_MS;
-    const comparison = etcdResult ? `, ${formatMeasurement(etcdResult)} beside etcd` : "";
+    const comparison = etcdResult ? `, ${formatMeasurement(etcdResult)} with etcd` : "";
     verdicts.check(result.waitMs <= limitMs, `${name}: others wait for ${formatMeasurement(result)}${comparison}`);
-    verdicts.check(result.hasLeaderStayed, `${name}: the leader stays`);
+    verdicts.check(result.hasLeaderStayed, `${name}: the leader does not change`);
     if (etcdResult)
-      verdicts.check(result.response === etcdResult.response, `${name}: the answer is etcd's (${result.response})`);
+      verdicts.check(
+        result.response === etcdResult.response,
+        `${name}: the response matches etcd's (${result.response})`,
+      );
   }
 });
 
@@ -87,7 +90,7 @@ async function measureAll(server: string): Promise<readonly Measurement[]> {
         .catch(() => undefined),
     );
     await fill(cluster);
-    console.log(`${binary.name}: ${String(KEYS)} keys are there`);
+    console.log(`${binary.name}: ${String(KEYS)} keys are written`);
     const before = largestRss(cluster);
     const measurements: Measurement[] = [];
     for (const request of requests) measurements.push(await measure(cluster, request));
@@ -121,7 +124,7 @@ function largestRss(cluster: Cluster): number {
 async function checkMemory(cluster: Cluster, before: number): Promise<void> {
   let after = Infinity;
   await waitUntil(
-    "memory comes back",
+    "memory is released",
     () => {
       after = largestRss(cluster);
       return after - before <= MAX_MEMORY_GROWTH_BYTES ? true : undefined;
@@ -131,6 +134,6 @@ async function checkMemory(cluster: Cluster, before: number): Promise<void> {
   const [beforeText, afterText] = [mebibytes(before), mebibytes(after)];
   verdicts.check(
     after - before <= MAX_MEMORY_GROWTH_BYTES,
-    `the largest member's memory comes back (${beforeText}, ${afterText})`,
+    `the largest member's memory is released (${beforeText}, ${afterText})`,
   );
 }

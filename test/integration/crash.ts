@@ -14,11 +14,11 @@ Three members under steady writes are killed with -9 and restarted: mostly one, 
 once. At the end no acknowledged write may be lost and HashKV must be equal everywhere. Then strace shows that the log is
 synced between a lone put and its reply (needs strace).
 
-  --kills N       members killed over all (default 200)
+  --kills N       total number of kills (default 200)
   --rate N        writes per second (default 500)
-  --seed N        which members die when (default: KVORUM_SEED, or 1)
+  --seed N        selects which members are killed and when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
-  --tls           members make certificates for clients and peers
+  --tls           members generate certificates for clients and peers
   --keep          keep data and logs
 `;
 
@@ -131,7 +131,7 @@ async function checkData(cluster: Cluster, load: WriteLoad, perSecond: number): 
     ),
     verdicts.check(
       wrong.length === 0,
-      `each is there as acknowledged: ${String(wrong.length)} differ ${sample(wrong)}`,
+      `each write is stored as acknowledged: ${String(wrong.length)} differ ${sample(wrong)}`,
     ),
     verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`),
   ];

@@ -26,7 +26,7 @@ const RESTORE_NAME = "clusterName must be a valid EtcdCluster name: at most 52";
 
 const CLUSTERS: readonly InvalidRow[] = [
   row(
-    "autoGrow beside a fixed quota",
+    "autoGrow with a fixed quota",
     cluster({ storage: { autoGrow: { limit: "50Gi" } }, server: { quotaBackendBytes: "1Gi" } }),
     "remove server.quotaBackendBytes",
   ),
@@ -40,13 +40,9 @@ const CLUSTERS: readonly InvalidRow[] = [
   row("-1 replicas", cluster({ replicas: -1 }), REPLICAS),
   row("8 replicas", cluster({ replicas: 8 }), REPLICAS),
   row("replicas as text", cluster({ replicas: "3" }), 'must be of type integer: "string"'),
-  row("a field that there is not", cluster({ replica: 3 }), 'unknown field "spec.replica"'),
-  row(
-    "a field that there is not, further in",
-    cluster({ storage: { sizeGi: 3 } }),
-    'unknown field "spec.storage.sizeGi"',
-  ),
-  row("a version that is none", cluster({ version: "latest" }), "must be a Kvorum version such as 0.2.0"),
+  row("an unknown field", cluster({ replica: 3 }), 'unknown field "spec.replica"'),
+  row("an unknown nested field", cluster({ storage: { sizeGi: 3 } }), 'unknown field "spec.storage.sizeGi"'),
+  row("an invalid version", cluster({ version: "latest" }), "must be a Kvorum version such as 0.2.0"),
   row("etcd's spelling of a version", cluster({ version: "v3.6.1" }), "must be a Kvorum version such as 0.2.0"),
   row(
     "a repository with a tag",
@@ -69,39 +65,43 @@ const CLUSTERS: readonly InvalidRow[] = [
     "must be sha256: followed by 64 lower-case hex digits",
   ),
   row(
-    "a pull policy that there is not",
+    "an unknown pull policy",
     cluster({ image: { pullPolicy: "Sometimes" } }),
     'supported values: "IfNotPresent", "Always", "Never"',
   ),
-  row("storage of no size", cluster({ storage: { size: "0" } }), SIZE),
+  row("a storage size of 0", cluster({ storage: { size: "0" } }), SIZE),
   row("storage of a negative size", cluster({ storage: { size: "-10Gi" } }), SIZE),
-  row("storage of a size that is no quantity", cluster({ storage: { size: "10 GB" } }), SIZE),
+  row("a storage size that is not a quantity", cluster({ storage: { size: "10 GB" } }), SIZE),
   row("storage of a size in bytes that is too small", cluster({ storage: { size: 1000 } }), SIZE),
   row("a quota larger than half of the storage", cluster({ server: { quotaBackendBytes: "6Gi" } }), QUOTA),
   row("a quota of 0", cluster({ server: { quotaBackendBytes: 0 } }), QUOTA),
-  row("a quota that is no quantity", cluster({ server: { quotaBackendBytes: "auto" } }), "must be a quantity such as"),
   row(
-    "a client who is nobody",
+    "a quota that is not a quantity",
+    cluster({ server: { quotaBackendBytes: "auto" } }),
+    "must be a quantity such as",
+  ),
+  row(
+    "an empty client entry",
     cluster({ access: { clients: [{}] } }),
     "set either ipBlock alone, or one or both of podSelector and namespaceSelector",
   ),
   row(
-    "a client who is a pod and an address",
+    "a client with both podSelector and ipBlock",
     cluster({ access: { clients: [{ podSelector: {}, ipBlock: { cidr: "192.0.2.0/24" } }] } }),
     "set either ipBlock alone, or one or both of podSelector and namespaceSelector",
   ),
   row(
-    "ranges of a load balancer that there is not",
+    "source ranges without a load balancer",
     cluster({ tls: { mode: "Required" }, service: { type: "NodePort", loadBalancerSourceRanges: ["192.0.2.0/24"] } }),
     "loadBalancerClass and loadBalancerSourceRanges require type LoadBalancer",
   ),
   row(
-    "a node port of a Service without one",
+    "a node port on a ClusterIP Service",
     cluster({ service: { nodePort: 32_379 } }),
     "nodePort and externalTrafficPolicy require type NodePort or LoadBalancer",
   ),
   row(
-    "a Service open to the outside without a word on TLS",
+    "an external Service without tls.mode",
     cluster({ service: { type: "LoadBalancer" } }),
     "a Service of type NodePort or LoadBalancer requires an explicit tls.mode",
   ),
@@ -111,12 +111,12 @@ const CLUSTERS: readonly InvalidRow[] = [
     "without a scheme or port",
   ),
   row(
-    "two authorities",
+    "both an issuer and a CA Secret",
     cluster({ tls: { issuerRef: { name: "a" }, authoritySecretRef: { name: "b" } } }),
     "mutually exclusive",
   ),
   row(
-    "certificates beside an issuer",
+    "provided certificates with an issuer",
     cluster({ tls: { issuerRef: { name: "a" }, secrets: { members: { name: "m" }, operator: { name: "o" } } } }),
     "secrets cannot be combined with issuerRef or authoritySecretRef",
   ),
@@ -124,7 +124,7 @@ const CLUSTERS: readonly InvalidRow[] = [
   row("an election timeout above 50 s", cluster({ server: { electionTimeout: "51s" } }), ELECTION),
   row("a heartbeat of 1 ms", cluster({ server: { heartbeatInterval: "1ms" } }), "heartbeatInterval must be 10ms to 5s"),
   row("a heartbeat without a unit", cluster({ server: { heartbeatInterval: "100" } }), DURATION),
-  row("an election timeout in minutes and words", cluster({ server: { electionTimeout: "1 minute" } }), DURATION),
+  row("an election timeout written in words", cluster({ server: { electionTimeout: "1 minute" } }), DURATION),
   row("a snapshot count of 0", cluster({ server: { snapshotCount: 0 } }), "snapshotCount must be 100 to 10000000"),
   row(
     "revisions to keep with mode Periodic",
@@ -141,8 +141,8 @@ const CLUSTERS: readonly InvalidRow[] = [
     flag("initial-cluster"),
     "--initial-cluster is managed by the operator: remove it",
   ),
-  row("a flag of TLS", flag("peer-cert-file"), "--peer-cert-file is managed by the operator: remove it"),
-  row("a flag of discovery", flag("discovery-token"), "--discovery-token is managed by the operator: remove it"),
+  row("a TLS flag", flag("peer-cert-file"), "--peer-cert-file is managed by the operator: remove it"),
+  row("a discovery flag", flag("discovery-token"), "--discovery-token is managed by the operator: remove it"),
   row(
     "a flag that makes writes unsafe",
     flag("unsafe-no-fsync"),
@@ -168,7 +168,7 @@ const CLUSTERS: readonly InvalidRow[] = [
     "spec.server.extraArgs[1]: Duplicate value",
   ),
   row(
-    "a limit of a rarer resource that is no quantity",
+    "an ephemeral-storage limit that is not a quantity",
     cluster({ resources: { limits: { "ephemeral-storage": "1GB" } } }),
     "spec.resources.limits.ephemeral-storage in body should match",
   ),
@@ -186,27 +186,27 @@ const CLUSTERS: readonly InvalidRow[] = [
     "set one or more values for In and NotIn",
   ),
   row(
-    "a request that is no quantity",
+    "a request that is not a quantity",
     cluster({ resources: { requests: { memory: "lots" } } }),
     "must be a quantity such as 500m, 2, 512Mi or 10Gi",
   ),
   row(
-    "an anti-affinity that there is not",
+    "an unknown anti-affinity",
     cluster({ scheduling: { podAntiAffinity: "required" } }),
     'supported values: "Preferred", "Required", "None"',
   ),
   row(
-    "a spread without its key",
+    "a topology spread without a key",
     cluster({ scheduling: { topologySpread: [{ maxSkew: 1 }] } }),
     "topologyKey: Required value",
   ),
   row(
-    "a deletion policy that there is not",
+    "an unknown deletion policy",
     cluster({ deletionPolicy: "Keep" }),
     'supported values: "Retain", "Delete", "SnapshotThenDelete"',
   ),
   row(
-    "a last backup without a store",
+    "a final backup without a store",
     cluster({ deletionPolicy: "SnapshotThenDelete" }),
     "deletionPolicy SnapshotThenDelete requires a backup store: set spec.finalBackup.storeRef.name",
   ),
@@ -215,17 +215,13 @@ const CLUSTERS: readonly InvalidRow[] = [
     cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "k", sha256: "abc" } } }),
     "must be 64 lower-case hex digits, as printed by sha256sum",
   ),
-  row(
-    "a cluster that begins with nothing in particular",
-    cluster({ bootstrap: {} }),
-    "set restore to start from a snapshot, or adopt",
-  ),
+  row("an empty bootstrap", cluster({ bootstrap: {} }), "set restore to start from a snapshot, or adopt"),
 ];
 
 const BACKUPS: readonly InvalidRow[] = [
-  row("a backup of nothing", backup({ clusterRef: undefined }), "spec.clusterRef: Required value"),
+  row("a backup without a cluster", backup({ clusterRef: undefined }), "spec.clusterRef: Required value"),
   row(
-    "a backup to a store with an impossible name",
+    "a backup to a store with an invalid name",
     backup({ storeRef: { name: "My_Store" } }),
     "must be the name of an object: lower-case letters",
   ),
@@ -234,7 +230,7 @@ const BACKUPS: readonly InvalidRow[] = [
     backup({}, "b".repeat(57)),
     "the name of an EtcdBackup must have at most 56 characters",
   ),
-  row("a backup of nobody's volume", backup({ fromVolume: true }), "fromVolume requires member"),
+  row("a volume backup without a member", backup({ fromVolume: true }), "fromVolume requires member"),
   row("a rebuild from a member", backup({ fromArchive: {}, member: "x-1" }), "remove member"),
   row(
     "a member of an external etcd",
@@ -242,12 +238,12 @@ const BACKUPS: readonly InvalidRow[] = [
     "remove member and fromArchive",
   ),
   row(
-    "a certificate for a plain etcd",
+    "a certificate for an etcd without TLS",
     backup({ external: { endpoints: ["http://a:1"], tlsSecretRef: { name: "t" } } }),
     "must all begin with https://",
   ),
   row(
-    "a server name for a plain etcd",
+    "a server name for an etcd without TLS",
     backup({ external: { endpoints: ["http://a:1"], tlsServerName: "b" } }),
     "apply only to TLS",
   ),
@@ -278,18 +274,18 @@ const SCHEDULES: readonly InvalidRow[] = [
   row("a time zone within the schedule", schedule({ schedule: "CRON_TZ=UTC 0 * * * *" }), CRON),
   row("no schedule", schedule({ schedule: "" }), CRON),
   row(
-    "a time zone that is none",
+    "an invalid time zone",
     schedule({ timeZone: "Berlin time" }),
     "timeZone must be an IANA name such as UTC or Europe/Berlin",
   ),
   row(
-    "the time zone of whoever reads it",
+    "the time zone Local",
     schedule({ timeZone: "Local" }),
     "timeZone must be an IANA name such as UTC or Europe/Berlin",
   ),
-  row("backups side by side", schedule({ concurrencyPolicy: "Allow" }), 'supported values: "Forbid"'),
+  row("concurrent backups", schedule({ concurrencyPolicy: "Allow" }), 'supported values: "Forbid"'),
   row("a deadline of 0 s", schedule({ startingDeadlineSeconds: 0 }), "startingDeadlineSeconds must be 10 to 604800"),
-  row("a retention of no backup", schedule({ retention: { keepLast: 0 } }), "retention.keepLast must be 1 to 1000"),
+  row("a retention of 0 backups", schedule({ retention: { keepLast: 0 } }), "retention.keepLast must be 1 to 1000"),
   row(
     "a retention in days",
     schedule({ retention: { maxAge: "30d" } }),
@@ -309,16 +305,16 @@ const SCHEDULES: readonly InvalidRow[] = [
 
 const RESTORES: readonly InvalidRow[] = [
   row(
-    "a restore of nothing",
+    "a restore without a source",
     restore({ source: {} }),
     "set exactly one of source.backupRef, source.snapshot and source.latest",
   ),
   row(
-    "a restore of two things",
+    "a restore with two sources",
     restore({ source: { backupRef: { name: "b" }, snapshot: { storeRef: { name: "s" }, key: "k" } } }),
     "set exactly one of source.backupRef, source.snapshot and source.latest",
   ),
-  row("a restore into a name that no cluster can have", restore({ clusterName: "X" }), RESTORE_NAME),
+  row("a restore into an invalid cluster name", restore({ clusterName: "X" }), RESTORE_NAME),
   row("a restore into a name that is too long", restore({ clusterName: "y".repeat(53) }), RESTORE_NAME),
   row("a restore into a cluster of 9", restore({ template: { replicas: 9 } }), REPLICAS),
   row(
@@ -340,21 +336,29 @@ const ROOT = "the user root is reserved for the operator: choose another spec.na
 
 const USERS: readonly InvalidRow[] = [
   row("authentication without TLS", cluster({ auth: { enabled: true }, tls: { mode: "Disabled" } }), AUTH),
-  row("authentication with plain clients", cluster({ auth: { enabled: true }, tls: { mode: "Optional" } }), AUTH),
-  row("a user of the name root", user({}, "root"), ROOT),
+  row("authentication with optional TLS", cluster({ auth: { enabled: true }, tls: { mode: "Optional" } }), AUTH),
+  row("an EtcdUser named root", user({}, "root"), ROOT),
   row(
     "a user named like a member's Secret",
     user({}, "db-kvorum-member-3"),
     "the user's Secret would have a name that is reserved",
   ),
   row("the user root", user({ name: "root" }), ROOT),
-  row("a user who is a member", user({ name: "member of x" }), "this name is reserved for the members' certificates"),
+  row(
+    "a user name that is reserved for members",
+    user({ name: "member of x" }),
+    "this name is reserved for the members' certificates",
+  ),
   row("a user with a comma in its name", user({ name: "a,b" }), "name must consist of letters, digits, spaces and"),
   row("a permission for no keys", permission({}), ONE_SET),
   row("a permission for two sets of keys", permission({ key: "a", prefix: "a" }), ONE_SET),
-  row("a permission for everything but not", permission({ everything: false }), "everything must be true or omitted"),
+  row(
+    "a permission with everything set to false",
+    permission({ everything: false }),
+    "everything must be true or omitted",
+  ),
   row("a range that ends before it begins", permission({ range: { from: "b", to: "a" } }), "from must sort before to"),
-  row("an access that there is not", permission({ access: "Admin", key: "a" }), 'Unsupported value: "Admin"'),
+  row("an unknown access level", permission({ access: "Admin", key: "a" }), 'Unsupported value: "Admin"'),
   row("the role of another user", user({ roles: ["kvorum.io/etcduser/a"] }), "this role belongs to an EtcdUser"),
 ];
 

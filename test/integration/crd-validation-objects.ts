@@ -111,7 +111,7 @@ export function checkBuiltObjects(server: BareApiServer, verdicts: Verdicts): vo
   verdicts.check(!createPod(server, asRoot).isDone, "a restricted namespace refuses a pod that runs as root");
   for (const [title, template] of podTemplates()) {
     const { isDone, text } = createPod(server, template.spec);
-    verdicts.check(isDone, `a restricted namespace takes ${title}${isDone ? "" : `\n       ${text}`}`);
+    verdicts.check(isDone, `a restricted namespace accepts ${title}${isDone ? "" : `\n       ${text}`}`);
   }
 }
 
@@ -148,7 +148,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
       "StatefulSet whose volumes have grown",
       statefulSet(etcdCluster({ storage: { size: "40Gi" } }), PLATFORM, { replicas: 3, claim: { size: "10Gi" } }),
     ],
-    ["StatefulSet with all that a spec can say", statefulSet(fullySpecified, PLATFORM, { replicas: 3 })],
+    ["StatefulSet of a fully specified cluster", statefulSet(fullySpecified, PLATFORM, { replicas: 3 })],
     [
       "StatefulSet with TLS",
       statefulSet(etcdCluster({}, "tls"), PLATFORM, { replicas: 3, preserved: { tlsMode: "Optional" } }),
@@ -158,8 +158,8 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["client Service", clientService(minimal)],
     ["client Service with a node port", clientService(etcdCluster({ service: { type: "NodePort" } }))],
     ["client Service with a load balancer", clientService(etcdCluster({ service: { type: "LoadBalancer" } }))],
-    ["client Service that nobody outside reaches any more", clientService(minimal)],
-    ["client Service with all that a spec can say", clientService(fullySpecified)],
+    ["client Service that is changed back to internal access", clientService(minimal)],
+    ["client Service of a fully specified cluster", clientService(fullySpecified)],
     ["ConfigMap for applications", connectionConfig(minimal, { hasTls: true, ca: "a certificate" })],
     ["PodDisruptionBudget", budget ?? {}],
     [
@@ -216,11 +216,11 @@ function podTemplates(): readonly (readonly [title: string, template: PodTemplat
   return [
     ["the pod of a member", withVolume(podTemplate(etcdCluster(), PLATFORM))],
     [
-      "the pod of a member with a certificate of its own",
+      "the pod of a member with a per-member certificate",
       withVolume(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Required", layout: "PerMember" })),
     ],
     ["the pod of a member with TLS", withVolume(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Required" }))],
-    ["the pod of a Job that restores", restoreJob(etcdCluster(), { store, key: "a.db" }, PLATFORM).spec.template],
+    ["the pod of a restore Job", restoreJob(etcdCluster(), { store, key: "a.db" }, PLATFORM).spec.template],
     ["the pod of a Job", job.spec.template],
   ];
 }

@@ -8,9 +8,9 @@ const PREFIX = "prefix must be a path without a leading or trailing '/' and with
 
 /** The EtcdBackupStores that the API server must reject. */
 export const INVALID_STORES: readonly InvalidRow[] = [
-  row("a store that is nowhere", store({}), "set exactly one of s3, azure and persistentVolumeClaim"),
+  row("a store without a location", store({}), "set exactly one of s3, azure and persistentVolumeClaim"),
   row(
-    "a store at two places",
+    "a store with two locations",
     store({
       s3: { bucket: "backups", credentialsSecretRef: { name: "keys" } },
       persistentVolumeClaim: { claimName: "backups" },
@@ -29,17 +29,17 @@ export const INVALID_STORES: readonly InvalidRow[] = [
   row("a bucket without credentials", bucket({ credentialsSecretRef: undefined }), USER),
   row("a bucket with keys and a role", bucket({ serviceAccountName: "etcd-backups" }), USER),
   row(
-    "a ServiceAccount with an impossible name",
+    "a ServiceAccount with an invalid name",
     bucket({ credentialsSecretRef: undefined, serviceAccountName: "Etcd Backups" }),
     "serviceAccountName must be the name of a ServiceAccount",
   ),
   row(
-    "keys for a token, and nobody who has one",
+    "an STS endpoint without a ServiceAccount",
     bucket({ stsEndpoint: "https://sts.example.com" }),
     "stsEndpoint requires serviceAccountName, because it issues credentials to a ServiceAccount",
   ),
   row(
-    "a token over a plain connection",
+    "an STS endpoint without TLS",
     bucket({ credentialsSecretRef: undefined, serviceAccountName: "s", stsEndpoint: "http://sts.example.com" }),
     "stsEndpoint must be an https URL",
   ),
@@ -47,21 +47,21 @@ export const INVALID_STORES: readonly InvalidRow[] = [
   row("an endpoint of another protocol", bucket({ endpoint: "ftp://s3.example.com" }), ENDPOINT),
   row("an endpoint with the bucket", bucket({ endpoint: "https://s3.example.com/backups" }), ENDPOINT),
   row(
-    "an authority for an endpoint without TLS",
+    "a CA for an endpoint without TLS",
     bucket({ endpoint: "http://s3.example.com", caCertificateRef: { name: "authority" } }),
     "caCertificateRef requires TLS: set endpoint to an https URL, or remove caCertificateRef",
   ),
   row(
-    "an encryption without a key",
+    "encryption without a key",
     store({ persistentVolumeClaim: { claimName: "backups" }, encryption: {} }),
     "spec.encryption.keySecretRef: Required value",
   ),
-  row("a region with blanks", bucket({ region: "EU West" }), "region must be a name such as us-east-1"),
+  row("a region with spaces", bucket({ region: "EU West" }), "region must be a name such as us-east-1"),
   row("a prefix that is absolute", bucket({ prefix: "/etcd" }), PREFIX),
-  row("a prefix that climbs", bucket({ prefix: "a/../b" }), PREFIX),
-  row("a folder that climbs", volume({ path: "../other" }), "path must be a directory within the volume"),
+  row("a prefix that contains '..'", bucket({ prefix: "a/../b" }), PREFIX),
+  row("a path that contains '..'", volume({ path: "../other" }), "path must be a directory within the volume"),
   row(
-    "a claim with an impossible name",
+    "a claim with an invalid name",
     volume({ claimName: "My Claim" }),
     "claimName must be the name of a PersistentVolumeClaim",
   ),
@@ -75,7 +75,7 @@ export const INVALID_STORES: readonly InvalidRow[] = [
     "SAS tokens are not supported",
   ),
   row(
-    "an identity over a plain connection",
+    "a ServiceAccount identity without TLS",
     container({ credentialsSecretRef: undefined, serviceAccountName: "s", endpoint: "http://example.com" }),
     "serviceAccountName requires TLS",
   ),

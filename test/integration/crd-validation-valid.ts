@@ -96,30 +96,33 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     (replicas) => [`${String(replicas)} replicas`, cluster({ replicas }, `size-${String(replicas)}`)] as const,
   ),
   [
-    "an etcd with another name",
+    "an external etcd with a TLS server name",
     backup({ external: { endpoints: ["https://a:1"], tlsServerName: "0.0.0.0" } }, "named"),
   ],
-  ["an unverified etcd", backup({ external: { endpoints: ["https://a:1"], insecureSkipTLSVerify: true } }, "any")],
+  [
+    "an external etcd without TLS verification",
+    backup({ external: { endpoints: ["https://a:1"], insecureSkipTLSVerify: true } }, "any"),
+  ],
   ["an empty spec", cluster({}, "empty")],
   ["a name of 52 characters", cluster({}, "x".repeat(52))],
   ["every field of a cluster", cluster(FULL_CLUSTER_SPEC, "whole")],
   ["storage in bytes", cluster({ storage: { size: 10_737_418_240 } }, "bytes")],
   ["periodic compaction", cluster({ server: { autoCompaction: { retention: "1h30m" } } }, "periodic")],
-  ["no spread at all", cluster({ scheduling: { topologySpread: [] } }, "no-spread")],
-  ["authentication, and nothing said of TLS", cluster({ auth: { enabled: true } }, "auth")],
-  ["names, and nothing else said of TLS", cluster({ auth: { enabled: true }, tls: { names: ["a"] } }, "names")],
+  ["an empty topology spread", cluster({ scheduling: { topologySpread: [] } }, "no-spread")],
+  ["authentication without TLS settings", cluster({ auth: { enabled: true } }, "auth")],
+  ["TLS names without other TLS settings", cluster({ auth: { enabled: true }, tls: { names: ["a"] } }, "names")],
   ["a repository of one word", cluster({ image: { repository: "kvorum" } }, "repository")],
   [
-    "a cluster out of a snapshot",
+    "a cluster restored from a snapshot",
     cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "a/b.db", sha256: "0".repeat(64) } } }, "restored"),
   ],
   [
-    "a cluster with certificates of its owner",
+    "a cluster with user-provided certificates",
     cluster({ tls: { secrets: { members: { name: "m" }, operator: { name: "o" } } } }, "brought"),
   ],
   ["a backup", backup()],
   ["a backup of a volume", backup({ member: "x-1", fromVolume: true }, "b-volume")],
-  ["a backup that goes with its object", backup({ deletionPolicy: "Delete" }, "b-delete")],
+  ["a backup that is deleted with its object", backup({ deletionPolicy: "Delete" }, "b-delete")],
   ...["*/5 * * * *", "0 3 * * MON-FRI", "15,45 0-6/2 1,15 jan *", "59 23 31 12 7", "@daily", "@hourly"].map(cron),
   [
     "every field of a schedule",
@@ -136,10 +139,10 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     ),
   ],
   ["a store in AWS", bucket({ region: "eu-central-1", prefix: "team-a/production" })],
-  ["a store in another server", bucket({ endpoint: "http://s3.backups.svc:7070", forcePathStyle: true }, "s-other")],
-  ["a store in another server, with an address", bucket({ endpoint: "https://10.0.0.1:9000/" }, "s-address")],
+  ["a store on another S3 server", bucket({ endpoint: "http://s3.backups.svc:7070", forcePathStyle: true }, "s-other")],
+  ["a store on another S3 server, addressed by IP", bucket({ endpoint: "https://10.0.0.1:9000/" }, "s-address")],
   [
-    "a store with a certificate of its own",
+    "a store with a private CA",
     bucket({ endpoint: "https://s3.backups.svc", caCertificateRef: { kind: "Secret", name: "authority" } }, "s-tls"),
   ],
   [
@@ -158,7 +161,7 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     ),
   ],
   [
-    "a store without TLS whose STS server has a certificate of its own",
+    "a store without TLS whose STS server has a private CA",
     bucket(
       {
         endpoint: "http://minio.backups.svc:9000",
@@ -172,10 +175,10 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
   ],
   ["a store on a volume", volume({ path: "etcd/x" }, "s-volume")],
   [
-    "a store with a key",
+    "a store with an encryption key",
     store({ persistentVolumeClaim: { claimName: "backups" }, encryption: { keySecretRef: { name: "key" } } }, "s-key"),
   ],
-  ["16 resources, in every form of a quantity", cluster({ resources: { limits: ODD_QUANTITIES } }, "quantities")],
+  ["16 resources that cover every quantity format", cluster({ resources: { limits: ODD_QUANTITIES } }, "quantities")],
   [
     "a store with resources for its Jobs",
     store(
@@ -201,7 +204,7 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
       "r-snapshot",
     ),
   ],
-  ["a user who may do nothing", user()],
+  ["a user without permissions", user()],
   [
     "every field of a user",
     user(

@@ -65,7 +65,7 @@ await verdicts.conclude(async () => {
 
 async function install(server: BareApiServer): Promise<void> {
   const { isDone, text } = server.kubectl(["apply", "-f", "crds/"]);
-  verdicts.check(isDone, `the definitions are installed${isDone ? "" : `: ${text}`}`);
+  verdicts.check(isDone, `the CRDs are installed${isDone ? "" : `: ${text}`}`);
   await waitUntil("the kinds are served", () =>
     server.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=20s"]).isDone &&
     server.kubectl(["get", "etcd,etcdbackups,etcdbackupschedules,etcdbackupstores,etcdrestores,etcdusers"]).isDone
@@ -88,7 +88,10 @@ function checkRejected(server: BareApiServer, { title, manifest, expectedMessage
 
 function checkRejection(title: string, expectedMessage: string, { isDone, text }: KubectlResult): void {
   const isExpected = !isDone && text.includes(expectedMessage) && countErrors(text) === 1;
-  verdicts.check(isExpected, `refused: ${title}\n       ${isDone ? "was taken" : text.split("\n").join("\n       ")}`);
+  verdicts.check(
+    isExpected,
+    `refused: ${title}\n       ${isDone ? "was accepted" : text.split("\n").join("\n       ")}`,
+  );
   if (!isExpected) console.log(`       expected: ${expectedMessage}`);
 }
 
@@ -102,7 +105,7 @@ function countErrors(text: string): number {
 
 function checkAccepted(server: BareApiServer, title: string, manifest: Manifest): void {
   const { isDone, text } = create(server, manifest);
-  verdicts.check(isDone, `taken: ${title}${isDone ? "" : `\n       ${text}`}`);
+  verdicts.check(isDone, `accepted: ${title}${isDone ? "" : `\n       ${text}`}`);
 }
 
 function checkUpdateRejected(
@@ -134,11 +137,11 @@ function checkSizeRevert(server: BareApiServer): void {
   const resize = (size: string): KubectlResult =>
     server.kubectl(["patch", "etcd", "resized", "--type=merge", "-p", JSON.stringify({ spec: { storage: { size } } })]);
   create(server, cluster({ storage: { size: "10Gi" } }, "resized"));
-  verdicts.check(patchStatus(server, "resized", { volumeSize: "10Gi" }).isDone, "status.volumeSize is taken");
-  verdicts.check(resize("20Gi").isDone && resize("10Gi").isDone, "a larger size is taken back");
+  verdicts.check(patchStatus(server, "resized", { volumeSize: "10Gi" }).isDone, "status.volumeSize is accepted");
+  verdicts.check(resize("20Gi").isDone && resize("10Gi").isDone, "a size increase can be reverted");
   const adopt = { spec: { bootstrap: { adopt: "0b9d4a6c-8f0e-4c5e-9a53-6f1f0f6b2a11" } } };
   const adoption = server.kubectl(["patch", "etcd", "resized", "--type=merge", "-p", JSON.stringify(adopt)]);
-  verdicts.check(adoption.isDone, "a cluster that is there may be told to adopt what it found");
+  verdicts.check(adoption.isDone, "bootstrap.adopt can be set on an existing cluster");
   const statusUpdate = patchStatus(server, "resized", { volumeSize: "20Gi" });
   verdicts.check(
     statusUpdate.isDone && patchStatus(server, "resized", { replicas: 3 }).isDone,
@@ -210,7 +213,7 @@ function checkDescriptions(server: BareApiServer): void {
   const { text } = server.kubectl(["explain", "etcd.spec.server.heartbeatInterval"]);
   verdicts.check(
     text.includes("one round-trip time"),
-    "kubectl explain etcd.spec.server.heartbeatInterval says what to write",
+    "kubectl explain etcd.spec.server.heartbeatInterval explains which value to use",
   );
 }
 
@@ -233,7 +236,7 @@ function checkScaleSubresource(server: BareApiServer): void {
     server.kubectl(["scale", "etcd/scaled", "--replicas=9"]),
   );
   const replicas = server.kubectl(["get", "etcd", "scaled", "-o", "jsonpath={.spec.replicas}"]).text;
-  verdicts.check(replicas === "5", "spec.replicas is what kubectl scale said");
+  verdicts.check(replicas === "5", "spec.replicas has the value from kubectl scale");
 }
 
 /**
@@ -259,11 +262,11 @@ function checkStatus(server: BareApiServer): void {
     Date.now(),
   );
   const written = patch({ clusterID: "cdf818194e3a8c32", leader: "scaled-0", version: "0.2.0", conditions });
-  verdicts.check(written.isDone, `the status is taken${written.isDone ? "" : `: ${written.text}`}`);
+  verdicts.check(written.isDone, `the status is accepted${written.isDone ? "" : `: ${written.text}`}`);
   const waited = server.kubectl(["wait", "--for=condition=Available", "etcd/scaled", "--timeout=5s"]);
   verdicts.check(waited.isDone, `kubectl wait --for=condition=Available: ${waited.text}`);
   checkRejection("another clusterID", "clusterID can change only when", patch({ clusterID: "1" }));
-  checkRejection("no clusterID any more", "clusterID can change only when", patch({ clusterID: null }));
+  checkRejection("removing clusterID", "clusterID can change only when", patch({ clusterID: null }));
   const restoring = { restoreUID: "r1", storeRef: { name: "s" }, key: "k", startedAt: "2026-11-01T10:20:30Z" };
   const begun = patch({ clusterID: null, restoring });
   verdicts.check(begun.isDone, `a restore in place begins${begun.isDone ? "" : `: ${begun.text}`}`);
@@ -272,7 +275,11 @@ function checkStatus(server: BareApiServer): void {
     bootstrapped.isDone,
     `it leads to another clusterID${bootstrapped.isDone ? "" : `: ${bootstrapped.text}`}`,
   );
-  checkRejection("no clusterID in the same restore", "clusterID can change only when", patch({ clusterID: null }));
+  checkRejection(
+    "removing clusterID again in the same restore",
+    "clusterID can change only when",
+    patch({ clusterID: null }),
+  );
 }
 
 function checkColumns(server: BareApiServer): void {

@@ -13,14 +13,14 @@ import { WriteLoad } from "../support/write-load.ts";
 
 const HELP = `npm run suite -- event-loop [options]
 
-How late the event loop of a member is (p99.9 at most 10 ms, longest at most 50 ms) while, one after the other, its whole database
-is sent as a snapshot and as a stream of keys, its history is compacted, its hash is computed, it is defragmented, and ten clients read ranges of 5 MB;
-500 writes a second go on all the time. By as much as a process that does nothing is late meanwhile, the member may be late, too.
+Measures a member's event-loop delay (p99.9 at most 10 ms, longest at most 50 ms) under one workload at a time: its whole database
+is sent as a snapshot and as a stream of keys, its history is compacted, its hash is computed, it is defragmented, and ten clients read ranges of 5 MB.
+500 writes per second continue throughout. The limits are raised by the delay that an idle process has during the same time.
 
   --keys N         keys of 1 KiB (default 1000000, about 1 GiB)
-  --rate N         writes per second that go on (default 500)
-  --shared-machine print the figures without judging them: other work on the machine makes it late, too
-  --no-priority    do not run the server before everything else on this machine (nice, root), as it would on its own
+  --rate N         background writes per second (default 500)
+  --shared-machine print the figures without checking them, because other work on the machine also causes delay
+  --no-priority    do not raise the server's priority (nice, needs root) to imitate a dedicated machine
   --keep           keep data and logs
 `;
 
@@ -63,7 +63,7 @@ async function main(): Promise<void> {
   try {
     await cluster.start();
     const [member] = cluster.members;
-    if (!member) throw new Error("there is a member");
+    if (!member) throw new Error("the cluster has no member");
     const watch = await EventLoopMonitor.start(member, { isPreferred: values.priority });
     hasPassed = await measure(member, watch).finally(() => {
       watch.stop();

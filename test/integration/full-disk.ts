@@ -11,10 +11,10 @@ import { checkSnapshotsOnFullDisk } from "./full-disk/stream-snapshots.ts";
 
 const HELP = `npm run suite -- full-disk [options]
 
-Members whose data dirs are small file systems of their own (tmpfs, so this needs root) run until the disk is full. One that can
-write neither log nor store, alone or among three, ends with one clear line and exit code 1, also when it is started again on the
-full disk; once there is room it starts, and nothing that was acknowledged is lost. What can do without room ends nobody: a leader's
-database that does not fit, databases on their way to followers and clients, a defragmentation.
+Members whose data dirs are small file systems of their own (tmpfs, so this needs root) run until the disk is full. A member that can
+write neither log nor store, alone or as one of three, exits with one clear log line and exit code 1, also when it is restarted on the
+full disk. It starts once there is free space, and no acknowledged write is lost. A lack of space must not stop a member for a leader's
+snapshot that does not fit, for snapshots that it sends to followers and clients, or for a defragmentation.
 
   --server NAME   ${SERVER_HELP}
   --only PART     "alone", "three", "again", "snapshot", "streams" or "defragment"
@@ -67,11 +67,11 @@ async function checkFullDisk(label: string, size: number): Promise<void> {
     await cluster.start();
     const load = await startLoad(cluster, label);
     const hasExited = await exitsWithin(victim, FULL_TIMEOUT_MS);
-    verdicts.check(hasExited, `${label}: the member ends when its disk is full`);
+    verdicts.check(hasExited, `${label}: the member exits when its disk is full`);
     checkExit(victim, label);
     if (size > 1) {
       await load.progress(STEP_TIMEOUT_MS);
-      verdicts.check(true, `${label}: the other members go on`);
+      verdicts.check(true, `${label}: the other members keep accepting writes`);
     }
     await load.stop(2000);
     await checkRestartNeedsFreeSpace(victim, label);
@@ -91,11 +91,11 @@ async function checkOversizedSnapshot(): Promise<void> {
     while (load.acknowledged * VALUE_BYTES < 2 * SMALL_MIB * MIB) await load.progress(STEP_TIMEOUT_MS);
     victim.start();
     await victim.logged("not enough disk space for the leader's snapshot", FULL_TIMEOUT_MS);
-    verdicts.check(true, `${label}: the member says so`);
+    verdicts.check(true, `${label}: the member logs the problem`);
     await load.progress(STEP_TIMEOUT_MS);
     resize(victim, LARGE_MIB);
     await victim.logged("applied snapshot", FULL_TIMEOUT_MS);
-    verdicts.check(victim.isRunning, `${label}: the member stays, and catches up by itself once there is room`);
+    verdicts.check(victim.isRunning, `${label}: the member keeps running, and catches up once there is free space`);
     await load.stop();
     await checkData(cluster, load, label);
   });
@@ -121,7 +121,7 @@ async function checkRestartNeedsFreeSpace(member: ClusterMember, label: string):
   resize(member, LARGE_MIB);
   member.start();
   await member.ready();
-  verdicts.check(true, `${label}: once there is room, the member serves`);
+  verdicts.check(true, `${label}: the member serves once there is free space`);
 }
 
 async function checkData(cluster: Cluster, load: WriteLoad, label: string): Promise<void> {

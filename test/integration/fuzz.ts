@@ -14,12 +14,12 @@ import type { FuzzStats } from "./fuzz/fuzz-stats.ts";
 
 const HELP = `node test/integration/fuzz.ts [options]
 
-Sends a member what is wrong: protobuf messages over gRPC, HTTP/2 frames, JSON to the gateway, and requests to the peer port.
-Authentication is on, so whatever can be read after all is refused. Afterwards it is the same process with the same data,
-members, users and leases, its memory has not run away, and a put works.
+Sends malformed input to a member: protobuf messages over gRPC, HTTP/2 frames, JSON to the gateway, and requests to the peer port.
+Authentication is on, so any input that still parses is rejected. Afterwards the same process must be running with the same data,
+members, users and leases. Its memory growth must be bounded, and a put must succeed.
 
-  --cases N       how many in all (110000)
-  --seed N        (1) the same seed makes the same inputs
+  --cases N       total number of cases (default 110000)
+  --seed N        the same seed generates the same inputs (default 1)
   --server NAME   ${SERVER_HELP}
 `;
 
@@ -80,13 +80,10 @@ async function fuzz(cluster: Cluster): Promise<void> {
   await run("HTTP/2", fuzzHttp2(server.clientUrl, caseCount(SHARES.http2), random(1)));
   await run("JSON", fuzzJson(server.clientUrl, caseCount(SHARES.json), random(2)));
   await run("peer port", fuzzPeer(server.peerUrl, identity, caseCount(SHARES.peer), random(3)));
-  verdicts.check(server.isRunning && server.pid === pid, `after ${String(sent)} it is the same process`);
-  if (!server.isRunning) throw new Error(`it ended with ${String(server.exit)}:\n${server.lastLog()}`);
+  verdicts.check(server.isRunning && server.pid === pid, `after ${String(sent)} cases the same process is running`);
+  if (!server.isRunning) throw new Error(`the member exited with ${String(server.exit)}:\n${server.lastLog()}`);
   const [after, memoryAfter] = [await member.state(), processMemory(pid).rss];
-  verdicts.check(
-    after === before,
-    "data, revision, HashKV, leases, members, alarms, users and roles are what they were",
-  );
+  verdicts.check(after === before, "data, revision, HashKV, leases, members, alarms, users and roles are unchanged");
   if (after !== before) console.log(`before: ${before}\nafter: ${after}`);
   verdicts.check(
     memoryAfter - memoryBefore < MAX_MEMORY_GROWTH_BYTES,

@@ -15,13 +15,13 @@ import { unreadFloods } from "./heartbeats/unread-floods.ts";
 
 const HELP = `npm run suite -- heartbeats [options]
 
-The leader of three members with a million keys gets expensive requests, floods that nobody reads, a snapshot of all its data and a major
-collection of garbage, one after the other, while 200 writes a second go on. A learner listens to its heartbeats, which are sent every
-10 ms so that no pause falls between two. None may be later than 100 ms beyond what the listener itself is late, and leader and term stay.
+The leader of three members with a million keys gets expensive requests, floods with unread responses, a snapshot of all its data and a major
+garbage collection, one at a time, while 200 writes per second continue. A learner listens to its heartbeats, which are sent every
+10 ms so that no pause falls between two. No heartbeat may be late by more than 100 ms plus the listener's own delay. The term must not change.
 
   --keys N        keys of 1 KiB (default 1000000, about 1 GiB)
-  --only TEXT     workloads whose name has the text
-  --late-ms N     another limit than 100 ms
+  --only TEXT     workloads whose name contains the text
+  --late-ms N     the allowed delay (default 100)
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
 `;
@@ -81,7 +81,7 @@ async function measureAll(leader: ClusterMember): Promise<void> {
 
 function garbageCollection(leader: ClusterMember): ExpensiveRequest {
   return {
-    name: "a major collection of garbage",
+    name: "a major garbage collection",
     async send() {
       process.kill(leader.pid, "SIGUSR2");
       await leader.logged("a major collection has ended");

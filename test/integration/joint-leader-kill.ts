@@ -114,7 +114,7 @@ async function killOnce(
   ).catch(() => false);
   verdicts.check(
     isVoter,
-    `${name}: the next leader left, writes go on ${(performance.now() - startMs).toFixed(0)} ms later`,
+    `${name}: the next leader left the joint configuration, and writes resumed ${(performance.now() - startMs).toFixed(0)} ms later`,
   );
   leader.start();
   await leader.ready();

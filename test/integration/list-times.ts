@@ -14,8 +14,8 @@ import { verifyStreaming } from "./control-plane/verify-streaming.ts";
 
 const HELP = `npm run suite -- list-times [options]
 
-Two API servers, one over Kvorum and one over etcd 3.7, list their ConfigMaps from the store in turn, without a watch cache.
-Kvorum may take no longer, and its memory may grow no more.
+Two API servers, one backed by Kvorum and one by etcd 3.7, list their ConfigMaps from the store in turn, without a watch cache.
+Kvorum must not take longer than etcd, and its memory must not grow more.
 
   --objects N     ConfigMaps of 1 KiB (default 50000)
   --rounds N      (default 9)

@@ -77,7 +77,10 @@ function checkSyncOrder(calls: readonly SystemCall[], { written, replied }: PutM
       covers(call, write),
   );
   const isInOrder = sync !== undefined && reply !== undefined && sync.endLine < reply.startLine;
-  verdicts.check(isInOrder, `strace: "${written}" is written to the log and synced, and only then the reply leaves`);
+  verdicts.check(
+    isInOrder,
+    `strace: "${written}" is written to the log and synced, and only then is the response sent`,
+  );
   if (!isInOrder) console.log({ write, sync, reply });
 }
 

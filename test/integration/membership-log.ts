@@ -75,11 +75,11 @@ export function checkMembershipLog(
   );
   verdicts.check(
     log.overlaps.length === 0 && log.isLeft,
-    `at no moment two changes are in flight: ${counts} ${log.overlaps.slice(0, 3).join("; ")}`,
+    `no two changes overlap: ${counts} ${log.overlaps.slice(0, 3).join("; ")}`,
   );
   if (!isKvorum) return;
   verdicts.check(
     log.joint >= voterChanges,
-    `every change of voters entered and left a joint configuration: ${String(log.joint)} joint, ${String(voterChanges)} were asked for`,
+    `every change of voters entered and left a joint configuration: ${String(log.joint)} joint, ${String(voterChanges)} were requested`,
   );
 }

@@ -13,12 +13,12 @@ const HELP = `npm run suite -- membership [options]
 
 A cluster goes 1 → 3 → 5 → 3 → 1 through learners, the leader among those removed, then members are replaced (alone, a
 follower, the leader), under the writes of one client that retries over all endpoints. Prints the longest gap between two
-acknowledged writes per step, in which a time does not count that the harness itself stood still, and reads the members'
+acknowledged writes per step, excluding any time in which the harness itself was paused, and reads the members'
 logs: joint changes are entered and left, never two at once. Then a leader is killed between enter and leave, and the next
 one leaves.
 
   --server NAME   ${SERVER_HELP}
-  --gap-ms N      the longest gap that is allowed (default 1000; only judged for Kvorum)
+  --gap-ms N      the longest gap that is allowed (default 1000; only checked for Kvorum)
   --kills N       leaders killed between enter and leave (default 3)
   --only PART     "steps", "replaces" (the steps from the second 1 → 3 on) or "kills"
   --keep          keep data and logs
@@ -131,7 +131,7 @@ class Steps {
     await this.#grow("1 → 3 again");
     await this.#step("a follower is replaced", async () => this.#replace(await this.#follower()));
     await this.#step("the leader is replaced", async () => this.#replace(await this.#cluster.leader()));
-    await this.#step("one that died is replaced at the same URL", () => this.#replaceDead());
+    await this.#step("a dead member is replaced at the same URL", () => this.#replaceDead());
   }
 
   /**
@@ -185,7 +185,7 @@ class Steps {
 
   async #checkExits(member: ClusterMember): Promise<void> {
     await Promise.race([member.ended(), sleep(REMOVED_EXIT_TIMEOUT_MS, undefined, { ref: false })]);
-    if (member.isRunning) verdicts.check(false, `${member.name}, removed, ends by itself`);
+    if (member.isRunning) verdicts.check(false, `${member.name} exits after its removal`);
     await member.kill();
   }
 

@@ -75,7 +75,7 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
   verdicts.check((await metric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
   await checkStillRunning(member, "the member compacts");
   const refilledKeys = await fill(member);
-  verdicts.check(refilledKeys > keys * 0.9, `the member takes ${refilledKeys} keys again`);
+  verdicts.check(refilledKeys > keys * 0.9, `the member accepts ${refilledKeys} keys again`);
 }
 
 async function restartNearTheLimit(member: ClusterMember): Promise<void> {
@@ -91,9 +91,9 @@ async function restartNearTheLimit(member: ClusterMember): Promise<void> {
   await checkStillRunning(member, `${keys} random keys fill ${Math.round((100 * before) / limit)}% of the limit`);
   await member.stop();
   await restart(member);
-  verdicts.check((await metric(member, "bytes")) <= before, "the index counts for no more after a restart");
+  verdicts.check((await metric(member, "bytes")) <= before, "the index is no larger after a restart");
   await putRandom(Math.floor(keys / 50 / KEYS_PER_TXN));
-  await checkStillRunning(member, "the member takes 2% more keys");
+  await checkStillRunning(member, "the member accepts 2% more keys");
   await runMaintenance(member);
 }
 

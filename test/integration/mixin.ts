@@ -16,10 +16,10 @@ import { JOB, Mixin } from "./mixin/mixin-rules.ts";
 const HELP = `node test/integration/mixin.ts [options]
 
 Renders etcd's alerts and dashboards (contrib/mixin), has promtool check the rules, runs three members with traffic, of which
-one is away for a while, and a Prometheus that scrapes them. Then every alert has been evaluated without an error, every
+one is down for a while, and a Prometheus that scrapes them. Then every alert has been evaluated without an error, every
 selector of alerts and dashboards finds a series (so that thresholds do not count), and every query of the dashboards does.
 
-  --seconds N     how long there is traffic (60)
+  --seconds N     duration of the traffic (default 60)
   --server NAME   ${SERVER_HELP}
 `;
 
@@ -118,7 +118,7 @@ async function checkQueries(prometheus: Prometheus, mixin: Mixin): Promise<void>
   }
   for (const { origin, text } of [...mixin.alerts, ...mixin.queries]) {
     const selectors = selectorsOf(text);
-    verdicts.check(selectors.length > 0, `${origin} asks for series`);
+    verdicts.check(selectors.length > 0, `${origin} selects series`);
     for (const selector of selectors) {
       const count = await prometheus.count(selector);
       verdicts.check(count > 0, `${origin}: ${String(count)} series of ${selector}`);

@@ -13,14 +13,14 @@ import { SimulatedKubernetes } from "./simulated-kubernetes.ts";
 
 const HELP = `node test/integration/operator-idle.ts [options]
 
-What an operator costs that has nothing to do. The whole operator looks after so many clusters of three members: it founds
+Measures the cost of an idle operator. A real operator process manages many three-member clusters. It bootstraps
 them on an API server in memory, with pods and members that are simulated behind real sockets, and is then left alone. Prints
 API calls and calls to members a minute, CPU and memory; the API server must not be written to. Build first (npm run build).
 
   --clusters N    (default 50)
   --plain         clusters without TLS
-  --seconds N     how long it is looked at (default 130)
-  --built FOLDER  what was built (default dist); "source": the sources as they are, which costs memory
+  --seconds N     duration of the measurement (default 130)
+  --built FOLDER  the build to run (default dist); "source": the sources as they are, which costs memory
   --flags FLAGS   Node's flags, with commas between (default those of dist/bin/kvorum-operator)
 `;
 
@@ -79,13 +79,16 @@ function isChange(call: FakeCall): boolean {
 
 async function waitForBootstrap(): Promise<void> {
   const startMs = performance.now();
-  await waitUntil("all clusters are founded", () => (simulated.isBootstrapped ? true : undefined), {
+  await waitUntil("all clusters are bootstrapped", () => (simulated.isBootstrapped ? true : undefined), {
     timeoutMs: BOOTSTRAP_TIMEOUT_MS,
     everyMs: 200,
   });
   const writes = kube.writes.filter(isChange).length;
   const time = ((performance.now() - startMs) / 1000).toFixed(1);
-  verdicts.check(true, `${String(clusters)} clusters of three are founded in ${time} s, with ${String(writes)} writes`);
+  verdicts.check(
+    true,
+    `${String(clusters)} clusters of three are bootstrapped in ${time} s, with ${String(writes)} writes`,
+  );
 }
 
 async function measureIdleCost(child: ChildProcess): Promise<void> {
@@ -105,13 +108,13 @@ async function measureIdleCost(child: ChildProcess): Promise<void> {
   for (const rate of formatRates(memberCalls)) console.log(`  ${rate}`);
   console.log(`CPU: ${((cpu * 1000) / seconds).toFixed(1)} ms a second`);
   console.log(
-    `memory: ${mebibytes(rss)} resident, ${mebibytes(anonymous)} of it its own; ${mebibytes(memoryBefore.rss)} before`,
+    `memory: ${mebibytes(rss)} resident, ${mebibytes(anonymous)} of it anonymous; ${mebibytes(memoryBefore.rss)} before`,
   );
   console.log(`live objects: ${mebibytes(await requestHeapBytes(child))}`);
   const writes = calls.filter(isChange);
   verdicts.check(
     memberCalls.filter((name) => name === "memberList").length >= clusters,
-    "every cluster was looked at again and again",
+    "the operator kept polling the clusters",
   );
   verdicts.check(writes.length === 0, `nothing was written but the lease (${String(writes.length)} other writes)`);
   verdicts.check(!calls.some(({ verb }) => verb === "list"), "nothing was listed again");

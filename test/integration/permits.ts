@@ -18,9 +18,9 @@ import { waitUntil } from "../support/wait-until.ts";
 
 const HELP = `node test/integration/permits.ts [options]
 
-Pods that run "kvorum member" as processes on loopback, and an operator by hand: a seed is founded, two join, disks are
+Runs "kvorum member" processes on loopback as pods, with a hand-driven operator. A seed bootstraps, two members join, disks are
 lost, wiped, swapped and restored, permits are replayed and forged, members are removed, quorum is lost, and processes die
-by kill -9 between any two steps of a start. There is never a second cluster, and never an old id on an empty disk.
+by kill -9 between any two steps of a start. There is never a second cluster, and never an old ID on an empty disk.
 
   --server NAME   kvorum (dist/bin/kvorum, the default), source (unbuilt), or a path
   --only PART     "life", "kills" or "restore"
@@ -125,7 +125,7 @@ async function hasKeys(pod: Pod, prefix: string): Promise<boolean> {
 
 async function checkAgreement(testCluster: TestCluster, when: string): Promise<void> {
   const agreement = await hashAgreement(testCluster.running.map((pod) => pod.server));
-  verdicts.check(agreement.isEqual, `${when}: data are equal everywhere, ${hashText(agreement)}`);
+  verdicts.check(agreement.isEqual, `${when}: all members have the same data, ${hashText(agreement)}`);
 }
 
 // ---- Cluster lifecycle
@@ -164,7 +164,7 @@ async function checkWaitingPod(testCluster: TestCluster, seed: Pod): Promise<voi
   );
   await checkHealthPort(seed, "200,503,503");
   const stream = await fetch(`${seed.server.listenPeerUrl}/raft/stream/message/1`);
-  verdicts.check(stream.status === 503, "its peers are told that no member runs there");
+  verdicts.check(stream.status === 503, "its peer port reports that no member is running");
   // If the member kept the connection open, the call would fail with a deadline error instead.
   const call = await seed.server.client.status(30_000).then(
     () => "answered",
@@ -172,15 +172,15 @@ async function checkWaitingPod(testCluster: TestCluster, seed: Pod): Promise<voi
   );
   verdicts.check(
     call.includes("UNAVAILABLE"),
-    "a gRPC client is hung up on at once, so that it tries another endpoint",
+    "a gRPC client is disconnected at once, so that it tries another endpoint",
   );
   await checkInvalidPermits(testCluster, seed);
   verdicts.check(
     readdirSync(seed.server.dataDir).join(",") === "lock" && (await seed.identity()).volume === "Empty",
-    "what was refused has left nothing in the volume",
+    "the rejected permits left nothing in the volume",
   );
   await seed.server.stop();
-  verdicts.check(seed.server.exit === 0, `SIGTERM ends the waiting with status ${String(seed.server.exit)}`);
+  verdicts.check(seed.server.exit === 0, `SIGTERM stops a waiting pod with status ${String(seed.server.exit)}`);
   await seed.start();
 }
 
@@ -193,8 +193,8 @@ async function checkInvalidPermits(testCluster: TestCluster, seed: Pod): Promise
   const { payload, signature } = JSON.parse(sign({})) as { payload: string; signature: string };
   const changed = Buffer.from(Buffer.from(payload, "base64").toString().replace(seed.uid, "other")).toString("base64");
   await checkRejected(seed, "a changed permit", JSON.stringify({ payload: changed, signature }), 403, "signature");
-  await checkRejected(seed, "what is no JSON", "{", 400, "not JSON");
-  await checkRejected(seed, "64 KiB and more", " ".repeat(64 * 1024 + 1), 413, "must not exceed 65536 bytes");
+  await checkRejected(seed, "a body that is not JSON", "{", 400, "not JSON");
+  await checkRejected(seed, "a body larger than 64 KiB", " ".repeat(64 * 1024 + 1), 413, "must not exceed 65536 bytes");
   await checkRejected(seed, "a permit without mode", sign({ mode: undefined }), 400, "New, Join, Restore or Adopt");
   await checkRejected(
     seed,
@@ -219,11 +219,11 @@ async function checkInvalidPermits(testCluster: TestCluster, seed: Pod): Promise
   );
   await checkRejected(seed, "a Restore permit", sign({ mode: "Restore" }), 409, "holds no restored data");
   const expired = { issuedAt: new Date(Date.now() - 16 * 60 * 1000).toISOString() };
-  await checkRejected(seed, "a permit that somebody has kept", sign(expired), 409, "is valid for 15 minutes");
+  await checkRejected(seed, "an expired permit", sign(expired), 409, "is valid for 15 minutes");
   const joinWithoutPeers = { mode: "Join", memberId: "1", etcdClusterId: "2" };
   await checkRejected(
     seed,
-    "a Join permit that names nobody else",
+    "a Join permit that lists no other member",
     sign(joinWithoutPeers),
     409,
     "must list the running members",
@@ -240,12 +240,12 @@ async function checkBootstrap(testCluster: TestCluster, seed: Pod): Promise<void
   const isAcceptedOnce =
     responses.some(({ status }) => status === 200) &&
     responses.every(({ status, error }) => status === 200 || error.includes("has been used"));
-  verdicts.check(isAcceptedOnce, "a New permit is taken, also if it is sent twice at once");
+  verdicts.check(isAcceptedOnce, "a New permit is accepted, even if it is sent twice at once");
   const identity = await seed.reaches("Running");
   const [member, ...others] = await operator.members();
   verdicts.check(
     others.length === 0 && identity.volume === "Owned" && identity.memberId === hexId(member?.ID ?? 0n),
-    `it founds a cluster: ${JSON.stringify(identity)}`,
+    `it bootstraps a cluster: ${JSON.stringify(identity)}`,
   );
   verdicts.check(
     (await seed.probe("/livez")).status === 200 && (await seed.probe("/readyz")).status === 200,
@@ -263,11 +263,8 @@ async function checkRecreatedPod(testCluster: TestCluster): Promise<void> {
   const before = await leader.identity();
   const startMs = performance.now();
   await leader.server.stop();
-  verdicts.check(leader.server.exit === 0, `SIGTERM ends a leader with status ${String(leader.server.exit)}`);
-  verdicts.check(
-    hasTransferredLeadership(leader, before.memberId),
-    "it has seen another leader elected before it ended",
-  );
+  verdicts.check(leader.server.exit === 0, `SIGTERM stops a leader with status ${String(leader.server.exit)}`);
+  verdicts.check(hasTransferredLeadership(leader, before.memberId), "another leader was elected before it exited");
   await waitForLeader(testCluster);
   console.log(`     stop and a new leader: ${(performance.now() - startMs).toFixed(0)} ms`);
   const next = testCluster.put(leader.recreated({ uid: `${leader.name}-uid-2` }));
@@ -282,7 +279,7 @@ async function checkRecreatedPod(testCluster: TestCluster): Promise<void> {
 
 async function checkQuorumLoss(testCluster: TestCluster): Promise<void> {
   const [first, second, third] = [...testCluster.pods.values()];
-  if (!first || !second || !third) throw new Error("three pods are there");
+  if (!first || !second || !third) throw new Error("expected three pods");
   await Promise.all([second.server.kill(), third.server.kill()]);
   await waitUntil("x-0 notices", async () => ((await first.probe("/readyz")).status === 503 ? true : undefined));
   verdicts.check((await first.probe("/livez")).status === 200, "without quorum a member is alive and not ready");
@@ -313,7 +310,7 @@ async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
   const stuck = await pod.reaches("Waiting");
   verdicts.check(
     status === 200 && stuck.volume === "Granted" && (stuck.message ?? "").includes("has run before"),
-    `a permit under the old id leads to no start: ${stuck.message ?? ""}`,
+    `a permit under the old ID leads to no start: ${stuck.message ?? ""}`,
   );
   const id = await operator.startReplace(pod, oldId);
   const fresh = testCluster.put(pod.recreated({ uid: "x-2-uid-2" }));
@@ -327,9 +324,9 @@ async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
   const oldIdPermit = operator.signer.sign(await operator.joinPermit(fresh, oldId));
   verdicts.check(
     (await fresh.permit(oldIdPermit)).status === 200,
-    "a permit under the old id, while the learner has its URL, is tried",
+    "a permit under the old ID, while the learner has its URL, is tried",
   );
-  const starting = await waitUntil("it says why", async () => {
+  const starting = await waitUntil("the pod reports the reason", async () => {
     const current = await fresh.identity();
     return (current.message ?? "").includes("start it with the ID that the cluster lists") ? current : undefined;
   });
@@ -338,7 +335,7 @@ async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
   await fresh.server.kill();
   await third.start();
   const offered = await operator.offer(third, await operator.joinPermit(third, id));
-  verdicts.check(offered.status === 200, "a Join permit for the learner that takes its place is taken");
+  verdicts.check(offered.status === 200, "a Join permit for the replacement learner is accepted");
   const running = await third.reaches("Running");
   await operator.finishReplace(third, oldId);
   const ids = (await operator.members()).map(({ ID }) => ID);
@@ -364,20 +361,20 @@ async function checkLostWal(testCluster: TestCluster): Promise<void> {
   const lost = await pod.identity();
   verdicts.check(
     lost.phase === "Waiting" && lost.volume === "Lost" && lost.memberId === hexId(formerId),
-    `lost data are not started without: ${lost.message ?? ""}`,
+    `a member that lost its data does not start: ${lost.message ?? ""}`,
   );
   const owner = JSON.parse(readFileSync(join(pod.server.dataDir, "owner.json"), "utf8")) as { permit: PermitFields };
   await checkRejected(pod, "the permit that it had", signer.sign(owner.permit), 409, "the permit has been used");
   await checkRejected(pod, "a New permit", signer.sign(operator.newPermit(pod)), 409, "would create a second cluster");
   const oldIdPermit = signer.sign(await operator.joinPermit(pod, formerId));
-  await checkRejected(pod, "a Join permit under the old id", oldIdPermit, 409, "must not rejoin without its WAL");
+  await checkRejected(pod, "a Join permit under the old ID", oldIdPermit, 409, "must not rejoin without its WAL");
   const otherClusterPermit = signer.sign(await operator.joinPermit(pod, formerId + 1n, { etcdClusterId: "1" }));
   await checkRejected(pod, "a Join permit for another cluster", otherClusterPermit, 409, "is for another cluster");
   const id = await operator.startReplace(pod, formerId);
   const offered = await operator.offer(pod, await operator.joinPermit(pod, id));
   await pod.reaches("Running");
   await operator.finishReplace(pod, formerId);
-  verdicts.check(offered.status === 200, `under a new id it joins: ${hexId(formerId)} is now ${hexId(id)}`);
+  verdicts.check(offered.status === 200, `under a new ID it joins: ${hexId(formerId)} is now ${hexId(id)}`);
   await checkAgreement(testCluster, "after the lost log was replaced");
 }
 
@@ -401,7 +398,7 @@ async function checkForeignVolume(testCluster: TestCluster): Promise<void> {
     const permit = new ManualOperator(other === cases[1]?.[1] ? "other-uid" : "life-uid", () => []).newPermit(other);
     await checkRejected(
       other,
-      "a permit there",
+      "a permit on a foreign volume",
       testCluster.operator.signer.sign(permit),
       409,
       "the volume is left untouched",
@@ -432,7 +429,7 @@ async function checkRemovedMember(testCluster: TestCluster): Promise<void> {
     const [live, ready, metrics] = [await pod.probe("/livez"), await pod.probe("/readyz"), await pod.probe("/metrics")];
     verdicts.check(
       identity.volume === "Owned" && identity.memberId === hexId(id) && live.status === 200 && ready.status === 503,
-      `a removed member says so and stays alive, ${when}: ${identity.message ?? ""}`,
+      `a removed member reports its removal and stays alive, ${when}: ${identity.message ?? ""}`,
     );
     verdicts.check(metrics.status === 200, "its metrics can be read");
     const permit = operator.signer.sign(operator.newPermit(pod));
@@ -442,7 +439,7 @@ async function checkRemovedMember(testCluster: TestCluster): Promise<void> {
   }
   await pod.reaches("Waiting");
   await pod.server.stop();
-  verdicts.check(pod.server.exit === 0, "SIGTERM ends it with status 0");
+  verdicts.check(pod.server.exit === 0, "SIGTERM stops it with status 0");
   testCluster.pods.delete("x-1");
   await checkAgreement(testCluster, "without the removed member");
 }
@@ -461,7 +458,7 @@ async function checkAdoption(testCluster: TestCluster): Promise<void> {
     const found = await pod.identity();
     verdicts.check(
       found.volume === "Foreign" && found.formerClusterUid === former && found.memberId === memberId,
-      `${pod.name} says whose the volume is: ${JSON.stringify(found)}`,
+      `${pod.name} reports the volume's owner: ${JSON.stringify(found)}`,
     );
     const permit = operator.newPermit(pod, { mode: "Adopt", memberId, etcdClusterId, formerClusterUid: former });
     const otherMemberPermit = operator.signer.sign({ ...permit, memberId: "1" });
@@ -475,24 +472,24 @@ async function checkAdoption(testCluster: TestCluster): Promise<void> {
     const otherClusterPermit = operator.signer.sign({ ...permit, formerClusterUid: "y" });
     await checkRejected(
       pod,
-      "one for another EtcdCluster's",
+      "an Adopt permit for another EtcdCluster",
       otherClusterPermit,
       409,
       "the permit is for a volume of cluster y",
     );
     const { error } = await operator.offer(pod, permit);
-    verdicts.check(error === "", `${pod.name} takes its Adopt permit ${error}`);
-    await checkRejected(pod, "a New permit beside it", operator.signer.sign(operator.newPermit(pod)), 409, "");
+    verdicts.check(error === "", `${pod.name} accepts its Adopt permit ${error}`);
+    await checkRejected(pod, "an additional New permit", operator.signer.sign(operator.newPermit(pod)), 409, "");
   }
   for (const pod of testCluster.running) {
     const { memberId, etcdClusterId } = await pod.reaches("Running");
     const before = ids.get(pod.name);
     const isSame = memberId === before?.memberId && etcdClusterId === before?.etcdClusterId;
-    verdicts.check(isSame && (await hasKeys(pod, "a")), `${pod.name} goes on as the member that it was, with its data`);
+    verdicts.check(isSame && (await hasKeys(pod, "a")), `${pod.name} continues as the same member, with its data`);
   }
   await checkAgreement(testCluster, "adopted by another EtcdCluster");
   const [first] = testCluster.running;
-  if (!first) throw new Error("nobody runs");
+  if (!first) throw new Error("no pod is running");
   await first.server.kill();
   await first.start();
   await first.reaches("Running");
@@ -501,7 +498,7 @@ async function checkAdoption(testCluster: TestCluster): Promise<void> {
   const formerPod = await first.recreated({ cluster: testCluster.cluster }).start();
   verdicts.check(
     (await formerPod.identity()).volume === "Foreign",
-    "for the former EtcdCluster the volume is another's now",
+    "for the former EtcdCluster the volume is now foreign",
   );
   await formerPod.server.stop();
 }
@@ -539,14 +536,14 @@ async function checkKilledSeed(testCluster: TestCluster, step: MemberStep): Prom
   await pod.start();
   const first = await pod.identity();
   if (step === "permit-accepted") {
-    verdicts.check(first.volume === "Empty", `killed at ${step}: the volume is Empty, nothing was taken`);
+    verdicts.check(first.volume === "Empty", `killed at ${step}: the volume is Empty, the permit was not stored`);
     await operator.offer(pod, permit);
   }
   const running = await pod.reaches("Running");
   const [member, ...others] = await operator.members();
   verdicts.check(
     dying.server.exit === "SIGKILL" && others.length === 0 && isAsPermitted(running, permit, member?.ID),
-    `seed killed at ${step}: it is the member that it was to be, ${String(running.memberId)}`,
+    `seed killed at ${step}: it is the member that the permit describes, ${String(running.memberId)}`,
   );
   return pod;
 }
@@ -590,7 +587,7 @@ async function checkReplacedGrantedPod(testCluster: TestCluster): Promise<void> 
     waitingIdentity.phase === "Waiting" &&
       waitingIdentity.volume === "Granted" &&
       existsSync(join(next.server.dataDir, "member/wal")),
-    `a log that nobody has heard of is not started by another pod: ${waitingIdentity.message ?? ""}`,
+    `another pod does not start a WAL that the cluster has not seen: ${waitingIdentity.message ?? ""}`,
   );
   await operator.offer(next, await operator.joinPermit(next, id));
   const running = await next.reaches("Running");
@@ -614,7 +611,10 @@ async function testRestore(testCluster: TestCluster): Promise<void> {
   writeFileSync(marker, JSON.stringify({ clusterUid: "restore-uid", backup: "nightly" }));
   await pod.start();
   const waitingIdentity = await pod.identity();
-  verdicts.check(waitingIdentity.volume === "Empty", `restored data wait: ${waitingIdentity.message ?? ""}`);
+  verdicts.check(
+    waitingIdentity.volume === "Empty",
+    `a pod with restored data waits: ${waitingIdentity.message ?? ""}`,
+  );
   const bootstrapPermit = operator.signer.sign(operator.newPermit(pod));
   await checkRejected(pod, "a New permit on restored data", bootstrapPermit, 409, "which a New permit would discard");
   const dying = pod.recreated({ killAt: "granted" });
@@ -625,7 +625,7 @@ async function testRestore(testCluster: TestCluster): Promise<void> {
   await pod.start();
   await pod.reaches("Running");
   const { count } = await pod.server.client.range({ key: bytes("\0"), rangeEnd: bytes("\0"), countOnly: true });
-  verdicts.check(count > 0n, `a Restore permit, killed at granted, starts them: ${String(count)} keys`);
+  verdicts.check(count > 0n, `a Restore permit, killed at granted, starts the member: ${String(count)} keys`);
   const joined = await (await testCluster.pod("x-1")).start();
   await operator.join(joined);
   await checkAgreement(testCluster, "restored, and one joined");
@@ -642,7 +642,7 @@ async function checkOtherMembersWal(testCluster: TestCluster): Promise<void> {
   verdicts.check(
     waitingIdentity.volume === "Granted" &&
       (waitingIdentity.message ?? "").includes("the WAL in the volume belongs to member"),
-    `data restored under another token are not started: ${waitingIdentity.message ?? ""}`,
+    `a member does not start on data restored under another token: ${waitingIdentity.message ?? ""}`,
   );
 }
 
@@ -735,7 +735,7 @@ async function checkHealthPort(pod: Pod, expected: string): Promise<void> {
   const codes = async (...paths: readonly string[]): Promise<string> =>
     (await Promise.all(paths.map((path) => pod.probe(path, "health")))).map(({ status }) => status).join();
   const health = await codes("/livez", "/readyz", "/health");
-  verdicts.check(health === expected, `its port for health says the same: ${health}`);
+  verdicts.check(health === expected, `its health port returns the same codes: ${health}`);
   const others = await codes("/metrics", "/version", "/debug/vars", "/v3/kv/range");
   verdicts.check(others === "404,404,404,404", `and has no other page: ${others}`);
 }

@@ -14,12 +14,12 @@ import { LockRecord, contendForLock } from "./process-pauses/lock-contender.ts";
 
 const HELP = `npm run suite -- standstills [options]
 
-Members of three are stopped for 0.5 to 10 s at random (SIGSTOP), as a paused machine or a long collection would, while
-writes, leases, locks and watches go on. No acknowledged write may be lost, no renewed lease expire, no lock be held twice, and
-every watch has to tell of every write.
+Pauses members of a three-member cluster for 0.5 to 10 s at random (SIGSTOP), like a paused machine or a long garbage collection, while
+writes, leases, locks and watches continue. No acknowledged write may be lost, no renewed lease expire, no lock be held twice, and
+every watch must deliver every write.
 
-  --seconds N     how long members stand still now and then (default 300)
-  --seed N        which members stand still when (default: KVORUM_SEED, or 1)
+  --seconds N     duration of the run (default 300)
+  --seed N        selects which members are paused and when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
 `;
@@ -35,7 +35,7 @@ const verdicts = new Verdicts();
 await verdicts.conclude(() => testProcessPauses(Number(values.seconds), Number(values.seed)));
 
 async function testProcessPauses(seconds: number, seed: number): Promise<void> {
-  console.log(`${binary.name}: ${String(seconds)} s of standstills, --seed ${String(seed)}`);
+  console.log(`${binary.name}: ${String(seconds)} s of process pauses, --seed ${String(seed)}`);
   const cluster = await Cluster.create({ binary, size: 3 });
   try {
     await cluster.start();
@@ -87,7 +87,7 @@ async function pauseRandomMembers(cluster: Cluster, durationMs: number, random: 
     if (random.below(6) === 0) pauses.push(pause((first + 1) % 3));
     await Promise.all(pauses);
   }
-  console.log(`${String(count)} standstills`);
+  console.log(`${String(count)} pauses`);
 }
 
 async function checkResults(
@@ -100,18 +100,18 @@ async function checkResults(
   const bad = [...lost, ...wrong];
   verdicts.check(
     acknowledged > 0 && bad.length === 0,
-    `${String(acknowledged)} acknowledged writes are there ${bad.join("; ")}`,
+    `${String(acknowledged)} acknowledged writes are stored ${bad.join("; ")}`,
   );
   const expired = owners.flatMap((owner) => owner.lost);
   const renewals = owners.reduce((sum, owner) => sum + owner.renewals, 0);
   verdicts.check(
     renewals > 0 && expired.length === 0,
-    `no lease expired that was renewed, ${String(renewals)} times ${expired.join("; ")}`,
+    `no renewed lease expired, with leases renewed ${String(renewals)} times ${expired.join("; ")}`,
   );
   const overlaps = record.overlaps.join("; ");
   verdicts.check(
     record.acquisitions > 0 && overlaps === "",
-    `the lock was held by one at a time, ${String(record.acquisitions)} times ${overlaps}`,
+    `the lock was held by one client at a time, ${String(record.acquisitions)} times ${overlaps}`,
   );
   const agreement = await hashAgreement(cluster.members);
   verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
@@ -161,6 +161,6 @@ async function checkWatches(cluster: Cluster, watches: readonly Watch[]): Promis
   const isComplete = watches.every(({ received }) => received.join("\n") === expected);
   verdicts.check(
     isComplete && isAtEnd(reference) && reference.received.length >= kvs.length,
-    `every watch told of all ${String(reference.received.length)} writes, in order`,
+    `every watch delivered all ${String(reference.received.length)} writes, in order`,
   );
 }

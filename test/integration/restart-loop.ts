@@ -11,13 +11,13 @@ import { WriteLoad } from "../support/write-load.ts";
 
 const HELP = `node test/integration/restart-loop.ts [options]
 
-Three members with TLS between them and a log so short that whoever was away is sent a snapshot. One is killed with -9 and
-restarted at once, over and over, under writes. Before each peer port stands a proxy as that of etcd's robustness suite, which
-bears 16 connections to a member that is away. Each member must be ready again within 20 s, and no restart may see more.
+Three members with TLS between them and a log so short that a restarted member needs a snapshot. One is killed with -9 and
+restarted at once, over and over, under writes. Each peer port is behind a proxy like that of etcd's robustness suite, which
+tolerates 16 connections to a member that is down. Each member must be ready again within 20 s, and no restart may see more.
 
-  --kills N       members killed over all (default 100)
+  --kills N       total number of kills (default 100)
   --rate N        writes per second (default 300)
-  --seed N        which members die when (default: KVORUM_SEED, or 1)
+  --seed N        selects which members are killed and when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
 `;
@@ -116,7 +116,7 @@ async function killAndRestart({ cluster, proxies, load, kills, random }: Loop): 
   }
   console.log(
     `a leader was killed ${String(leadersKilled)} times; from restart to ready: ${formatSpread(readyMs)} ms; ` +
-      `connections to a member that was away, per restart: ${formatSpread(failures)}`,
+      `connections to a member that was down, per restart: ${formatSpread(failures)}`,
   );
   const maxFailures = Math.max(...failures);
   return verdicts.check(

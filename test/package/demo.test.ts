@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { packKvorum, installInNewProject, runInShell } from "../support/installed-kvorum.ts";
 
-test("an installed package runs the demo on this machine, and removes it", { timeout: 3_600_000 }, async () => {
+test("an installed package runs the demo on this machine, and tears it down", { timeout: 3_600_000 }, async () => {
   const { folder } = await installInNewProject(await packKvorum());
   try {
     const { stdout } = await runInShell("npx kvorum demo --on machine", folder);

@@ -56,7 +56,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     ["after a clean stop", "stop", false],
     ["after a crash", "kill", false],
     ["with a separate WAL folder", "stop", true],
-  ] as const)("a data dir %s", async (_, stopMethod, hasWalFolder) => {
+  ] as const)("a data directory %s", async (_, stopMethod, hasWalFolder) => {
     const folder = tempFolder();
     const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
     const [member, written] = await startMemberWithSample(writer(), folder, ...flags);
@@ -77,7 +77,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     expect(await readContents(next.server.client)).toEqual(written);
   });
 
-  test("a backup with its manifest, and a data dir that was restored from it", async () => {
+  test("a backup with its manifest, and a data directory restored from it", async () => {
     const [member, written] = await startMemberWithSample(writer(), tempFolder());
     const [store, fetched, restored] = [tempFolder(), tempFolder(), tempFolder()];
     const key = "ns/x/uid/nightly/snapshot.db";

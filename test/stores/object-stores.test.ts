@@ -81,7 +81,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     ["an empty object", Buffer.alloc(0), 1],
     ["a small object", HELLO, 1],
     ["a large object", LARGE, 3],
-  ])("%s is stored whole", async (_label, bytes, parts) => {
+  ])("%s is stored completely", async (_label, bytes, parts) => {
     const { store } = await open();
     expect(await store.put("a/b", bytesSource(bytes))).toEqual({ parts });
     expect(await store.head("a/b")).toEqual({ key: "a/b", size: bytes.length });
@@ -95,7 +95,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     expect(LARGE.subarray(from, from + 10).equals(await store.read("k", from, 10))).toBe(true);
   });
 
-  test("a key with spaces, percent signs and other scripts stays the same key", async () => {
+  test("a key with spaces, percent signs and non-ASCII characters is preserved", async () => {
     const { store } = await open();
     const key = "imports/a b+c%41?d=é#.db";
     await store.put(key, bytesSource(HELLO));
@@ -103,7 +103,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     expect(HELLO.equals(await store.read(key, 0, 5))).toBe(true);
   });
 
-  test("a listing has the objects under its prefix, and a deletion can be repeated", async () => {
+  test("a listing returns the objects under its prefix, and deletion is idempotent", async () => {
     const { store } = await open();
     for (const key of ["a/1", "a/2/x", "ab", "b/1"]) await store.put(key, bytesSource(HELLO));
     expect(await listObjects(store, "a/")).toEqual(["a/1:5", "a/2/x:5"]);
@@ -126,7 +126,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     expect(await listObjects(store)).toEqual(["k:5"]);
   });
 
-  test("a part whose connection is cut is sent again", async () => {
+  test("a part is sent again if its connection is closed", async () => {
     let cuts = 0;
     const { store, lines } = await open({
       onSent: (connection) => {
@@ -157,14 +157,17 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
   test.each([
     ["a wrong key", { otherKeys: wrongKeys }, "AccessDenied", /check the (store's )?credentials/],
     ["a missing bucket or container", { path: "nowhere" }, "Invalid", missing],
-  ])("%s fails every operation at once, with the cause", async (_label, options, fault, message) => {
-    const { store, lines } = await open(options);
-    const failure = { fault, message: expect.stringMatching(message) };
-    await expect(store.head("k")).rejects.toMatchObject(failure);
-    await expect(store.put("k", bytesSource(HELLO))).rejects.toMatchObject(failure);
-    await expect(store.read("k", 0, 1)).rejects.toMatchObject(failure);
-    await expect(store.delete("k")).rejects.toMatchObject(failure);
-    await expect(listObjects(store)).rejects.toMatchObject(failure);
-    expect(lines).toEqual([]);
-  });
+  ])(
+    "%s fails every operation without retries, and the error names the cause",
+    async (_label, options, fault, message) => {
+      const { store, lines } = await open(options);
+      const failure = { fault, message: expect.stringMatching(message) };
+      await expect(store.head("k")).rejects.toMatchObject(failure);
+      await expect(store.put("k", bytesSource(HELLO))).rejects.toMatchObject(failure);
+      await expect(store.read("k", 0, 1)).rejects.toMatchObject(failure);
+      await expect(store.delete("k")).rejects.toMatchObject(failure);
+      await expect(listObjects(store)).rejects.toMatchObject(failure);
+      expect(lines).toEqual([]);
+    },
+  );
 });

@@ -52,7 +52,7 @@ export class BareApiServer {
         "the API server is ready",
         () => {
           const dead = processes.find((process) => process.exitCode !== null);
-          if (dead) throw new Error(`${dead.spawnfile} has ended`);
+          if (dead) throw new Error(`${dead.spawnfile} has exited`);
           return server.kubectl(["get", "--raw", "/readyz"]).isDone || undefined;
         },
         { timeoutMs: START_TIMEOUT_MS, everyMs: 250 },
@@ -60,7 +60,7 @@ export class BareApiServer {
     } catch (error) {
       const log = readFileSync(join(folder, "kube-apiserver.log"), "utf8").split("\n").slice(-20).join("\n");
       await server.stop();
-      throw new Error(`no API server; the end of its log:\n${log}`, { cause: error });
+      throw new Error(`the API server did not start; the end of its log:\n${log}`, { cause: error });
     }
     return server;
   }

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line import/no-unassigned-import -- a dependency of x509 wants it loaded first
+// oxlint-disable-next-line import/no-unassigned-import -- a dependency of x509 requires it to be loaded first
 import "reflect-metadata";
 import type { webcrypto } from "node:crypto";
 import { isIP } from "node:net";
@@ -150,112 +150,104 @@ const caseForBothRoles = (name: string, isAccepted: boolean, make: () => Promise
 
 /** Chains that real installations or attackers may present. Each case creates its own CA. */
 export const CERTIFICATE_CASES: readonly CertificateCase[] = [
-  caseForBothRoles("an authority and what it vouches for", true, () => directChain({})),
-  caseForBothRoles("a key for encipherment alone", true, () =>
+  caseForBothRoles("a leaf signed by a trusted CA", true, () => directChain({})),
+  caseForBothRoles("a key usage for encipherment only", true, () =>
     directChain({}, { usage: keyEncipherment | dataEncipherment }),
   ),
-  caseForBothRoles("a key for signing certificates alone", true, () => directChain({}, { usage: keyCertSign })),
-  caseForBothRoles("a key identifier that does not fit", true, () =>
-    directChain({}, { extraExtensions: [foreignKeyId] }),
-  ),
+  caseForBothRoles("a key usage for certificate signing only", true, () => directChain({}, { usage: keyCertSign })),
+  caseForBothRoles("a mismatched key identifier", true, () => directChain({}, { extraExtensions: [foreignKeyId] })),
   {
-    name: "a server's purpose",
+    name: "an extended key usage for servers only",
     asClient: false,
     asServer: true,
     make: () => directChain({}, { purposes: [serverAuth] }),
   },
   {
-    name: "a client's purpose",
+    name: "an extended key usage for clients only",
     asClient: true,
     asServer: false,
     make: () => directChain({}, { purposes: [clientAuth] }),
   },
-  caseForBothRoles("any purpose", true, () => directChain({}, { purposes: [ANY_PURPOSE] })),
-  caseForBothRoles("a purpose of somebody else's", false, () => directChain({}, { purposes: ["1.2.3.4"] })),
-  caseForBothRoles("a date that has passed", false, () => directChain({}, { from: -2, to: -1 })),
-  caseForBothRoles("a date to come", false, () => directChain({}, { from: 1 })),
-  caseForBothRoles("an authority whose date has passed", false, () => directChain({ from: -2, to: -1 })),
-  caseForBothRoles("an authority between", true, () => chainWithIntermediate({})),
-  caseForBothRoles("an authority between whose date has passed", false, () =>
-    chainWithIntermediate({ from: -2, to: -1 }),
+  caseForBothRoles("an extended key usage that allows everything", true, () =>
+    directChain({}, { purposes: [ANY_PURPOSE] }),
   ),
-  caseForBothRoles("an authority between that is not sent", false, async () => ({
+  caseForBothRoles("an unknown extended key usage", false, () => directChain({}, { purposes: ["1.2.3.4"] })),
+  caseForBothRoles("an expired certificate", false, () => directChain({}, { from: -2, to: -1 })),
+  caseForBothRoles("a certificate that is not yet valid", false, () => directChain({}, { from: 1 })),
+  caseForBothRoles("an expired CA", false, () => directChain({ from: -2, to: -1 })),
+  caseForBothRoles("an intermediate CA", true, () => chainWithIntermediate({})),
+  caseForBothRoles("an expired intermediate CA", false, () => chainWithIntermediate({ from: -2, to: -1 })),
+  caseForBothRoles("an intermediate CA that is not sent", false, async () => ({
     ...(await chainWithIntermediate({})),
     sent: [],
   })),
-  caseForBothRoles("an authority between that is trusted without its root", true, async () => {
+  caseForBothRoles("an intermediate CA that is trusted without its root", true, async () => {
     const chain = await chainWithIntermediate({});
     return { ...chain, sent: [], trusted: chain.sent };
   }),
-  caseForBothRoles("authorities between in the wrong order, and a stranger's", true, async () => {
+  caseForBothRoles("intermediate CAs in the wrong order, with an unrelated CA", true, async () => {
     const rootCA = await createCA();
     const upper = await createCA({ signer: rootCA });
     const lower = await createCA({ signer: upper });
     return { own: await createLeaf(lower), sent: [await createCA(), upper, lower], trusted: [rootCA] };
   }),
-  caseForBothRoles("a certificate that is trusted itself", true, async () => {
+  caseForBothRoles("a trusted self-signed certificate", true, async () => {
     const own = await createLeaf(undefined);
     return { own, sent: [], trusted: [own] };
   }),
-  caseForBothRoles("a certificate that vouches for itself", false, async () => ({
+  caseForBothRoles("an untrusted self-signed certificate", false, async () => ({
     own: await createLeaf(undefined),
     sent: [],
     trusted: [],
   })),
-  caseForBothRoles("a member's certificate that vouches for another", false, () =>
-    chainWithIntermediate({ isCA: false }),
-  ),
-  caseForBothRoles("a certificate between that does not say whether it is an authority", false, () =>
+  caseForBothRoles("an intermediate certificate that is not a CA", false, () => chainWithIntermediate({ isCA: false })),
+  caseForBothRoles("an intermediate certificate without basic constraints", false, () =>
     chainWithIntermediate({ isCA: undefined }),
   ),
-  caseForBothRoles("a trusted certificate that does not say whether it is an authority", false, () =>
-    directChain({ isCA: undefined }),
-  ),
-  caseForBothRoles("an authority between whose key may not sign certificates", false, () =>
+  caseForBothRoles("a trusted issuer without basic constraints", false, () => directChain({ isCA: undefined })),
+  caseForBothRoles("an intermediate CA whose key may not sign certificates", false, () =>
     chainWithIntermediate({ usage: digitalSignature }),
   ),
-  caseForBothRoles("an authority whose key may not sign certificates", false, () =>
-    directChain({ usage: digitalSignature }),
-  ),
-  caseForBothRoles("an authority that wants none between, and has one", false, () =>
+  caseForBothRoles("a CA whose key may not sign certificates", false, () => directChain({ usage: digitalSignature })),
+  caseForBothRoles("a CA with path length 0 and one intermediate", false, () =>
     chainWithIntermediate({}, { root: { pathLength: 0 } }),
   ),
-  caseForBothRoles("an authority that wants one between, and has one", true, () =>
+  caseForBothRoles("a CA with path length 1 and one intermediate", true, () =>
     chainWithIntermediate({}, { root: { pathLength: 1 } }),
   ),
   {
-    name: "an authority between for servers only",
+    name: "an intermediate CA for servers only",
     asClient: false,
     asServer: true,
     make: () => chainWithIntermediate({ purposes: [serverAuth] }),
   },
   caseForBothRoles("a short RSA key", true, () => directChain({}, { key: { ...RSA, modulusLength: 1024 } })),
-  caseForBothRoles("somebody else's signature under the authority's name", false, async () => {
+  caseForBothRoles("a signature by another key under the CA's name", false, async () => {
     const rootCA = await createCA();
     const impostor = await createCA({ subject: rootCA.certificate.subject });
     return { own: await createLeaf(impostor), sent: [], trusted: [rootCA] };
   }),
-  caseForBothRoles("an impostor that is sent under the authority's name", false, async () => {
+  caseForBothRoles("a chain that includes an impostor with the CA's name", false, async () => {
     const rootCA = await createCA();
     const impostor = await createCA({ subject: rootCA.certificate.subject });
     return { own: await createLeaf(impostor), sent: [impostor], trusted: [rootCA] };
   }),
-  caseForBothRoles("two authorities of one name", true, async () => {
+  caseForBothRoles("two CAs with the same name", true, async () => {
     const first = await createCA();
     const second = await createCA({ subject: first.certificate.subject });
     return { own: await createLeaf(second), sent: [], trusted: [first, second] };
   }),
-  caseForBothRoles("the authority's signature under another name", false, async () => {
+  caseForBothRoles("the CA's signature under another issuer name", false, async () => {
     const rootCA = await createCA();
     return { own: await createLeaf(rootCA, { issuer: "CN=nobody" }), sent: [], trusted: [rootCA] };
   }),
-  caseForBothRoles("two authorities that have signed each other", true, async () => {
+  caseForBothRoles("two CAs that have cross-signed each other", true, async () => {
     const first = await createCA();
     const second = await createCA({ signer: first });
     const crossSigned = await createCA({ signer: second, subject: first.certificate.subject, keys: first.keys });
     return { own: await createLeaf(second), sent: [], trusted: [second, crossSigned] };
   }),
-  caseForBothRoles("an authority between that is sent after its expired twin", true, async () => {
+  caseForBothRoles("an intermediate CA that is sent after an expired copy of itself", true, async () => {
     const rootCA = await createCA();
     const intermediate = await createCA({ signer: rootCA });
     const expiredCopy = await createCA({
@@ -268,28 +260,28 @@ export const CERTIFICATE_CASES: readonly CertificateCase[] = [
     return { own: await createLeaf(intermediate), sent: [expiredCopy, intermediate], trusted: [rootCA] };
   }),
   caseForBothRoles("a signature with SHA-1", false, () => directChain({}, { hash: "SHA-1" })),
-  caseForBothRoles("a demand that nobody knows", false, () =>
+  caseForBothRoles("an unknown critical extension", false, () =>
     directChain({}, { extraExtensions: [unknownExtension(true)] }),
   ),
-  caseForBothRoles("a remark that nobody knows", true, () =>
+  caseForBothRoles("an unknown non-critical extension", true, () =>
     directChain({}, { extraExtensions: [unknownExtension(false)] }),
   ),
-  caseForBothRoles("a demand of an authority that nobody knows", false, () =>
+  caseForBothRoles("a CA with an unknown critical extension", false, () =>
     directChain({ extraExtensions: [unknownExtension(true)] }),
   ),
-  caseForBothRoles("an authority for these hosts", true, () =>
+  caseForBothRoles("a CA whose name constraints permit the leaf's hosts", true, () =>
     directChain({ extraExtensions: [constraints("permitted", host("localhost"), loopback)] }),
   ),
-  caseForBothRoles("an authority for other hosts", false, () =>
+  caseForBothRoles("a CA whose name constraints permit only other hosts", false, () =>
     directChain({ extraExtensions: [constraints("permitted", host("example.org"))] }),
   ),
-  caseForBothRoles("an authority for other addresses", false, () =>
+  caseForBothRoles("a CA whose name constraints permit only other addresses", false, () =>
     directChain({ extraExtensions: [constraints("permitted", network(10, 0, 0, 0, 255, 0, 0, 0))] }),
   ),
-  caseForBothRoles("an authority for all but these hosts", false, () =>
+  caseForBothRoles("a CA whose name constraints exclude the leaf's host", false, () =>
     directChain({ extraExtensions: [constraints("excluded", host("localhost"))] }),
   ),
-  caseForBothRoles("an authority for all but others", true, () =>
+  caseForBothRoles("a CA whose name constraints exclude only other hosts", true, () =>
     directChain({ extraExtensions: [constraints("excluded", host("example.org"))] }),
   ),
 ];

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line import/no-unassigned-import -- a dependency of x509 wants it loaded first
+// oxlint-disable-next-line import/no-unassigned-import -- a dependency of x509 requires it to be loaded first
 import "reflect-metadata";
 import type { webcrypto } from "node:crypto";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";

@@ -112,7 +112,7 @@ export class ClusterMember {
    * it serves clients.
    */
   start(...flags: readonly string[]): void {
-    if (this.#child) throw new Error(`${this.name} runs already`);
+    if (this.#child) throw new Error(`${this.name} is already running`);
     const log = openSync(this.logPath, "a");
     this.#logStartOffset = statSync(this.logPath).size;
     const [program = "", ...args] = this.#command;
@@ -154,7 +154,7 @@ export class ClusterMember {
       },
       { timeoutMs, everyMs: 2 },
     );
-    if (found === "ended") throw new Error(`${this.name} ended:\n${this.lastLog()}`);
+    if (found === "ended") throw new Error(`${this.name} exited:\n${this.lastLog()}`);
   }
 
   /** Returns the first log line that contains the text. */
@@ -293,7 +293,7 @@ export class Cluster {
     const bugs = this.#members.flatMap((member) => member.lineWith(BUG_LOG_MESSAGE) ?? []);
     if (keepFiles) console.log(`files are kept in ${this.folder}`);
     else rmSync(this.folder, { recursive: true, force: true });
-    if (bugs.length > 0) throw new Error(`members have met bugs:\n${bugs.join("\n")}`);
+    if (bugs.length > 0) throw new Error(`members logged internal errors:\n${bugs.join("\n")}`);
   }
 
   async #allocateAddresses() {

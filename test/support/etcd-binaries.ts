@@ -106,7 +106,7 @@ async function waitUntilHealthy(endpoint: string, logTailIfExited: () => string 
     const response = await fetch(`${endpoint}/health`, { signal: AbortSignal.timeout(5000) }).catch(() => undefined);
     if (response?.ok) return;
     const logTail = logTailIfExited();
-    if (logTail !== undefined) throw new Error(`etcd at ${endpoint} has ended before it was healthy:\n${logTail}`);
+    if (logTail !== undefined) throw new Error(`etcd at ${endpoint} exited before it became healthy:\n${logTail}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   throw new Error(`etcd at ${endpoint} did not become healthy`);

@@ -148,7 +148,7 @@ export class MembershipDriver {
   async #waitUntilListed(peerUrl: string): Promise<void> {
     for (const voter of this.#cluster.members) {
       await waitUntil(
-        `${voter.name} knows of ${peerUrl}`,
+        `${voter.name} lists ${peerUrl}`,
         async () => {
           if (!voter.isRunning || (await voter.client.status(CALL_TIMEOUT_MS)).isLearner) return true;
           const { members } = await voter.client.members(CALL_TIMEOUT_MS);

@@ -49,7 +49,7 @@ export class EventLoopMonitor {
     const isInTime =
       delay !== undefined && delay.p999Ms <= P999_MAX_MS + idle.p999Ms && delay.maxMs <= MAX_MS + idle.maxMs;
     const text =
-      `late by ${formatDelay(delay)}; an idle process beside it by ${formatDelay(idle)}; ` +
+      `delayed by ${formatDelay(delay)}; an idle process beside it by ${formatDelay(idle)}; ` +
       `limits ${String(P999_MAX_MS)} and ${String(MAX_MS)} ms beyond that`;
     return { isInTime, text };
   }

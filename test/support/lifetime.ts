@@ -30,7 +30,7 @@ export function forAll<T>(start: () => Promise<T>): () => T {
     for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
   });
   return () => {
-    if (!started) throw new Error("what is started for all tests is there only within one of them");
+    if (!started) throw new Error("a shared fixture is available only inside a test");
     return started.value;
   };
 }

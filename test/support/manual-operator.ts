@@ -102,7 +102,7 @@ export class ManualOperator {
   /** Starts a replacement. Returns the ID of the learner that has the voter's peer URL. */
   async startReplace(pod: Pod, replaced: bigint): Promise<bigint> {
     const { successor } = await this.#replace(pod, replaced);
-    if (!successor) throw new Error("the answer names no successor");
+    if (!successor) throw new Error("the response has no successor");
     return successor.ID;
   }
 
@@ -130,7 +130,7 @@ export class ManualOperator {
       async () => {
         const pods = this.pods();
         const pod = pods[attempt++ % pods.length];
-        if (!pod) throw new Error("no pod runs");
+        if (!pod) throw new Error("no pod is running");
         try {
           return { response: await request(pod.server.client) };
         } catch (error) {
@@ -147,7 +147,7 @@ export class ManualOperator {
     const response = await this.callAnyPod("the member list", (client) =>
       client.call(ClusterService.method.memberList, { linearizable: true }, CALL_TIMEOUT_MS),
     );
-    if (!response) throw new Error("nobody lists the members");
+    if (!response) throw new Error("no pod returned the member list");
     return response;
   }
 
@@ -155,7 +155,7 @@ export class ManualOperator {
     const response = await this.callAnyPod(`${hexId(replaced)} is replaced`, (client) =>
       client.call(Membership.method.replace, { memberId: replaced, peerUrls: [pod.server.peerUrl] }, CALL_TIMEOUT_MS),
     );
-    if (!response) throw new Error("nobody answered");
+    if (!response) throw new Error("no pod responded");
     return response;
   }
 }

@@ -38,7 +38,7 @@ export class NameServer {
     records: NameRecords,
   ): Promise<{ readonly server: NameServer; readonly wrapper: readonly string[] }> {
     if (process.getuid?.() !== 0) {
-      throw new Error("a name server of the test's own needs port 53 and a mount namespace: run this test as root");
+      throw new Error("the test's name server needs port 53 and a mount namespace: run this test as root");
     }
     const socket = createSocket("udp4");
     const server = new NameServer(records);

@@ -97,7 +97,7 @@ export class Pod {
   /** Starts the process and waits until it responds. */
   async start(): Promise<this> {
     this.server.start();
-    await waitUntil(`${this.name} answers`, () => this.identity().catch(() => undefined), { everyMs: 20 });
+    await waitUntil(`${this.name} responds`, () => this.identity().catch(() => undefined), { everyMs: 20 });
     return this;
   }
 
@@ -135,7 +135,9 @@ export class Pod {
         { timeoutMs },
       );
     } catch (error) {
-      throw new Error(`${this.name} said ${JSON.stringify(last)}:\n${this.server.lastLog()}`, { cause: error });
+      throw new Error(`${this.name} last reported ${JSON.stringify(last)}:\n${this.server.lastLog()}`, {
+        cause: error,
+      });
     }
   }
 }

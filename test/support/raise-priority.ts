@@ -12,8 +12,8 @@ export function raisePriority(pid: number): void {
   try {
     const threads = readdirSync(`/proc/${String(pid)}/task`);
     for (const thread of threads) setPriority(Number(thread), constants.priority.PRIORITY_HIGHEST);
-    console.log(`process ${String(pid)} runs before everything else on this machine`);
+    console.log(`process ${String(pid)} has the highest priority on this machine`);
   } catch (error) {
-    console.log(`the member shares the machine's cores with all others: ${(error as Error).message}`);
+    console.log(`the member shares the machine's cores with all other processes: ${(error as Error).message}`);
   }
 }

@@ -85,18 +85,19 @@ export class TestMachine {
   /** Applies a large write until its keys have begun to change leases. Returns a function that applies the rest. */
   applyHalf(init: RequestInit): () => Outcome {
     const applying = this.begin(init);
-    while (!this.machine.lessor.isChanging) if (applying.next().done) throw new Error("it was written in one piece");
+    while (!this.machine.lessor.isChanging)
+      if (applying.next().done) throw new Error("the write completed before any lease change was in progress");
     return () => this.run(applying);
   }
 
   /** Applies a request and returns its response. Throws if the outcome is a fault. */
   answer<T extends Message>(schema: GenMessage<T>, init: RequestInit): T {
     const outcome = this.apply(init);
-    if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no answer");
+    if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no response");
     const message = this.resolve<Message>(outcome.response);
-    if (!isMessage(message, schema)) throw new Error(`the answer is a ${message.$typeName}`);
+    if (!isMessage(message, schema)) throw new Error(`the response is a ${message.$typeName}`);
     if (message instanceof WireResponse && !Buffer.from(toBinary(schema, message)).equals(message.takeEncoded())) {
-      throw new Error("the answer's own form on the wire is another than the generated codec's");
+      throw new Error("the response's wire encoding differs from the generated codec's");
     }
     return message;
   }

@@ -50,7 +50,9 @@ export function requestOverTls(port: number, connect: TlsConnect, servername?: s
     socket.on("data", (chunk: Buffer) => (text += chunk.toString()));
     socket.on("error", reject);
     // With TLS 1.3, a client learns only after its handshake that the server rejected its certificate.
-    socket.on("close", () => (text.endsWith("hello") ? resolve(commonName) : reject(new Error("hung up"))));
+    socket.on("close", () =>
+      text.endsWith("hello") ? resolve(commonName) : reject(new Error("the server closed the connection")),
+    );
   });
 }
 

@@ -22,7 +22,7 @@ export class Verdicts {
     try {
       await run();
     } catch (error) {
-      this.check(false, `the run came to its end: ${inspect(error)}`);
+      this.check(false, `the run completed without an exception: ${inspect(error)}`);
     }
     console.log(`${String(this.#passed)} passed, ${String(this.#failed)} failed`);
     process.exit(this.#failed === 0 && this.#passed > 0 ? 0 : 1);

@@ -41,7 +41,7 @@ test("every source path that the docs name exists", () => {
   expect(missing).toEqual([]);
 });
 
-test("every page that a message, a comment or the chart names exists", () => {
+test("every docs page that a message, a comment or the chart refers to exists", () => {
   const references = repositoryFiles("server", "operator", "charts", "crds", "tools", ".github").flatMap((from) =>
     [...readFileSync(from, "utf8").matchAll(/\b(docs\/[a-z0-9/-]+\.md)(?:#([\w-]+))?/g)].map(([, path, anchor]) => ({
       from,

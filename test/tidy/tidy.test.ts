@@ -7,11 +7,11 @@ const files = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "*.t
   .filter((path) => path !== "" && !path.includes("/gen/"));
 const sourceFiles = files.filter((path) => path.startsWith("server/") || path.startsWith("operator/"));
 
-test("the tidy test sees the modules", () => {
+test("the file listing finds the source modules", () => {
   expect(sourceFiles.length).toBeGreaterThan(150);
 });
 
-test("dependency-cruiser sees the modules too: with a compiler it cannot load it would pass over none", () => {
+test("dependency-cruiser finds all modules, so it cannot pass vacuously when it fails to load the compiler", () => {
   const report = execFileSync(
     "node_modules/.bin/depcruise",
     ["--config", ".dependency-cruiser.cjs", "--output-type", "json", "server", "operator"],
@@ -21,13 +21,13 @@ test("dependency-cruiser sees the modules too: with a compiler it cannot load it
   expect(summary.totalCruised).toBeGreaterThanOrEqual(sourceFiles.length);
 });
 
-test("every file is named in kebab-case and after what it holds", () => {
+test("every source file has a kebab-case name that is not generic", () => {
   const misnamed = sourceFiles.filter((path) => !/^[a-z0-9-]+\.ts$/.test(path.split("/").at(-1) ?? ""));
   const vague = sourceFiles.filter((path) => /\/(utils?|helpers?|common|misc|types|index)\.ts$/.test(path));
   expect([...misnamed, ...vague]).toEqual([]);
 });
 
-test("nothing is left to do without saying where, and no test is skipped", () => {
+test("no file has a to-do marker, and no test is skipped", () => {
   const todoMarkers = /\b(TODO|FIXME|XXX)\b/;
   const skips = /\b(it|test|describe)\.(skip|todo|only|runIf|skipIf)\(/;
   const found = files.filter((path) => {
@@ -38,7 +38,7 @@ test("nothing is left to do without saying where, and no test is skipped", () =>
   expect(found).toEqual([]);
 });
 
-test("every file documents what it is for: its first function, class or constant that others use", () => {
+test("every source file with exports has a doc comment on at least one of them", () => {
   const undocumented = sourceFiles.filter((path) => {
     const lines = readFileSync(path, "utf8").split("\n");
     const documented = lines.some(
@@ -49,13 +49,13 @@ test("every file documents what it is for: its first function, class or constant
   expect(undocumented).toEqual([]);
 });
 
-test("each file that SECURITY.md names as proof is there", () => {
+test("every test file that SECURITY.md cites exists", () => {
   const named = [...readFileSync("SECURITY.md", "utf8").matchAll(/`(test\/[^`]+)`/g)].map(([, path = ""]) => path);
   expect(named.length).toBeGreaterThan(10);
   expect(named.filter((path) => !existsSync(path))).toEqual([]);
 });
 
-test("keys and ids that clients choose are in no plain Map or Set of a member: they could be made to collide", () => {
+test("a member stores no client-chosen keys or IDs in a plain Map or Set, where clients could force hash collisions", () => {
   // A single request holds too few long keys to matter, and a proxy is not a member.
   const exempt = /^server\/(?:proxy\/|client\/|api\/kv\/txn-overlaps)/;
   const found = sourceFiles.filter(
@@ -64,7 +64,7 @@ test("keys and ids that clients choose are in no plain Map or Set of a member: t
   expect(found).toEqual([]);
 });
 
-test("the first tier needs Node alone: no /proc, no /dev/full, and no program but Node", () => {
+test("unit and simulation tests need only Node: no /proc, no /dev/full and no other program", () => {
   const linuxOnly = /["'`]\/(proc\/|dev\/full)|reusePort: true \}\)/;
   const program = /(?<![.\w])(spawn|spawnSync|execFile|execFileSync|execSync)\(\s*["'`]|\(\s*"(curl|openssl|git|go)",/;
   const helper = /support\/(open-files|process-stats|service-manager|etcd-binaries|s3-gateway|bare-api-server)\.ts/;

@@ -23,14 +23,14 @@ function cpuMsToFill<K>(map: { set(key: K, value: true): unknown }, keys: readon
   });
 }
 
-test("long keys of one length do not collide, as they do in a plain map", () => {
+test("LargeMap avoids the collisions that long keys of equal length cause in a plain Map", () => {
   const keys = Array.from({ length: 1000 }, (_, index) =>
     Buffer.from(LONG_PREFIX + String(1000 + index)).toString("latin1"),
   );
   expect(cpuMsToFill(new LargeMap(), keys)).toBeLessThan(cpuMsToFill(new Map(), keys) / 2);
 });
 
-test("nor do ids that V8 takes for alike: it hashes the low 64 bits, and in a way that can be reversed", () => {
+test("IdMap avoids the ID collisions of a plain Map, where V8 hashes only the low 64 bits with a reversible function", () => {
   const ids = Array.from({ length: 20_000 }, (_, index) => BigInt(index) << 64n);
   expect(cpuMsToFill(new IdMap(), ids)).toBeLessThan(cpuMsToFill(new Map(), ids) / 2);
 });

@@ -59,7 +59,7 @@ const blockedWrites = forAll(async () => {
 });
 
 test.each(PROXY_PAIRS.map(([killed, writing], index) => ({ killed, writing, index })))(
-  "a killed proxy of $killed holds up a writer through that of $writing for no longer than its lease",
+  "a killed $killed proxy blocks a write through another proxy ($writing) only until its lease expires",
   async ({ index }) => {
     const outcome = blockedWrites()[index]!;
     if (outcome.status === "rejected") throw outcome.reason;

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
-test("what `npm run generate` makes is what is committed", () => {
+test("the committed files match the output of `npm run generate`", () => {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-generated-"));
   mkdirSync(join(folder, "docs/server"), { recursive: true });
   execFileSync(process.execPath, ["--no-warnings", "tools/generate.ts", folder], { stdio: "pipe" });

@@ -22,7 +22,7 @@ function fetchText(url: string): Promise<string | undefined> {
   });
 }
 
-test("the example of a Kubernetes API server keeps its objects in a member that wants certificates", async () => {
+test("the kube-apiserver example stores its objects in a member that requires client certificates", async () => {
   const { endpoint, secrets } = await securedMember();
   const folder = tempFolder();
   const { privateKey } = generateKeyPairSync("rsa", {
@@ -42,7 +42,7 @@ test("the example of a Kubernetes API server keeps its objects in a member that 
   expect(objects.entries.map(({ key }) => key)).toContain("namespaces/kube-system");
 });
 
-test("the example of a name server answers with what is in a member that wants certificates", async () => {
+test("the CoreDNS example serves records from a member that requires client certificates", async () => {
   const { endpoint, secrets } = await securedMember();
   await new KeySpace(clientWith(endpoint, secrets.Connection), "/skydns/").put(
     "org/example/www",

@@ -17,7 +17,7 @@ function withChain(leaf: IssuedCertificate, issuer: IssuedCertificate): SecretDa
   return secretData({ "tls.crt": leaf.certificate + issuer.certificate, "tls.key": leaf.key });
 }
 
-test("under an intermediate authority Go and OpenSSL trust a member, which trusts nobody else of the same root", async () => {
+test("with an intermediate CA, Go and OpenSSL clients trust a member, and the member rejects other certificates under the same root", async () => {
   const root = await issue("company");
   const department = await issue("department", root);
   const providedCA = withChain(await issue("cluster", department), department);

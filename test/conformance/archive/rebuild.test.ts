@@ -114,29 +114,32 @@ class History {
 }
 
 describe.each(["source", "etcd"])("an archive of %s", (server) => {
-  test.each(SEEDS)("rebuilds what the cluster had when it was compacted at that revision (seed %i)", async (seed) => {
-    const cluster = await ArchivedCluster.start(serverBinary(server));
-    const archiver = await cluster.startArchiver();
-    await cluster.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
-    const history = new History(cluster, archiver, (await cluster.backUp()).revision);
-    await history.Compact({ share: 0 });
-    for (const nextStep of fc.sample(step, { seed, numRuns: STEPS })) await history[nextStep.kind](nextStep);
-    await history.Compact({ share: 100 });
-    expect(history.expected.length).toBeGreaterThan(3);
-    const path = join(cluster.folder, "rebuilt.db");
-    for (const expected of history.expected) {
-      const manifest = await cluster.backUp({ revision: expected.revision });
-      const { revision, hashKV } = manifest;
-      expect({ revision, hashKV, ...(await cluster.contentOf(manifest, path)) }).toEqual(expected);
-    }
-    // Real etcd opens the last rebuilt snapshot and computes its hash independently.
-    const { hashKV, revision } = history.expected.at(-1);
-    const dataDir = join(cluster.folder, "restored");
-    run(join(etcdBinaries(), "etcdutl"), ["snapshot", "restore", path, `--data-dir=${dataDir}`]);
-    const restored = await startEtcd(dataDir);
-    const [{ HashKV }] = JSON.parse(restored.etcdctl("endpoint", "hashkv", "-w", "json"));
-    expect([HashKV.hash, HashKV.header.revision]).toEqual([hashKV, revision]);
-  });
+  test.each(SEEDS)(
+    "rebuilds the contents that the cluster had when it was compacted at the target revision (seed %i)",
+    async (seed) => {
+      const cluster = await ArchivedCluster.start(serverBinary(server));
+      const archiver = await cluster.startArchiver();
+      await cluster.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
+      const history = new History(cluster, archiver, (await cluster.backUp()).revision);
+      await history.Compact({ share: 0 });
+      for (const nextStep of fc.sample(step, { seed, numRuns: STEPS })) await history[nextStep.kind](nextStep);
+      await history.Compact({ share: 100 });
+      expect(history.expected.length).toBeGreaterThan(3);
+      const path = join(cluster.folder, "rebuilt.db");
+      for (const expected of history.expected) {
+        const manifest = await cluster.backUp({ revision: expected.revision });
+        const { revision, hashKV } = manifest;
+        expect({ revision, hashKV, ...(await cluster.contentOf(manifest, path)) }).toEqual(expected);
+      }
+      // Real etcd opens the last rebuilt snapshot and computes its hash independently.
+      const { hashKV, revision } = history.expected.at(-1);
+      const dataDir = join(cluster.folder, "restored");
+      run(join(etcdBinaries(), "etcdutl"), ["snapshot", "restore", path, `--data-dir=${dataDir}`]);
+      const restored = await startEtcd(dataDir);
+      const [{ HashKV }] = JSON.parse(restored.etcdctl("endpoint", "hashkv", "-w", "json"));
+      expect([HashKV.hash, HashKV.header.revision]).toEqual([hashKV, revision]);
+    },
+  );
 });
 
 /** Applies a fault to one file of the archive or of a backup. Only a rebuild notices a changed byte in a snapshot. */

@@ -70,7 +70,7 @@ const SETUP: Readonly<Record<string, Call>> = {
   "a role for alice": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
   "a role for alice again": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
   "an unknown role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "x" }, options),
-  "a role for nobody": (client, options) => client.auth.userGrantRole({ user: "x", role: "some" }, options),
+  "a role for an unknown user": (client, options) => client.auth.userGrantRole({ user: "x", role: "some" }, options),
   "a range": grant("some", Type.READWRITE, "a", "b"),
   "a key to read": grant("some", Type.READ, "r"),
   "a key to write": grant("some", Type.WRITE, "w"),
@@ -84,57 +84,59 @@ const SETUP: Readonly<Record<string, Call>> = {
   "more keys": put("z"),
   "alice's lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 1000n }, options),
   "another lease": (client, options) => client.lease.leaseGrant({ ID: 2n, TTL: 1000n }, options),
-  "a key under alice's": put("a2", { lease: 1n }),
-  "a key under the other": put("z2", { lease: 2n }),
+  "a key with alice's lease": put("a2", { lease: 1n }),
+  "a key with the other lease": put("z2", { lease: 2n }),
   "auth on": (client, options) => client.auth.authEnable({}, options),
 };
 
 /** The calls that each caller makes, in this order. */
 const CALLS: Readonly<Record<string, Call>> = {
-  "get what is granted": get("a1"),
-  "get a range that is granted": get("a", "b", true),
-  "get more than is granted": get("a", "c"),
+  "get a permitted key": get("a1"),
+  "get a permitted range": get("a", "b", true),
+  "get beyond the permitted range": get("a", "c"),
   "get all": get("\0", "\0"),
   "get without a key": get(""),
-  "get what may only be written": get("w"),
-  "put what is granted": put("a1", { prevKv: true }),
-  "put what may only be read": put("r"),
-  "put what may only be written": put("w"),
-  "put it and see what was there": put("w", { prevKv: true }),
-  "put under one's own lease": put("a3", { lease: 1n }),
-  "put under another lease": put("a3", { lease: 2n }),
-  "put under no lease": put("a3", { lease: 9n }),
-  "delete what is granted": del("a3", "", true),
-  "delete more": del("a", "\0"),
-  "a txn that is granted": txn({ compare: [range("r")], success: [putOp("w")], failure: [rangeOp("a1")] }),
-  "a compare that is not": txn({ compare: [range("w")], success: [rangeOp("a1")] }),
-  "a txn to read": txn({ success: [rangeOp("a1")], failure: [rangeOp("r")] }),
-  "a txn to read more": txn({ success: [rangeOp("a1")], failure: [rangeOp("z")] }),
+  "get a write-only key": get("w"),
+  "put a permitted key": put("a1", { prevKv: true }),
+  "put a read-only key": put("r"),
+  "put a write-only key": put("w"),
+  "put a write-only key with prevKv": put("w", { prevKv: true }),
+  "put with alice's lease": put("a3", { lease: 1n }),
+  "put with the other lease": put("a3", { lease: 2n }),
+  "put with an unknown lease": put("a3", { lease: 9n }),
+  "delete a permitted key": del("a3", "", true),
+  "delete beyond the permitted range": del("a", "\0"),
+  "a permitted txn": txn({ compare: [range("r")], success: [putOp("w")], failure: [rangeOp("a1")] }),
+  "a txn that compares a write-only key": txn({ compare: [range("w")], success: [rangeOp("a1")] }),
+  "a read-only txn": txn({ success: [rangeOp("a1")], failure: [rangeOp("r")] }),
+  "a txn that reads a forbidden key": txn({ success: [rangeOp("a1")], failure: [rangeOp("z")] }),
   "an empty txn": txn({}),
-  "a txn within": txn({ failure: [{ request: { case: "requestTxn", value: { success: [putOp("z")] } } }] }),
+  "a nested txn": txn({ failure: [{ request: { case: "requestTxn", value: { success: [putOp("z")] } } }] }),
   "a txn with a lease": txn({ success: [putOp("a3", 2n)] }),
   compact: (client, options) => client.kv.compact({ revision: 1n }, options),
   "grant a lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 10n }, options),
-  "revoke another lease": (client, options) => client.lease.leaseRevoke({ ID: 7n }, options),
-  "look at one's lease": ignoreResponse((client, options) =>
+  "revoke an unknown lease": (client, options) => client.lease.leaseRevoke({ ID: 7n }, options),
+  "get the keys of alice's lease": ignoreResponse((client, options) =>
     client.lease.leaseTimeToLive({ ID: 1n, keys: true }, options),
   ),
-  "look at another's keys": ignoreResponse((client, options) =>
+  "get the keys of the other lease": ignoreResponse((client, options) =>
     client.lease.leaseTimeToLive({ ID: 2n, keys: true }, options),
   ),
-  "look at another lease": ignoreResponse((client, options) => client.lease.leaseTimeToLive({ ID: 2n }, options)),
-  "look at no lease": (client, options) => client.lease.leaseTimeToLive({ ID: 9n, keys: true }, options),
+  "get the TTL of the other lease": ignoreResponse((client, options) =>
+    client.lease.leaseTimeToLive({ ID: 2n }, options),
+  ),
+  "get an unknown lease": (client, options) => client.lease.leaseTimeToLive({ ID: 9n, keys: true }, options),
   "list leases": ignoreResponse((client, options) => client.lease.leaseLeases({}, options)),
-  "keep one's lease": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 1n }),
-  "keep another's": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 2n }),
-  "keep none": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 9n }),
-  "watch what is granted": (client, options) => firstWatchResponse(client, options, "a", "b"),
-  "watch more": (client, options) => firstWatchResponse(client, options, "a", "\0"),
-  "watch from before the beginning": (client, options) => firstWatchResponse(client, options, "z", "", -1n),
+  "renew alice's lease": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 1n }),
+  "renew the other lease": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 2n }),
+  "renew an unknown lease": (client, options) => firstResponse(client.lease.leaseKeepAlive(options), { ID: 9n }),
+  "watch a permitted range": (client, options) => firstWatchResponse(client, options, "a", "b"),
+  "watch beyond the permitted range": (client, options) => firstWatchResponse(client, options, "a", "\0"),
+  "watch from a negative revision": (client, options) => firstWatchResponse(client, options, "z", "", -1n),
   members: ignoreResponse((client, options) => client.cluster.memberList({}, options)),
   "add a member with a bad URL": (client, options) => client.cluster.memberAdd({ peerURLs: ["x"] }, options),
-  "remove a member that is none": (client, options) => client.cluster.memberRemove({ ID: 5n }, options),
-  "promote a member that is none": (client, options) => client.cluster.memberPromote({ ID: 5n }, options),
+  "remove an unknown member": (client, options) => client.cluster.memberRemove({ ID: 5n }, options),
+  "promote an unknown member": (client, options) => client.cluster.memberPromote({ ID: 5n }, options),
   status: ignoreResponse((client, options) => client.maintenance.status({}, options)),
   alarms: (client, options) => client.maintenance.alarm({ action: AlarmAction.GET }, options),
   disarm: (client, options) =>
@@ -144,23 +146,24 @@ const CALLS: Readonly<Record<string, Call>> = {
   "hash of keys": ignoreResponse((client, options) => client.maintenance.hashKV({}, options)),
   "move the leader": (client, options) => client.maintenance.moveLeader({ targetID: 5n }, options),
   snapshot: ignoreResponse((client, options) => drain(client.maintenance.snapshot({}, options))),
-  "state of auth": (client, options) => client.auth.authStatus({}, options),
+  "auth status": (client, options) => client.auth.authStatus({}, options),
   "add a user": (client, options) => client.auth.userAdd({ name: "", password: "x" }, options),
-  "look at oneself": (client, options) => client.auth.userGet({ name: "alice" }, options),
-  "look at root": (client, options) => client.auth.userGet({ name: "root" }, options),
-  "look at nobody": (client, options) => client.auth.userGet({ name: "x" }, options),
+  "get the user alice": (client, options) => client.auth.userGet({ name: "alice" }, options),
+  "get the user root": (client, options) => client.auth.userGet({ name: "root" }, options),
+  "get an unknown user": (client, options) => client.auth.userGet({ name: "x" }, options),
   "list users": (client, options) => client.auth.userList({}, options),
   "delete root": (client, options) => client.auth.userDelete({ name: "root" }, options),
-  "take root's role": (client, options) => client.auth.userRevokeRole({ name: "root", role: "root" }, options),
-  "take a role that was not granted": (client, options) =>
+  "revoke root's role": (client, options) => client.auth.userRevokeRole({ name: "root", role: "root" }, options),
+  "revoke a role that was not granted": (client, options) =>
     client.auth.userRevokeRole({ name: "bob", role: "some" }, options),
-  "a password for nobody": (client, options) => client.auth.userChangePassword({ name: "x", password: "x" }, options),
-  "look at one's role": (client, options) => client.auth.roleGet({ role: "some" }, options),
-  "look at the role of root": (client, options) => client.auth.roleGet({ role: "root" }, options),
+  "change the password of an unknown user": (client, options) =>
+    client.auth.userChangePassword({ name: "x", password: "x" }, options),
+  "get alice's role": (client, options) => client.auth.roleGet({ role: "some" }, options),
+  "get the root role": (client, options) => client.auth.roleGet({ role: "root" }, options),
   "list roles": (client, options) => client.auth.roleList({}, options),
-  "delete the role of root": (client, options) => client.auth.roleDelete({ role: "root" }, options),
-  "delete no role": (client, options) => client.auth.roleDelete({ role: "x" }, options),
-  "revoke what was not granted": (client, options) =>
+  "delete the root role": (client, options) => client.auth.roleDelete({ role: "root" }, options),
+  "delete an unknown role": (client, options) => client.auth.roleDelete({ role: "x" }, options),
+  "revoke a permission that was not granted": (client, options) =>
     client.auth.roleRevokePermission({ role: "some", ...range("a") }, options),
   "auth on again": (client, options) => client.auth.authEnable({}, options),
 };
@@ -179,13 +182,13 @@ const LOGINS: readonly (readonly [name: string, password: string])[] = [
 
 /** Changes that root makes. After each one, all callers repeat their calls. */
 const CHANGES: Readonly<Record<string, Call>> = {
-  "a permission less": (client, options) =>
+  "revoke a permission": (client, options) =>
     client.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, options),
-  "a permission to all": grant("some", Type.READ, "\0", "\0"),
-  "a role that goes": (client, options) => client.auth.roleDelete({ role: "some" }, options),
+  "grant read access to all keys": grant("some", Type.READ, "\0", "\0"),
+  "delete a role": (client, options) => client.auth.roleDelete({ role: "some" }, options),
   "a new password": (client, options) => client.auth.userChangePassword({ name: "alice", password: "new" }, options),
   "bob as root": (client, options) => client.auth.userGrantRole({ user: "bob", role: "root" }, options),
-  "a user that goes": (client, options) => client.auth.userDelete({ name: "bob" }, options),
+  "delete a user": (client, options) => client.auth.userDelete({ name: "bob" }, options),
   "auth off": (client, options) => client.auth.authDisable({}, options),
 };
 
@@ -226,7 +229,7 @@ interface Server {
   readonly tokens: Map<string, string>;
 }
 
-test("every call gets etcd's answer, whoever asks: nobody, root, users with and without rights, and after each change of them", async () => {
+test("every call gets the same response as from etcd, for anonymous callers, root and users with and without permissions, and after each auth change", async () => {
   const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   const servers = [theirs, ours].map(({ endpoint }): Server => ({
     client: new Client({ endpoints: [endpoint] }),
@@ -237,7 +240,7 @@ test("every call gets etcd's answer, whoever asks: nobody, root, users with and 
   const compareCall = async (name: string, call: Call, caller = ""): Promise<void> => {
     const responses = await Promise.all(
       servers.map(({ client, tokens }) => {
-        const token = caller === "a stranger" ? "abcdefghijklmnop.1" : tokens.get(caller);
+        const token = caller === "an invalid token" ? "abcdefghijklmnop.1" : tokens.get(caller);
         const options = token === undefined ? {} : { metadata: { token } };
         return comparableResponse({ name, make: (target) => call(target, options) }, client);
       }),
@@ -245,10 +248,10 @@ test("every call gets etcd's answer, whoever asks: nobody, root, users with and 
     calls++;
     const [expected, actual] = responses;
     if (JSON.stringify(actual) === JSON.stringify(expected)) return;
-    differences.push({ call: `${name}, asked by ${caller || "nobody"}`, expected, actual });
+    differences.push({ call: `${name}, sent by ${caller || "an anonymous caller"}`, expected, actual });
   };
   const compareAllCalls = async (): Promise<void> => {
-    for (const caller of ["", "a stranger", "bob", "alice", "root"]) {
+    for (const caller of ["", "an invalid token", "bob", "alice", "root"]) {
       for (const [name, call] of Object.entries(CALLS)) await compareCall(name, call, caller);
     }
   };
@@ -270,5 +273,5 @@ test("every call gets etcd's answer, whoever asks: nobody, root, users with and 
   }
   for (const { client } of servers) client.close();
   expect(differences).toEqual([]);
-  process.stdout.write(`${calls} calls, each with etcd's answer\n`);
+  process.stdout.write(`${calls} calls matched etcd's responses\n`);
 });

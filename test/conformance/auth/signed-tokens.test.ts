@@ -40,48 +40,45 @@ test.each([
   ["ES512", "p521"],
   ["EdDSA", "ed25519"],
   ["HS512", "secret"],
-] as const)(
-  "%s: a token of etcd's is good at Kvorum and the other way round, until users change",
-  async (method, kind) => {
-    const flag = authTokenFlag(method, kind);
-    const servers = await Promise.all([startEtcd(tempFolder(), flag), startKvorum(tempFolder(), flag)]);
-    const clients = servers.map(({ endpoint }) => new Client({ endpoints: [endpoint] }));
-    const tokens: string[] = [];
+] as const)("%s: Kvorum and etcd accept each other's tokens until the auth store changes", async (method, kind) => {
+  const flag = authTokenFlag(method, kind);
+  const servers = await Promise.all([startEtcd(tempFolder(), flag), startKvorum(tempFolder(), flag)]);
+  const clients = servers.map(({ endpoint }) => new Client({ endpoints: [endpoint] }));
+  const tokens: string[] = [];
+  for (const client of clients) {
+    await client.auth.userAdd({ name: "root", password: "rootpw" });
+    await client.auth.userGrantRole({ user: "root", role: "root" });
+    await client.auth.authEnable({});
+    tokens.push((await client.auth.authenticate({ name: "root", password: "rootpw" })).token);
+  }
+  const readWithEachToken = async (): Promise<readonly string[]> => {
+    const responses: string[] = [];
     for (const client of clients) {
-      await client.auth.userAdd({ name: "root", password: "rootpw" });
-      await client.auth.userGrantRole({ user: "root", role: "root" });
-      await client.auth.authEnable({});
-      tokens.push((await client.auth.authenticate({ name: "root", password: "rootpw" })).token);
-    }
-    const readWithEachToken = async (): Promise<readonly string[]> => {
-      const responses: string[] = [];
-      for (const client of clients) {
-        for (const token of [...tokens, `${tokens[0]}x`]) {
-          const make = () => client.kv.range({ key: Buffer.from("a") }, { metadata: { token } });
-          responses.push((await comparableResponse({ name: "", make }, client)).text);
-        }
+      for (const token of [...tokens, `${tokens[0]}x`]) {
+        const make = () => client.kv.range({ key: Buffer.from("a") }, { metadata: { token } });
+        responses.push((await comparableResponse({ name: "", make }, client)).text);
       }
-      return responses;
-    };
-    const invalidTokenError = "error 16: etcdserver: invalid auth token";
-    expect((await readWithEachToken()).map(classifyResponse)).toEqual([
-      "good",
-      "good",
-      invalidTokenError,
-      "good",
-      "good",
-      invalidTokenError,
-    ]);
-    for (const client of clients) await client.auth.roleAdd({ name: "new" }, { metadata: { token: tokens[0]! } });
-    const oldRevisionError = "error 3: etcdserver: revision of auth store is old";
-    expect((await readWithEachToken()).map(classifyResponse)).toEqual([
-      oldRevisionError,
-      oldRevisionError,
-      invalidTokenError,
-      oldRevisionError,
-      oldRevisionError,
-      invalidTokenError,
-    ]);
-    for (const client of clients) client.close();
-  },
-);
+    }
+    return responses;
+  };
+  const invalidTokenError = "error 16: etcdserver: invalid auth token";
+  expect((await readWithEachToken()).map(classifyResponse)).toEqual([
+    "good",
+    "good",
+    invalidTokenError,
+    "good",
+    "good",
+    invalidTokenError,
+  ]);
+  for (const client of clients) await client.auth.roleAdd({ name: "new" }, { metadata: { token: tokens[0]! } });
+  const oldRevisionError = "error 3: etcdserver: revision of auth store is old";
+  expect((await readWithEachToken()).map(classifyResponse)).toEqual([
+    oldRevisionError,
+    oldRevisionError,
+    invalidTokenError,
+    oldRevisionError,
+    oldRevisionError,
+    invalidTokenError,
+  ]);
+  for (const client of clients) client.close();
+});

@@ -60,7 +60,7 @@ async function observeAuthState({ endpoint }: RunningEtcd): Promise<unknown> {
   return responses;
 }
 
-test("users, roles and that auth is on go from etcd to Kvorum and back, over restarts and a crash", async () => {
+test("users, roles and enabled auth survive a snapshot from etcd to Kvorum and back, a restart and a crash", async () => {
   const etcd = await startEtcd(tempFolder());
   setUpAuth(etcd);
   const expected = await observeAuthState(etcd);

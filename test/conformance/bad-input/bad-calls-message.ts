@@ -6,10 +6,10 @@ const MALFORMED_MESSAGES = {
   "a length beyond the end": "0a05ff",
   "a length of two gigabytes": "0affffffff07",
   "a length that is negative": "0affffffffffffffffff01",
-  "a number that does not end": "08ffffffffffffffffffffff",
+  "an unterminated varint": "08ffffffffffffffffffffff",
   "the field 0": "0200",
-  "a wire type that there is not": "0f00",
-  "a group that does not end": "0b",
+  "an unknown wire type": "0f00",
+  "an unterminated group": "0b",
   "an end without a group": "0c",
 } as const;
 const codeOnly = { isMessageIgnored: true } as const;

@@ -13,7 +13,7 @@ function readGolden(): readonly BadCallResult[] {
   return JSON.parse(readFileSync(GOLDEN, "utf8")) as readonly BadCallResult[];
 }
 
-test("real etcd answers bad calls as recorded", async () => {
+test("real etcd responds to bad calls as recorded", async () => {
   const { endpoint } = await startEtcd(tempFolder());
   const results = await runBadCalls(endpoint);
   if (process.env["RECORD"] === "1") {
@@ -22,7 +22,7 @@ test("real etcd answers bad calls as recorded", async () => {
   expect(results).toEqual(readGolden());
 });
 
-test("Kvorum answers every bad call with etcd's code and message", async () => {
+test("Kvorum responds to every bad call with etcd's code and message", async () => {
   const { endpoint } = await startKvorum(tempFolder());
   const results = await runBadCalls(endpoint);
   const expected = readGolden();

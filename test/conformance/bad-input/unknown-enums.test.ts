@@ -23,7 +23,7 @@ async function health(endpoint: string): Promise<string> {
   return (await (await fetch(`${endpoint}/health`)).text()).trimEnd();
 }
 
-test("a number that an enum does not know is answered as etcd answers it, in every field of every request", async () => {
+test("an unknown enum value in any request field gets the same response as from etcd, except that an unknown alarm action is rejected", async () => {
   const unknown = callsWithUnknownEnums();
   const calls = [
     bad(KV.method.put, { key: Buffer.from("a") }),

@@ -9,7 +9,7 @@ import { callsWithWrongWireTypes, REPEATED_ONEOFS } from "./wire-types.ts";
 
 const readAllKeys = bad(KV.method.range, { key: Buffer.of(0), rangeEnd: Buffer.of(0) });
 
-test("a field with another wire type is refused in every request, and a union is its last member, as with etcd", async () => {
+test("as in etcd, a field with the wrong wire type is rejected in every request, and the last member of a oneof wins", async () => {
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
   const calls = [...callsWithWrongWireTypes(), readAllKeys];
   expect(calls.length).toBeGreaterThan(500);

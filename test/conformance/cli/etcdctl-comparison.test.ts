@@ -77,18 +77,18 @@ function runBothTools(line: string) {
   return Promise.all([run("etcdctl", line), run("kvorum", line)]);
 }
 
-test.concurrent.for(SAME)("kvorum does what etcdctl does: %s", async (line, { expect }) => {
+test.concurrent.for(SAME)("kvorum behaves like etcdctl: %s", async (line, { expect }) => {
   const [theirs, ours] = await runBothTools(line);
   expect(theirs.result.isOk, theirs.stderr).toBe(true);
   expect(ours.result, ours.stderr).toEqual(theirs.result);
 });
 
-test.concurrent.for(BOTH_REFUSE)("kvorum refuses what etcdctl refuses: %s", async (line, { expect }) => {
+test.concurrent.for(BOTH_REFUSE)("both kvorum and etcdctl reject the command: %s", async (line, { expect }) => {
   for (const { result } of await runBothTools(line)) expect(result).toMatchObject({ isOk: false, keys: UNCHANGED });
 });
 
 test.concurrent.for(KVORUM_REFUSES)(
-  "kvorum refuses what it would do differently: %s",
+  "kvorum rejects a command that it would run differently from etcdctl: %s",
   async ([line, cause], { expect }) => {
     const [theirs, ours] = await runBothTools(line);
     expect(theirs.result.isOk, theirs.stderr).toBe(true);

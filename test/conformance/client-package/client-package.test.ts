@@ -40,7 +40,7 @@ function extractExamples(markdown: string): readonly { readonly isRun: boolean; 
 const DOCUMENTS = ["server/client/README.md", "docs/client.md"];
 const EXAMPLES = DOCUMENTS.flatMap((path) => extractExamples(readFileSync(join(repositoryRoot, path), "utf8")));
 
-test("the package is what npm users expect, and nothing else of Kvorum", () => {
+test("the package has the standard npm files and contains no tests, TypeScript sources or server code", () => {
   expect(installed.manifest).toMatchObject({ name: "@kvorum/client", license: "Apache-2.0", type: "module" });
   expect(installed.files).toEqual(expect.arrayContaining(["README.md", "LICENSE", "index.js", "index.d.ts"]));
   const unexpectedFiles = installed.files.filter(
@@ -49,7 +49,7 @@ test("the package is what npm users expect, and nothing else of Kvorum", () => {
   expect(unexpectedFiles).toEqual([]);
 });
 
-test("the examples have the types that the package declares", () => {
+test("the examples type-check against the package's declarations", () => {
   expect(EXAMPLES.length).toBeGreaterThan(6);
   for (const [index, { text }] of EXAMPLES.entries()) installed.write(`example-${String(index)}.ts`, text);
   installed.checkTypes();
@@ -75,7 +75,7 @@ test.each(SERVERS)("every example runs against %s", async (server) => {
   }
 });
 
-test("the example of the chart writes with a connection Secret", async () => {
+test("the chart's example writes a key using a connection Secret", async () => {
   const { endpoint, secrets } = await securedMember();
   const folder = mountedSecret({ ...secrets.Connection, ...secretData({ endpoints: endpoint }) });
   installed.write("client.mjs", readChartExample("client.mjs").replaceAll("/etc/etcd", folder));
@@ -86,7 +86,7 @@ test("the example of the chart writes with a connection Secret", async () => {
 });
 
 test.each(["source", "etcd"])(
-  "watch, lease and locks of a program outlive a member of %s that is killed under them",
+  "a program's watch, lease and locks survive when the %s member that it is connected to is killed",
   async (server) => {
     const cluster = await startCluster(server);
     copyFileSync(join(import.meta.dirname, "enduring-client.mjs"), join(installed.folder, "enduring-client.mjs"));

@@ -16,8 +16,7 @@ export class InstalledPackage {
   static make(): InstalledPackage {
     const folder = mkdtempSync(join(tmpdir(), "kvorum-client-package-"));
     const [source, packed, project] = ["source", "packed", "project"].map((name) => join(folder, name));
-    if (source === undefined || packed === undefined || project === undefined)
-      throw new Error("three names make three paths");
+    if (source === undefined || packed === undefined || project === undefined) throw new Error("expected three paths");
     buildClientPackage(source);
     mkdirSync(packed);
     mkdirSync(project);
@@ -68,7 +67,7 @@ export class InstalledPackage {
     try {
       execFileSync(tsc, ["-p", "tsconfig.json"], { cwd: this.folder, encoding: "utf8", stdio: "pipe" });
     } catch (error) {
-      throw new Error(`the types do not fit:\n${String((error as { stdout?: string }).stdout)}`, { cause: error });
+      throw new Error(`type check failed:\n${String((error as { stdout?: string }).stdout)}`, { cause: error });
     }
   }
 

@@ -27,13 +27,13 @@ interface Counts {
 if (options.help) {
   console.log(`npm run suite -- clients [--server NAME] [--only LANGUAGE] [--allow-missing] [--suites] [--verbose]
 
-Runs the clients of test/conformance/clients against a cluster of three with TLS and auth: for each its features, a line each.
-What they need is downloaded and built once, and kept in the user's cache folder.
+Runs the clients of test/conformance/clients against three members with TLS and auth, and prints one line per feature.
+Their dependencies are downloaded and built once, and kept in the user's cache folder.
 --server         ${SERVER_HELP}
 --only           go, java, python, rust or node
---allow-missing  a language whose tools are not on this machine is named, and does not count as failed
---suites         runs the tests that the Rust client brings along, too; they want port 2379
---verbose        shows what the clients log, too`);
+--allow-missing  reports a language whose tools are missing without counting it as failed
+--suites         also runs the Rust client's own tests, which need port 2379
+--verbose        also shows the clients' logs`);
 } else {
   process.exitCode = await main();
 }
@@ -119,5 +119,5 @@ async function runChecks(program: ClientProgram, cluster: SecuredCluster, counts
   const exitStatus = await exited;
   if (lines.length > 0 && exitStatus === 0) return;
   counts.failed++;
-  console.log(`FAIL ${program.name}: ended with ${String(exitStatus)} after ${String(lines.length)} checks`);
+  console.log(`FAIL ${program.name}: exited with ${String(exitStatus)} after ${String(lines.length)} checks`);
 }

@@ -85,7 +85,7 @@ function crateFolder(): string {
     stdio: ["ignore", "pipe", "ignore"],
   });
   const crate = (JSON.parse(text) as CargoMetadata).packages.find(({ name }) => name === "etcd-client");
-  if (crate === undefined) throw new Error("the checks in Rust do not depend on etcd-client any more");
+  if (crate === undefined) throw new Error("the Rust checks do not depend on etcd-client");
   return dirname(crate.manifest_path);
 }
 

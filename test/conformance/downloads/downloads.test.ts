@@ -60,20 +60,17 @@ test.each([
     "checksums.txt",
     "versitygw_v1.2.3_Linux_x86_64/versitygw",
   ],
-] as const)(
-  "%s is taken out of the archive of its release",
-  async (name, release, targetArchitecture, path, sums, member) => {
-    const { url } = await releaseServer(archiveSite(path, sums, member));
-    const program = new Downloader({ mirror: url }).fetchProgram(
-      release("v1.2.3")(name, targetArchitecture),
-      tempFolder(),
-    );
-    expect(readFileSync(program)).toEqual(PROGRAM);
-    expect(statSync(program).mode & 0o777).toBe(0o755);
-  },
-);
+] as const)("extracts %s from its release archive", async (name, release, targetArchitecture, path, sums, member) => {
+  const { url } = await releaseServer(archiveSite(path, sums, member));
+  const program = new Downloader({ mirror: url }).fetchProgram(
+    release("v1.2.3")(name, targetArchitecture),
+    tempFolder(),
+  );
+  expect(readFileSync(program)).toEqual(PROGRAM);
+  expect(statSync(program).mode & 0o777).toBe(0o755);
+});
 
-test("an archive is fetched once for all its programs, and one that it lacks is an error", async () => {
+test("fetches an archive once for all its programs, and fails for a program that it does not contain", async () => {
   const server = await releaseServer(
     archiveSite(ETCD, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd", "etcd-v1.2.3-linux-arm64/etcdctl"),
   );
@@ -85,19 +82,19 @@ test("an archive is fetched once for all its programs, and one that it lacks is 
   expect(await server.requests()).toHaveLength(2);
 });
 
-test("a download outlives a cut and a busy server", async () => {
+test("retries a download after a dropped connection and a 503 response", async () => {
   const { url } = await releaseServer(kubectlSite(["cut", 503, PROGRAM]));
   expect(readFileSync(new Downloader({ mirror: url }).fetchProgram(kubectl, tempFolder()))).toEqual(PROGRAM);
 });
 
 test.each([
-  ["other bytes than its checksum says", kubectlSite([Buffer.from("forged")]), "WRONG CHECKSUM", 2],
+  ["a checksum mismatch", kubectlSite([Buffer.from("forged")]), "WRONG CHECKSUM", 2],
   ["no checksum", kubectlSite([PROGRAM], 404), "404", 1],
   ["an empty checksum", kubectlSite([PROGRAM], Buffer.from("\n")), "has no checksum", 1],
-  ["a login page for a checksum", kubectlSite([PROGRAM], Buffer.from("<html>")), "has no checksum", 1],
+  ["a login page instead of a checksum", kubectlSite([PROGRAM], Buffer.from("<html>")), "has no checksum", 1],
   ["the checksum of another file", kubectlSite([PROGRAM], Buffer.from(`${SUM}  kubelet`)), "has no checksum", 1],
-  ["a cut in every attempt", kubectlSite(["cut"]), "curl:", 4],
-])("a program with %s is refused, also the second time", async (_, site, message, requests) => {
+  ["a dropped connection on every attempt", kubectlSite(["cut"]), "curl:", 4],
+])("rejects a program with %s, also on a second fetch", async (_, site, message, requests) => {
   const server = await releaseServer(site);
   const [downloader, folder] = [new Downloader({ mirror: server.url }), tempFolder()];
   expect(() => downloader.fetchProgram(kubectl, folder)).toThrow(message);
@@ -106,7 +103,7 @@ test.each([
 });
 
 test.each(["stall", "silence"] as const)(
-  "after a %s the host is given up and not waited for again",
+  "after a %s, treats the host as unreachable and does not wait for it again",
   async (response) => {
     const { url } = await releaseServer(kubectlSite([response]));
     const downloader = new Downloader({ mirror: url, stallLimitSeconds: 1 });
@@ -115,7 +112,7 @@ test.each(["stall", "silence"] as const)(
   },
 );
 
-describe("from an empty cache", () => {
+describe("with an empty cache", () => {
   const SCRIPT = `import { goBinaries } from "./tools/go-binaries.ts";
     import { kubernetesRelease } from "./tools/downloads/released-file.ts";
     const builds = ["kubectl", "kubelet"].map((name) => ({ name, path: ".", seconds: 1 }));
@@ -125,10 +122,10 @@ describe("from an empty cache", () => {
   const go = 'while [ $# -gt 0 ]; do if [ "$1" = -o ]; then printf built > "$2"; fi; shift; done';
 
   test.each([
-    ["what is released is downloaded once, and only the rest is built", PROGRAM, undefined, "released", 3],
-    ["a program with a wrong checksum is built instead", Buffer.from("forged"), undefined, "built", 2],
-    ["all is built where nobody answers", PROGRAM, "http://127.0.0.1:1", "built", 0],
-    ["all is built if downloads are off", PROGRAM, "off", "built", 0],
+    ["downloads released programs once and builds only the others", PROGRAM, undefined, "released", 3],
+    ["builds a program whose download has the wrong checksum", Buffer.from("forged"), undefined, "built", 2],
+    ["builds all programs if the mirror is unreachable", PROGRAM, "http://127.0.0.1:1", "built", 0],
+    ["builds all programs if downloads are disabled", PROGRAM, "off", "built", 0],
   ])("%s", async (_, served, setting, origin, requests) => {
     const [server, cache] = [await releaseServer(kubectlSite([served])), tempFolder()];
     const env = { PATH: standInPrograms({ go }), XDG_CACHE_HOME: cache, KVORUM_DOWNLOADS: setting ?? server.url };

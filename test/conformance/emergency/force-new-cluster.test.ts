@@ -4,7 +4,7 @@ import { run, etcdBinary, startKvorum } from "../../support/etcd-binaries.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-test("of three members one goes on alone with all the data, and stays alone", async () => {
+test("--force-new-cluster turns one of three members into a single-member cluster that keeps all data, also after a restart", async () => {
   // Without this flag, a new cluster rejects member additions for its first few seconds.
   const flags = ["--strict-reconfig-check=false"];
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags });
@@ -31,7 +31,7 @@ test("of three members one goes on alone with all the data, and stays alone", as
   expect(restarted.etcdctl("member", "list").trim().split("\n")).toHaveLength(1);
 });
 
-test("a flag that was left in place removes no member that has joined since, even if none of them answers", async () => {
+test("a leftover --force-new-cluster flag does not remove members that joined later, even if they are all down", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
   onTestFinished(() => cluster.destroy());
   const forced = cluster.member(0);

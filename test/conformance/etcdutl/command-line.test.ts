@@ -26,13 +26,13 @@ test.each([
   ["snapshot", "restore", "a", "--bump-revision", "3"],
   ["snapshot", "restore", "a", "--mark-compacted"],
   ["nothing"],
-])("both tools refuse %j in the same words and with the same code", (...args) => {
+])("both tools reject %j with the same message and exit code", (...args) => {
   const outcome = runKvorumTool(...args.flat());
   expect(outcome.status).not.toBe(0);
   expect(outcome).toEqual(runEtcdTool(...args.flat()));
 });
 
-test("a data dir that is not there is told by the file that is missing in it", () => {
+test("reports a missing data directory by naming the missing file in it", () => {
   const missing = /^Error: (.*\()?stat \/nowhere\/member\/[a-z/]+: no such file or directory\)?$/;
   for (const args of [
     ["defrag", "--data-dir", "/nowhere"],
@@ -58,7 +58,7 @@ test.each([
   [["version"]],
   [["completion"]],
   [["snapshot", "restore"]],
-])("the help of %j names all flags of etcd's", (args) => {
+])("the help for %j lists all of etcd's flags", (args) => {
   const kvorumHelp = runKvorumTool(...args, "--help");
   expect(kvorumHelp.status).toBe(0);
   const global = args.length === 0 ? [] : ["write-out"];
@@ -68,12 +68,12 @@ test.each([
   expect(runKvorumTool("help", ...args).stdout).toBe(kvorumHelp.stdout);
 });
 
-test("the version begins with what etcd's tool says", () => {
+test("the version output begins with the same lines as etcd's", () => {
   const expectedPrefix = runEtcdTool("version").stdout.replace("3.6.16", "3.7.4").replace("3.6", "3.7");
   expect(runKvorumTool("version").stdout.startsWith(expectedPrefix)).toBe(true);
 });
 
-test("a beginning that only one command has stands for it", () => {
+test("accepts an unambiguous prefix of a command", () => {
   expect(runKvorumTool("ver")).toEqual(runKvorumTool("version"));
   expect(runKvorumTool("snap", "stat", "/nowhere")).toEqual(runKvorumTool("snapshot", "status", "/nowhere"));
 });
@@ -97,7 +97,7 @@ test("bash completes commands and flags as etcd's script does", () => {
   expect(bashCompletions(script, "completion", "f")).toEqual(["fish"]);
 });
 
-test.each(["bash", "zsh", "fish", "powershell"])("there is a script for %s that names every command", (shell) => {
+test.each(["bash", "zsh", "fish", "powershell"])("the completion script for %s includes the commands", (shell) => {
   const { status, stdout } = runKvorumTool("completion", shell);
   expect(status).toBe(0);
   for (const name of ["hashkv", "defrag", "migrate", "restore", "target-version"]) expect(stdout).toContain(name);

@@ -32,7 +32,7 @@ async function readHashAndSize(endpoint: string) {
   return { hash: { hash, hashRevision, compactRevision }, dbSize: Number(dbSize), dbSizeInUse: Number(dbSizeInUse) };
 }
 
-test("defrag shrinks a stopped member as etcd's does, and no hash changes by it", async () => {
+test("defrag shrinks a stopped member's database without changing its hash, as in etcd", async () => {
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
@@ -51,7 +51,7 @@ test("defrag shrinks a stopped member as etcd's does, and no hash changes by it"
   }
 });
 
-test("defrag and migrate refuse the data dir of a running member with one line, and leave it alone", async () => {
+test("defrag and migrate reject the data directory of a running member with a one-line error, and do not disturb the member", async () => {
   const dataDir = tempFolder();
   const member = await startKvorum(dataDir);
   const inUse = `data directory ${dataDir} is in use by a running member`;
@@ -66,7 +66,7 @@ test("defrag and migrate refuse the data dir of a running member with one line, 
   expect(member.etcdctl("put", "still", "there").trim()).toBe("OK");
 });
 
-test("a command waits for a member that ends within its timeout", async () => {
+test("a command waits for a member that stops within the timeout", async () => {
   const dataDir = tempFolder();
   const member = await startKvorum(dataDir);
   const main = join(import.meta.dirname, "../../../server/cli/etcdutl-main.ts");
@@ -80,7 +80,7 @@ test("a command waits for a member that ends within its timeout", async () => {
   expect(await exited).toEqual([0, null]);
 });
 
-test("a data dir of etcd's is refused by name", async () => {
+test("rejects a data directory that etcd wrote, and explains why", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir);
   await etcd.stop();
@@ -92,7 +92,7 @@ test("a data dir of etcd's is refused by name", async () => {
   );
 });
 
-test("migrate goes from 3.6 to 3.5 and back, and refuses the same ways in the same words as etcd's", async () => {
+test("migrate goes from 3.6 to 3.5 and back, and rejects the same migrations as etcd with the same messages", async () => {
   const [kvorumDataDir, etcdDataDir] = [tempFolder(), tempFolder()];
   for (const [start, dataDir] of [
     [startKvorum, kvorumDataDir],
@@ -117,7 +117,7 @@ test("migrate goes from 3.6 to 3.5 and back, and refuses the same ways in the sa
   expect(runKvorumTool("hashkv", kvorumDataDir)).toEqual(before);
 });
 
-test("a member that starts on data of storage version 3.5 brings it back to 3.6 as etcd does, and keeps what it had", async () => {
+test("a member that starts with storage version 3.5 upgrades it to 3.6 and keeps its data, as in etcd", async () => {
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
@@ -141,7 +141,7 @@ test("a member that starts on data of storage version 3.5 brings it back to 3.6 
   }
 });
 
-test("a cluster on its way back to 3.5 has a store of 3.5, whose snapshots say no version, as etcd's", async () => {
+test("during a downgrade to 3.5, the storage version is 3.5 and snapshots carry no version, as in etcd", async () => {
   for (const start of [startKvorum, startEtcd]) {
     const member = await start(tempFolder());
     await waitForStorageVersion(member.endpoint, "3.6.0");
@@ -155,7 +155,7 @@ test("a cluster on its way back to 3.5 has a store of 3.5, whose snapshots say n
   }
 });
 
-test("a store of a later release is refused at the start by both", async () => {
+test("both servers refuse to start on the store of a later release", async () => {
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);

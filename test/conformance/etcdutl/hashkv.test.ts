@@ -32,7 +32,7 @@ const SERVERS = [
   ["etcd", startEtcd],
 ] as const;
 
-test.each(SERVERS)("of a snapshot of %s both tools say what the HashKV call says", async (_name, start) => {
+test.each(SERVERS)("for a snapshot of %s, both tools report the same hash as the HashKV call", async (_name, start) => {
   const server = await start(tempFolder());
   const last = await writeHistory(server, 11);
   const client = new Client({ endpoints: [server.endpoint] });
@@ -57,7 +57,7 @@ test.each(SERVERS)("of a snapshot of %s both tools say what the HashKV call says
   client.close();
 });
 
-test("keys with leases count like all others", async () => {
+test("includes keys with leases in the hash", async () => {
   const server = await startEtcd(tempFolder());
   const client = new Client({ endpoints: [server.endpoint] });
   const { ID: lease } = await client.lease.leaseGrant({ TTL: 600n });
@@ -70,7 +70,7 @@ test("keys with leases count like all others", async () => {
   expect(JSON.parse(runKvorumTool("hashkv", file, "-w", "json").stdout)).toMatchObject({ hash, hashRevision: 11 });
 });
 
-test("of a stopped member's data dir it is the hash that the member gives at that revision", async () => {
+test("the hash of a stopped member's data directory matches the member's HashKV at that revision", async () => {
   const dataDir = tempFolder();
   const server = await startKvorum(dataDir);
   await writeHistory(server, 12);

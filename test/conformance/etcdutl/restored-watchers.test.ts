@@ -51,7 +51,7 @@ async function observeRestoredCluster(endpoint: string) {
   };
 }
 
-test("after a restore with a bumped revision old reads and watches end with compacted, as with etcd's", async () => {
+test("after a restore with a bumped revision, reads and watches at old revisions fail as compacted, as in etcd", async () => {
   const source = await startKvorum(tempFolder());
   for (let i = 0; i < 8; i++) source.etcdctl("put", "k", String(i));
   source.etcdctl("del", "k");

@@ -12,14 +12,14 @@ function readGolden(): readonly GatewayResult[] {
   return JSON.parse(readFileSync(GOLDEN, "utf8")) as readonly GatewayResult[];
 }
 
-test("real etcd answers the table of calls as recorded", async () => {
+test("real etcd responds to the gateway calls as recorded", async () => {
   const { endpoint } = await startEtcd(tempFolder());
   const results = await runGatewayCalls(endpoint);
   if (process.env["RECORD"] === "1") writeFileSync(GOLDEN, `${JSON.stringify(results, undefined, 2)}\n`);
   expect(results).toEqual(readGolden());
 });
 
-test("the gateway answers every call as etcd does", async () => {
+test("the gateway responds to every call as etcd does", async () => {
   const { endpoint } = await startKvorum(tempFolder());
   const results = await runGatewayCalls(endpoint);
   const expected = readGolden();
@@ -32,7 +32,7 @@ test("the gateway answers every call as etcd does", async () => {
 test.each<[string, (folder: string) => Promise<{ readonly endpoint: string }>]>([
   ["etcd", startEtcd],
   ["Kvorum", startKvorum],
-])("a WebSocket carries a stream: %s", async (_, start) => {
+])("streams a watch over a WebSocket: %s", async (_, start) => {
   const { endpoint } = await start(tempFolder());
   const socket = new WebSocket(`${endpoint.replace("http", "ws")}/v3/watch`, ["Bearer", "none"]);
   const messages: unknown[] = [];

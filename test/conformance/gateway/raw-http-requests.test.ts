@@ -10,7 +10,7 @@ async function collectStatuses(endpoint: string): Promise<Readonly<Record<string
   return statuses;
 }
 
-test("HTTP is taken in every form that Go's server takes it in, and answered with the same status", async () => {
+test("unusual HTTP requests get the same status and redirect location as from etcd", async () => {
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
   expect(await collectStatuses(kvorum.endpoint)).toEqual(await collectStatuses(etcd.endpoint));
 });

@@ -3,17 +3,17 @@ import { connect } from "node:net";
 /** Raw HTTP requests that test the edge cases of Go's server, which accepts some requests that Node's rejects. */
 export const RAW_HTTP_REQUESTS: Readonly<Record<string, string>> = {
   "a plain request": "GET /health HTTP/1.1\r\nHost: a\r\n\r\n",
-  "two slashes before a path of the gateway": "POST //v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
-  "two slashes within": "POST /v3//kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
+  "two slashes before a gateway path": "POST //v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
+  "two slashes inside the path": "POST /v3//kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",
   "two slashes before a probe": "GET //health HTTP/1.1\r\nHost: a\r\n\r\n",
-  "a way up": "GET /v3/../health HTTP/1.1\r\nHost: a\r\n\r\n",
-  "a way up and a query": "GET /v3/./../health?serializable=true HTTP/1.1\r\nHost: a\r\n\r\n",
-  "a slash behind a probe of many": "GET /livez/ HTTP/1.1\r\nHost: a\r\n\r\n",
-  "a slash behind": "GET /health/ HTTP/1.1\r\nHost: a\r\n\r\n",
+  "a parent segment": "GET /v3/../health HTTP/1.1\r\nHost: a\r\n\r\n",
+  "a parent segment and a query": "GET /v3/./../health?serializable=true HTTP/1.1\r\nHost: a\r\n\r\n",
+  "a trailing slash after /livez": "GET /livez/ HTTP/1.1\r\nHost: a\r\n\r\n",
+  "a trailing slash": "GET /health/ HTTP/1.1\r\nHost: a\r\n\r\n",
   "the gateway without its slash": "GET /v3 HTTP/1.1\r\nHost: a\r\n\r\n",
-  "the proxy form": "GET http://a/health HTTP/1.1\r\nHost: a\r\n\r\n",
-  "the proxy form without a path": "GET http://a HTTP/1.1\r\nHost: a\r\n\r\n",
-  "the proxy form to the gateway":
+  "an absolute URL": "GET http://a/health HTTP/1.1\r\nHost: a\r\n\r\n",
+  "an absolute URL without a path": "GET http://a HTTP/1.1\r\nHost: a\r\n\r\n",
+  "an absolute URL of the gateway":
     'POST http://a:2379/v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 14\r\n\r\n{"key":"Zm9v"}',
   "lines that end in LF alone": "GET /health HTTP/1.1\nHost: a\n\n",
   "20 kB of headers": `GET /health HTTP/1.1\r\nHost: a\r\nX-Long: ${"a".repeat(20_000)}\r\n\r\n`,

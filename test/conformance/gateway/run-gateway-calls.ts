@@ -35,7 +35,7 @@ async function runCall(endpoint: string, call: GatewayCallCase): Promise<Gateway
   const { path, method = "POST", headers = {}, lines, body, text = JSON.stringify(body) } = call;
   const abort = new AbortController();
   const timer = setTimeout(() => {
-    abort.abort(new Error(`${path} ${text}: no answer`));
+    abort.abort(new Error(`${path} ${text}: no response`));
   }, TIMEOUT_MS);
   try {
     const response = await fetch(`${endpoint}${path}`, {

@@ -9,7 +9,7 @@ import { etcdBinary, startEtcd, startServer } from "../../support/etcd-binaries.
 import { freePorts } from "../../support/free-ports.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-test("a backup of etcd logs in, names a refused login, and reports the writes that it lacks", async () => {
+test("a backup of an external etcd logs in, reports a rejected login, and reports writes made after the snapshot", async () => {
   const folder = tempFolder();
   mkdirSync(join(folder, "store"));
   writeFileSync(join(folder, "result"), "");
@@ -49,7 +49,7 @@ test("a backup of etcd logs in, names a refused login, and reports the writes th
   expect(await upload("busy", root, write)).toMatchObject({ ok: true, revision: 2, sourceRevision: 3 });
 });
 
-test("a backup of an etcd with --auto-tls needs its certificate and a name in it, or no verification", async () => {
+test("a backup of an etcd with --auto-tls needs its certificate and a matching server name, or disabled verification", async () => {
   const [folder, store] = [tempFolder(), tempFolder()];
   const [port] = await freePorts(1);
   // This adds a TLS port to the plain URL in $4. The certificate names only the address on which etcd listens.

@@ -168,8 +168,8 @@ test.each([
   ["an unknown CA", "unknown authority", () => kubeconfig({ cluster: { "certificate-authority": undefined } })],
   ["a missing CA file", "no such file", () => kubeconfig({ cluster: { "certificate-authority": "none" } })],
   ["a login helper that fails", "exit code 3", () => kubeconfig({ user: loginHelperUser("exit 3") })],
-  ["a file that is no kubeconfig", "error loading config file", () => write("config", "[")],
-])("with %s, the plugin fails as kubectl does, in one line", async (_title, cause, prepare) => {
+  ["a file that is not a kubeconfig", "error loading config file", () => write("config", "[")],
+])("with %s, the plugin fails as kubectl does and prints a one-line error", async (_title, cause, prepare) => {
   prepare();
   expect(await waitForResult(start(GET))).toMatchObject({ code: 1, stderr: expect.stringContaining(cause) });
   expect(await waitForResult(start(PLUGIN))).toMatchObject({

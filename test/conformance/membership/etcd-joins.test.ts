@@ -10,23 +10,26 @@ test.each([
   ["as the second voter", { hasGrown: false, isLearner: false }],
   ["as a voter, by a joint change", { hasGrown: true, isLearner: false }],
   ["as a learner, after a joint change", { hasGrown: true, isLearner: true }],
-])("an etcd joins %s, and goes on alone with the data", async (_, { hasGrown, isLearner }) => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  await cluster.member(0).client.put("before", "");
-  const driver = new MembershipDriver(cluster);
-  if (hasGrown) await driver.promote(await driver.addLearner());
-  const kvorumMembers = [...cluster.members];
-  for (const member of kvorumMembers) onTestFinished(() => member.kill());
+])(
+  "an etcd member joins %s, and keeps the data after all Kvorum members are removed",
+  async (_, { hasGrown, isLearner }) => {
+    const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
+    onTestFinished(() => cluster.destroy());
+    await cluster.start();
+    await cluster.member(0).client.put("before", "");
+    const driver = new MembershipDriver(cluster);
+    if (hasGrown) await driver.promote(await driver.addLearner());
+    const kvorumMembers = [...cluster.members];
+    for (const member of kvorumMembers) onTestFinished(() => member.kill());
 
-  const etcd = await driver.add({ isLearner, binary: serverBinary("etcd") });
-  if (isLearner) await driver.promote(etcd);
-  for (const member of kvorumMembers) await driver.remove(member);
-  await etcd.client.put("after", "", 10_000);
-  await etcd.stop();
-  await cluster.start();
-  const { kvs } = await etcd.client.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }, 10_000);
-  expect(kvs.map(({ key }) => Buffer.from(key).toString())).toEqual(["after", "before"]);
-  expect(await driver.list()).toHaveLength(1);
-});
+    const etcd = await driver.add({ isLearner, binary: serverBinary("etcd") });
+    if (isLearner) await driver.promote(etcd);
+    for (const member of kvorumMembers) await driver.remove(member);
+    await etcd.client.put("after", "", 10_000);
+    await etcd.stop();
+    await cluster.start();
+    const { kvs } = await etcd.client.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }, 10_000);
+    expect(kvs.map(({ key }) => Buffer.from(key).toString())).toEqual(["after", "before"]);
+    expect(await driver.list()).toHaveLength(1);
+  },
+);

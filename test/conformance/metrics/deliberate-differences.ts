@@ -3,16 +3,16 @@
  */
 export const ETCD_ONLY: Readonly<Record<string, string>> = {
   "process_network_*": "Linux counts the bytes of the whole network namespace, not those of a process",
-  process_virtual_memory_max_bytes: "Node does not tell the limit of its address space without a full report",
+  process_virtual_memory_max_bytes: "Node exposes its address space limit only in a full diagnostic report",
 };
 
 /** The metric families that Kvorum exposes and etcd does not. */
 export const KVORUM_ONLY: Readonly<Record<string, string>> = {
-  "kvorum_*": "our own",
-  "nodejs_*": "what Node is asked for under its own names",
-  process_cpu_user_seconds_total: "prom-client tells both parts of process_cpu_seconds_total",
-  process_cpu_system_seconds_total: "prom-client tells both parts of process_cpu_seconds_total",
-  process_heap_bytes: "prom-client's",
+  "kvorum_*": "specific to Kvorum",
+  "nodejs_*": "the standard metrics of the Node runtime",
+  process_cpu_user_seconds_total: "prom-client exposes both components of process_cpu_seconds_total",
+  process_cpu_system_seconds_total: "prom-client exposes both components of process_cpu_seconds_total",
+  process_heap_bytes: "added by prom-client",
 };
 
 /**

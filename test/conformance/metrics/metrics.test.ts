@@ -122,8 +122,8 @@ describe.each([
   ["basic", "etcd", "source"],
   ["extensive", "etcd", "source"],
   ["basic", "etcd-3.7", "source-3.7"],
-] as const)("with %s metrics, beside %s", (detail, reference, server) => {
-  test("three members expose the families that etcd's expose, of the same types, labels and buckets", async () => {
+] as const)("with %s metrics, compared with %s", (detail, reference, server) => {
+  test("a three-member cluster exposes the same metric families as etcd, with the same types, labels and buckets", async () => {
     const theirs = withoutFailures(await collectFamilies(reference, detail));
     const ours = withoutFailures(await collectFamilies(server, detail));
     const missing = [...theirs.keys()].filter((name) => !ours.has(name) && !isListed(ETCD_ONLY, name));
@@ -138,6 +138,6 @@ describe.each([
     expect(shapes(ours)).toEqual(shapes(theirs));
     expect(deterministicValues(ours)).toEqual(deterministicValues(theirs));
     for (const { name, help } of ours.values()) expect(help, name).not.toBe("");
-    console.log(`${detail}: ${String(shared.length)} families are etcd's`);
+    console.log(`${detail}: ${String(shared.length)} families match etcd's`);
   });
 });

@@ -67,7 +67,7 @@ function getsResponse(port: number, connect: TlsConnect): Promise<boolean> {
   });
 }
 
-test("a caller's certificate is good where it is for etcd", async () => {
+test("accepts the same client certificates as etcd", async () => {
   const { trustedCaFile, server, filesOf } = await createFixture();
   const client = (testCase: CertificateCase, maxVersion?: "TLSv1.2"): TlsConnect =>
     clientTls({ ...filesOf(testCase), trustedCaFile, maxVersion }, silentLogger);
@@ -112,7 +112,7 @@ function callWithEtcdctl(port: number, trustedCaFile: string): void {
   onTestFinished(() => void etcdctl.kill());
 }
 
-test("a server's certificate is good where it is for etcd's client, and no other server is told anything", async () => {
+test("accepts the same server certificates as etcd's client, and sends no data to a rejected server", async () => {
   const { trustedCaFile, filesOf } = await createFixture();
   const expected = await checkAllCases((testCase) => Promise.resolve(testCase.asServer));
   expect(

@@ -6,7 +6,7 @@ import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-test("a member goes on with etcd 3.6 when that has let names into the log that are not UTF-8", async () => {
+test("a member stays consistent with an etcd 3.6 that has written names that are not UTF-8 to the log", async () => {
   const flags = ["--strict-reconfig-check=false", "--bcrypt-cost=4"];
   const cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags });
   onTestFinished(() => cluster.destroy());

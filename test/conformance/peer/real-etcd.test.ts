@@ -31,7 +31,7 @@ function calls(clusterId?: bigint, tls?: PeerTls) {
   return peerCalls({ client, clock: nodeClock, clusterId });
 }
 
-test("our calls are understood by real etcd, and its answers by us", async () => {
+test("real etcd accepts Kvorum's peer calls, and Kvorum parses its responses", async () => {
   const etcd = await startEtcd(tempFolder());
   const urls = [etcd.peerUrl];
   const id = memberId(urls, "etcd-cluster");
@@ -120,58 +120,63 @@ async function autoTls(): Promise<Security> {
 }
 
 test.each<[string, () => Promise<Security>]>([
-  ["in the open", () => Promise.resolve({ flags: [], tls: undefined })],
-  ["over TLS with certificates on both sides", mutualTls],
-  ["over TLS with certificates made on the spot", autoTls],
-])("a real leader opens streams to us, hears us, and sends its whole log, %s", async (_name, createSecurity) => {
-  const { flags, tls } = await createSecurity();
-  const etcd = await startEtcd(tempFolder(), ...flags);
-  const etcdCalls = calls(undefined, tls?.client);
-  const { clusterId, members } = await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS);
-  const leader = must(members[0]);
-  etcd.etcdctl("put", "foo", "bar");
-  // The member binds its port before it is added, so that the leader finds a listener.
-  const join = async (url: string): Promise<bigint> => {
-    etcd.etcdctl("member", "add", "us", "--learner", "--peer-urls", url);
-    const added = (await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS)).members.find(({ isLearner }) => isLearner);
-    expect(added?.peerUrls).toEqual([url]);
-    return must(added).id;
-  };
-  const member = await TestMember.start(join, {
-    makeHandlers: (id) => new Learner(id, clusterId),
-    ...(tls && { tls }),
-  });
-  const learner = member.handlers as Learner;
-  learner.respond = (reply) => {
-    member.network.send([reply]);
-  };
-  member.network.addPeer(leader);
-  await vi.waitFor(() => expect(member.network.streamsTo(leader.id)).toEqual(["msgapp", "message"]), WAIT_OPTIONS);
-  await vi.waitFor(() => expect(learner.entries.length).toBeGreaterThanOrEqual(6), WAIT_OPTIONS);
-  const [first, empty, ...rest] = learner.entries;
-  expect(first).toMatchObject({ type: EntryType.ConfChange, term: 1, index: 1 });
-  const change = decodeConfChange(must(first?.data));
-  expect(change).toMatchObject({ id: 0n, nodeId: leader.id });
-  expect(Buffer.from(change.context ?? "").toString()).toBe(
-    `{"id":${String(leader.id)},"peerURLs":["${etcd.peerUrl}"],"name":"default"}`,
-  );
-  expect(empty).toEqual({ type: EntryType.Normal, term: 2, index: 2, data: undefined });
-  const kinds = rest.map(({ type, data }) =>
-    type === EntryType.Normal && data
-      ? Object.entries(fromBinary(InternalRaftRequestSchema, data))
-          .filter(([name, value]) => !name.startsWith("$") && name !== "header" && typeof value === "object")
-          .map(([name]) => name)
-          .join()
-      : "change",
-  );
-  expect(kinds.slice(0, 4).toSorted((a, b) => a.localeCompare(b))).toEqual(
-    ["change", "clusterMemberAttrSet", "clusterVersionSet", "put"].toSorted((a, b) => a.localeCompare(b)),
-  );
-  expect(learner.entries.map(({ index }) => index)).toEqual(learner.entries.map((_, i) => i + 1));
-  // Later entries arrive over the same streams, most of them in the compact framing that infers their term and index.
-  const before = learner.entries.length;
-  for (let i = 0; i < 5; i++) etcd.etcdctl("put", `k${String(i)}`, "v");
-  await vi.waitFor(() => expect(learner.entries.length).toBe(before + 5), WAIT_OPTIONS);
-  expect(member.network.activeSinceMs(leader.id)).toBeDefined();
-  expect(member.bugs).toEqual([]);
-});
+  ["without TLS", () => Promise.resolve({ flags: [], tls: undefined })],
+  ["with mutual TLS", mutualTls],
+  ["with self-signed certificates", autoTls],
+])(
+  "a real etcd leader opens streams to a Kvorum learner, receives its responses and sends its whole log, %s",
+  async (_name, createSecurity) => {
+    const { flags, tls } = await createSecurity();
+    const etcd = await startEtcd(tempFolder(), ...flags);
+    const etcdCalls = calls(undefined, tls?.client);
+    const { clusterId, members } = await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS);
+    const leader = must(members[0]);
+    etcd.etcdctl("put", "foo", "bar");
+    // The member binds its port before it is added, so that the leader finds a listener.
+    const join = async (url: string): Promise<bigint> => {
+      etcd.etcdctl("member", "add", "us", "--learner", "--peer-urls", url);
+      const added = (await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS)).members.find(
+        ({ isLearner }) => isLearner,
+      );
+      expect(added?.peerUrls).toEqual([url]);
+      return must(added).id;
+    };
+    const member = await TestMember.start(join, {
+      makeHandlers: (id) => new Learner(id, clusterId),
+      ...(tls && { tls }),
+    });
+    const learner = member.handlers as Learner;
+    learner.respond = (reply) => {
+      member.network.send([reply]);
+    };
+    member.network.addPeer(leader);
+    await vi.waitFor(() => expect(member.network.streamsTo(leader.id)).toEqual(["msgapp", "message"]), WAIT_OPTIONS);
+    await vi.waitFor(() => expect(learner.entries.length).toBeGreaterThanOrEqual(6), WAIT_OPTIONS);
+    const [first, empty, ...rest] = learner.entries;
+    expect(first).toMatchObject({ type: EntryType.ConfChange, term: 1, index: 1 });
+    const change = decodeConfChange(must(first?.data));
+    expect(change).toMatchObject({ id: 0n, nodeId: leader.id });
+    expect(Buffer.from(change.context ?? "").toString()).toBe(
+      `{"id":${String(leader.id)},"peerURLs":["${etcd.peerUrl}"],"name":"default"}`,
+    );
+    expect(empty).toEqual({ type: EntryType.Normal, term: 2, index: 2, data: undefined });
+    const kinds = rest.map(({ type, data }) =>
+      type === EntryType.Normal && data
+        ? Object.entries(fromBinary(InternalRaftRequestSchema, data))
+            .filter(([name, value]) => !name.startsWith("$") && name !== "header" && typeof value === "object")
+            .map(([name]) => name)
+            .join()
+        : "change",
+    );
+    expect(kinds.slice(0, 4).toSorted((a, b) => a.localeCompare(b))).toEqual(
+      ["change", "clusterMemberAttrSet", "clusterVersionSet", "put"].toSorted((a, b) => a.localeCompare(b)),
+    );
+    expect(learner.entries.map(({ index }) => index)).toEqual(learner.entries.map((_, i) => i + 1));
+    // Later entries arrive over the same streams, most of them in the compact framing that infers their term and index.
+    const before = learner.entries.length;
+    for (let i = 0; i < 5; i++) etcd.etcdctl("put", `k${String(i)}`, "v");
+    await vi.waitFor(() => expect(learner.entries.length).toBe(before + 5), WAIT_OPTIONS);
+    expect(member.network.activeSinceMs(leader.id)).toBeDefined();
+    expect(member.bugs).toEqual([]);
+  },
+);

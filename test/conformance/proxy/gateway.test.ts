@@ -4,24 +4,21 @@ import { bytes } from "../../support/etcd-client.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
 
-test.each(["etcd", "kvorum"] as const)(
-  "the gateway of %s passes over the member that is away",
-  async (implementation) => {
-    const [stoppedMember, member] = [await startEtcd(tempFolder()), await startEtcd(tempFolder())];
-    await stoppedMember.stop();
-    const gateway = await startProxy(implementation, "gateway", [stoppedMember.endpoint, member.endpoint]);
-    await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
-    expect(member.etcdctl("get", "k")).toBe("k\nv\n");
-    // Log output arrives on a different channel than responses, so it may arrive later.
-    const loggedMessages = (): unknown[] =>
-      gateway
-        .log()
-        .split("\n")
-        .filter((line) => line.startsWith("{"))
-        .map((line) => (JSON.parse(line) as { msg: string }).msg);
-    await expect
-      .poll(loggedMessages)
-      .toEqual(expect.arrayContaining(["Running: ", "ready to proxy client requests", "deactivated endpoint"]));
-    expect(gateway.log()).toContain(stoppedMember.endpoint.replace("http://", ""));
-  },
-);
+test.each(["etcd", "kvorum"] as const)("the gateway of %s skips a member that is down", async (implementation) => {
+  const [stoppedMember, member] = [await startEtcd(tempFolder()), await startEtcd(tempFolder())];
+  await stoppedMember.stop();
+  const gateway = await startProxy(implementation, "gateway", [stoppedMember.endpoint, member.endpoint]);
+  await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
+  expect(member.etcdctl("get", "k")).toBe("k\nv\n");
+  // Log output arrives on a different channel than responses, so it may arrive later.
+  const loggedMessages = (): unknown[] =>
+    gateway
+      .log()
+      .split("\n")
+      .filter((line) => line.startsWith("{"))
+      .map((line) => (JSON.parse(line) as { msg: string }).msg);
+  await expect
+    .poll(loggedMessages)
+    .toEqual(expect.arrayContaining(["Running: ", "ready to proxy client requests", "deactivated endpoint"]));
+  expect(gateway.log()).toContain(stoppedMember.endpoint.replace("http://", ""));
+});

@@ -46,7 +46,7 @@ const counters = async ({ proxy }: ProxyFixture) => [
 ];
 
 const scenarios: Record<string, Scenario> = {
-  "keys are written, read, deleted and compacted, and refusals come back as they are": {
+  "writes, reads, deletes and compacts keys, and forwards error messages unchanged": {
     async run({ client }, record) {
       for (const key of ["a", "b", "c"]) record(await comparableResult(client.kv.put({ ...put(key), prevKv: true })));
       record(await comparableResult(client.kv.put({ ...put("a", "w"), prevKv: true })));
@@ -94,7 +94,7 @@ const scenarios: Record<string, Scenario> = {
       record([await read("z"), await counters(fixture)]);
     },
   },
-  "watchers of the same key get the same events, each what it has asked for": {
+  "watchers of the same key get the same events, with their own options and filters applied": {
     async run({ client, direct }, record) {
       const stream = watchStream(client);
       const other = watchStream(client);
@@ -116,7 +116,7 @@ const scenarios: Record<string, Scenario> = {
       record([stream.all(), other.all()]);
     },
   },
-  "watches of the past, of a range and of everything": {
+  "watches start from past revisions, on a range and on all keys": {
     async run({ client }, record) {
       for (const key of ["a", "b", "c"]) await client.kv.put(put(key));
       const stream = watchStream(client);
@@ -131,7 +131,7 @@ const scenarios: Record<string, Scenario> = {
       record(stream.all());
     },
   },
-  "a watch of what has been compacted is cancelled with the revision that is left": {
+  "a watch on a compacted revision is canceled with the compaction revision": {
     async run({ client }, record) {
       for (const value of ["1", "2", "3"]) await client.kv.put(put("a", value));
       await client.kv.compact({ revision: 4n });
@@ -141,7 +141,7 @@ const scenarios: Record<string, Scenario> = {
       record(stream.all());
     },
   },
-  "an empty range and a negative revision are no watches": {
+  "a watch with an empty range or a negative revision is rejected": {
     async run({ client }, record) {
       const stream = watchStream(client);
       await stream.create({ key: bytes("b"), rangeEnd: bytes("a") });
@@ -153,7 +153,7 @@ const scenarios: Record<string, Scenario> = {
       record(stream.all());
     },
   },
-  "many watchers of a key are one watch of the member": {
+  "many watchers of a key share one watch on the member": {
     async run({ client, proxy, direct }, record) {
       const streams = Array.from({ length: 4 }, () => watchStream(client));
       for (const stream of streams) await stream.create({ key: bytes("w") });
@@ -194,7 +194,7 @@ const scenarios: Record<string, Scenario> = {
       record(await comparableResult(client.kv.range(ALL)));
     },
   },
-  "a namespace is put before all keys and taken off again": {
+  "the namespace prefix is added to keys in requests and removed in responses": {
     flags: ["--namespace=ns/"],
     async run({ client, direct }, record) {
       await direct.kv.put(put("outside"));
@@ -223,13 +223,13 @@ const scenarios: Record<string, Scenario> = {
       record(await comparableResult(direct.kv.range(ALL)));
     },
   },
-  "members are shown as the proxy itself, or as they are": {
+  "the member list shows the proxy itself": {
     async run({ client, proxy }, record) {
       const { members } = await client.cluster.memberList({});
       record(comparable(members.map(({ clientURLs, name }) => [clientURLs[0] === proxy.address, name])));
     },
   },
-  "an empty address to advertise shows the members": {
+  "the member list shows the real members if the advertised URL is empty": {
     flags: ["--advertise-client-url="],
     async run({ client, member, proxy }, record) {
       const { members } = await client.cluster.memberList({});
@@ -237,7 +237,7 @@ const scenarios: Record<string, Scenario> = {
       record(await proxy.page("/proxy/health"));
     },
   },
-  "a group of proxies is registered under its prefix, and is what clients see": {
+  "a group of proxies registers under its prefix and appears in the member list": {
     flags: GROUP_FLAGS,
     async run({ client, direct, member, maker, proxy }, record) {
       const second = await startGrpcProxy(maker, member, GROUP_FLAGS);
@@ -252,13 +252,13 @@ const scenarios: Record<string, Scenario> = {
       const records = kvs.map(({ key, value, lease }) => JSON.stringify(comparable([key, value, lease !== 0n])));
       record(records.map(maskAddresses).toSorted());
       second.kill();
-      await waitUntil("the dead one is gone", async () => {
+      await waitUntil("the killed proxy leaves the member list", async () => {
         const { members } = await client.cluster.memberList({});
         return members.length === 1 ? true : undefined;
       });
     },
   },
-  "users log in through the proxy, and their tokens say what they may": {
+  "users log in through the proxy, and their permissions are enforced": {
     async run({ client }, record) {
       for (const name of ["root", "reader"]) await client.auth.userAdd({ name, password: "p" });
       await client.auth.roleAdd({ name: "r" });
@@ -287,13 +287,13 @@ const scenarios: Record<string, Scenario> = {
       record(await comparableResult(client.auth.userList({}, { metadata: { token: root } })));
     },
   },
-  "locks and elections, and what is asked of maintenance": {
+  "forwards lock, election and maintenance calls": {
     async run({ client }, record) {
       for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
       record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));
       const second = comparableResult(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: 500 }));
       record(String(await second).split(":")[0]);
-      await waitUntil("whoever gave up has left the line", async () =>
+      await waitUntil("the timed-out waiter has left the queue", async () =>
         (await client.kv.range({ ...ALL, countOnly: true })).count === 1n ? true : undefined,
       );
       record(await comparableResult(client.lock.unlock({ key: bytes("l/1") })));
@@ -310,11 +310,11 @@ const scenarios: Record<string, Scenario> = {
       record(size > 10_000);
     },
   },
-  "health and metrics over HTTP": {
+  "serves health and metrics over HTTP": {
     async run({ proxy, member }, record) {
       // Each health endpoint queries the member with a one-second timeout, so a busy machine may need several attempts.
       const fetchWithRetry = (path: string) =>
-        waitUntil(`${path} is answered in time`, async () => {
+        waitUntil(`${path} responds in time`, async () => {
           const page = await proxy.page(path);
           return page.startsWith("503") ? undefined : page;
         });
@@ -323,7 +323,7 @@ const scenarios: Record<string, Scenario> = {
       record(proxyMetrics.match(/^# TYPE etcd_grpc_proxy_.*$/gm)?.toSorted());
       record([/^etcd_server_has_leader 1$/m.test(memberMetrics), proxyMetrics.includes("grpc_server_started_total")]);
       await member.stop();
-      const unhealthyPage = await waitUntil("the end of the member is noticed", async () => {
+      const unhealthyPage = await waitUntil("the proxy detects the stopped member", async () => {
         const page = await proxy.page("/health");
         return page.startsWith("503") ? page : undefined;
       });
@@ -368,7 +368,7 @@ async function runScenario(implementation: Implementation, scenario: Scenario): 
   return lines;
 }
 
-describe("our grpc-proxy before a member of real etcd says what etcd's says", () => {
+describe("Kvorum's grpc-proxy in front of a real etcd member behaves like etcd's proxy", () => {
   test.each(Object.entries(scenarios))("%s", async (_title, scenario) => {
     const theirs = await runScenario("etcd", scenario);
     expect(await runScenario("kvorum", scenario)).toEqual(theirs);

@@ -62,12 +62,12 @@ async function tryIncrement({ client }: RunningProxy): Promise<boolean> {
 }
 
 describe.each(COMBINATIONS)(
-  "a member of %s, and proxies of %s and %s with the same leasing prefix",
+  "a %s member behind %s and %s proxies with the same leasing prefix",
   (...implementations) => {
     // The tests share the fixture, so each uses its own keys.
     const getFixture = forAll(() => startLeasingFixture(implementations));
 
-    test("reads of an owned key ask nobody", async () => {
+    test("reads of an owned key do not reach the member", async () => {
       const fixture = getFixture();
       await put(fixture.direct, "read", "1");
       await waitUntilOwned(fixture, fixture.first, "read");
@@ -83,7 +83,7 @@ describe.each(COMBINATIONS)(
       expect((await countMemberRequests(fixture)) - before).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
     });
 
-    test("a write through one is seen through the other at once, whoever owns the key", async () => {
+    test("a write through one proxy is immediately visible through the other, regardless of which owns the key", async () => {
       const fixture = getFixture();
       const { first, second } = fixture;
       await put(first.client, "k", "0");
@@ -96,7 +96,7 @@ describe.each(COMBINATIONS)(
       }
     });
 
-    test("both write the same counter in transactions, and no step is lost", async () => {
+    test("no increment is lost when both proxies update a counter in transactions", async () => {
       const { direct, first, second } = getFixture();
       await put(direct, "n", "0");
       let increments = 0;
@@ -108,7 +108,7 @@ describe.each(COMBINATIONS)(
       for (const { client } of [first, second]) expect(await read(client, "n")).toBe(String(increments));
     });
 
-    test("a transaction that takes a branch of reads of owned keys asks nobody, and sees what another one writes", async () => {
+    test("a transaction whose branch only reads owned keys does not reach the member, and sees the other proxy's writes", async () => {
       const fixture = getFixture();
       const { direct, first, second } = fixture;
       await put(direct, "t", "1");
@@ -135,7 +135,7 @@ describe.each(COMBINATIONS)(
       expect(succeeded).toBe(true);
     });
 
-    test("who deletes a range takes its keys from their owners, also those that do not exist", async () => {
+    test("deleting a range revokes ownership of its keys, including keys that do not exist", async () => {
       const fixture = getFixture();
       const { first, second } = fixture;
       for (const key of ["a1", "a2"]) await put(first.client, key, "1");
@@ -151,7 +151,7 @@ describe.each(COMBINATIONS)(
   },
 );
 
-test("the leasing keys are those of a namespace, if there is one", async () => {
+test("stores the leasing keys inside the namespace if one is set", async () => {
   const flags = ["--namespace=ns/", "--experimental-serializable-ordering"];
   const { direct, first, second } = await startLeasingFixture(["kvorum", "kvorum", "etcd"], ...flags);
   for (const [owner, writer] of [

@@ -7,7 +7,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
 import { watchStream } from "./watch-stream.ts";
 
-test("watches, renewals and calls of our proxy outlive its connections to the cluster, and no event is lost or told twice", async () => {
+test("the proxy's watches, lease renewals and calls survive lost connections to the cluster, and no event is lost or duplicated", async () => {
   const member = await startEtcd(tempFolder());
   const connections = new Set<ProxiedConnection>();
   const tcpProxy = await TcpProxy.start(Number(new URL(member.endpoint).port), (connection) =>

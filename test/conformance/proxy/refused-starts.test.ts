@@ -30,11 +30,11 @@ test.each([
   [[...PROXY, "--tls-max-version=x"]],
   [[...PROXY, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"]],
   [[...PROXY, "--tls-min-version=TLS1.3", "--listen-cipher-suites=TLS_AES_128_GCM_SHA256"]],
-])("%j ends as etcd's does", (args) => {
+])("%j exits with the same status and output as etcd", (args) => {
   expect(runToExit("kvorum", ...args)).toEqual(runToExit("etcd", ...args));
 });
 
-test("a certificate that names somebody is not shown to the cluster: every client would be that user", async () => {
+test("rejects a client certificate with a common name, because every client would act as that user", async () => {
   const ca = await TestCA.make(tempFolder(), "authority");
   const { certFile, keyFile } = await ca.issue("named", ["127.0.0.1"]);
   const args = [...PROXY, "--listen-addr=127.0.0.1:0", `--cert=${certFile}`, `--key=${keyFile}`];

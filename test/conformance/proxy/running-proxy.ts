@@ -60,8 +60,8 @@ export async function startProxy(
   const kill = (): void => void child.kill("SIGKILL");
   atEnd(kill);
   const ready = name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy";
-  await waitUntil(`${implementation} says "${ready}"`, () => {
-    if (child.exitCode !== null) throw new Error(`it ended: ${log}`);
+  await waitUntil(`${implementation} logs "${ready}"`, () => {
+    if (child.exitCode !== null) throw new Error(`the proxy exited: ${log}`);
     return log.includes(ready) ? true : undefined;
   });
   const client = new Client({ endpoints: [address] });

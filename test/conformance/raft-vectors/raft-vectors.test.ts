@@ -8,7 +8,7 @@ const DIRECTIVES = 743;
 const files = runVectors();
 const outcomes = files.flatMap((file) => file.outcomes);
 
-describe("the vectors of etcd's raft", () => {
+describe("the test vectors of etcd's Raft library", () => {
   test.each(files)("$name gives the expected output", ({ name, outcomes: fileOutcomes }) => {
     const differences = fileOutcomes.flatMap(({ directive, actual }) => {
       const mismatch = difference(directive.expected, actual);
@@ -17,7 +17,7 @@ describe("the vectors of etcd's raft", () => {
     expect(differences).toEqual([]);
   });
 
-  test("all files and directives are run", () => {
+  test("runs all files and directives", () => {
     const isGood = ({ directive, actual }: (typeof outcomes)[number]) =>
       difference(directive.expected, actual) === undefined;
     const goodFiles = files.filter((file) => file.outcomes.every(isGood)).length;
@@ -29,7 +29,7 @@ describe("the vectors of etcd's raft", () => {
     expect([files.length, outcomes.length]).toEqual([FILES, DIRECTIVES]);
   });
 
-  test("an expected line that is altered, missing or doubled is noticed", () => {
+  test("detects an expected line that is altered, missing or duplicated", () => {
     const unnoticed: string[] = [];
     let altered = 0;
     for (const { directive, actual } of outcomes) {

@@ -42,42 +42,45 @@ async function cancelKeepAlive({ clientUrl }: ClusterMember, headers: object): P
   expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
 }
 
-test.each(["etcd-3.7", "source-3.7"])("%s counts, logs and names things as etcd 3.7 does", async (server) => {
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  const member = cluster.member(0);
-  const { client } = member;
-  const handledCounts = (method: string, groupLabel: string): Promise<object> =>
-    countsByLabel(member, "grpc_server_handled_total", groupLabel, { grpc_method: method });
+test.each(["etcd-3.7", "source-3.7"])(
+  "%s has the metrics, log fields and snapshot version of etcd 3.7",
+  async (server) => {
+    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1 });
+    onTestFinished(() => cluster.destroy());
+    await cluster.start();
+    const member = cluster.member(0);
+    const { client } = member;
+    const handledCounts = (method: string, groupLabel: string): Promise<object> =>
+      countsByLabel(member, "grpc_server_handled_total", groupLabel, { grpc_method: method });
 
-  await client.call(Lease.method.leaseGrant, { ID: 9n, TTL: 100n });
-  for (const headers of [{}, { hasleader: "true" }]) await cancelKeepAlive(member, headers);
-  await expect.poll(() => handledCounts("LeaseKeepAlive", "grpc_code"), { timeout: 10_000 }).toEqual({ Canceled: 2 });
+    await client.call(Lease.method.leaseGrant, { ID: 9n, TTL: 100n });
+    for (const headers of [{}, { hasleader: "true" }]) await cancelKeepAlive(member, headers);
+    await expect.poll(() => handledCounts("LeaseKeepAlive", "grpc_code"), { timeout: 10_000 }).toEqual({ Canceled: 2 });
 
-  for (const value of ["1", "2", "3"]) await client.put("a", value);
-  await client.call(KV.method.compact, { revision: 4n, physical: true });
-  await member.logged("finished scheduled compaction");
-  expect(readFileSync(member.logPath, "utf8")).toContain('"number-of-keys-compacted":2,');
+    for (const value of ["1", "2", "3"]) await client.put("a", value);
+    await client.call(KV.method.compact, { revision: 4n, physical: true });
+    await member.logged("finished scheduled compaction");
+    expect(readFileSync(member.logPath, "utf8")).toContain('"number-of-keys-compacted":2,');
 
-  for await (const { rangeResponse } of client.stream(KV.method.rangeStream, { key: bytes("a") }))
-    expect(rangeResponse?.count).toBe(1n);
-  await expect.poll(() => handledCounts("RangeStream", "grpc_type")).toEqual({ server_stream: 1 });
-  expect(await countsByLabel(member, "etcd_server_client_requests_total", "type")).toMatchObject({ stream: 3 });
-  expect(await countsByLabel(member, "etcd_server_range_duration_seconds", "success")).toEqual({ true: 1 });
-  const durations = await countsByLabel(member, "etcd_server_request_duration_seconds", "type");
-  expect(durations).toMatchObject({ Put: 3, LeaseGrant: 1, Compaction: 1 });
-  expect(Object.keys(durations).filter((type) => type.startsWith("Range"))).toEqual([]);
-  expect((await fetch(`${member.clientUrl}/v3/kv/rangestream`, { method: "POST", body: "{}" })).status).toBe(404);
+    for await (const { rangeResponse } of client.stream(KV.method.rangeStream, { key: bytes("a") }))
+      expect(rangeResponse?.count).toBe(1n);
+    await expect.poll(() => handledCounts("RangeStream", "grpc_type")).toEqual({ server_stream: 1 });
+    expect(await countsByLabel(member, "etcd_server_client_requests_total", "type")).toMatchObject({ stream: 3 });
+    expect(await countsByLabel(member, "etcd_server_range_duration_seconds", "success")).toEqual({ true: 1 });
+    const durations = await countsByLabel(member, "etcd_server_request_duration_seconds", "type");
+    expect(durations).toMatchObject({ Put: 3, LeaseGrant: 1, Compaction: 1 });
+    expect(Object.keys(durations).filter((type) => type.startsWith("Range"))).toEqual([]);
+    expect((await fetch(`${member.clientUrl}/v3/kv/rangestream`, { method: "POST", body: "{}" })).status).toBe(404);
 
-  await expect.poll(async () => (await client.status()).storageVersion).toBe("3.7.0");
-  const versions = new Set<string>();
-  for await (const { version } of client.stream(Maintenance.method.snapshot, {})) versions.add(version);
-  expect([...versions]).toEqual(["3.7.0"]);
-});
+    await expect.poll(async () => (await client.status()).storageVersion).toBe("3.7.0");
+    const versions = new Set<string>();
+    for await (const { version } of client.stream(Maintenance.method.snapshot, {})) versions.add(version);
+    expect([...versions]).toEqual(["3.7.0"]);
+  },
+);
 
 test.each(["etcd-3.7", "source-3.7"])(
-  "%s times requests and what it sends to watchers as etcd 3.7 does",
+  "%s records request and watch send durations as etcd 3.7 does",
   async (server) => {
     const flags = ["--watch-progress-notify-interval=200ms"];
     const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
@@ -113,7 +116,7 @@ test.each(["etcd-3.7", "source-3.7"])(
   },
 );
 
-test.each(["etcd-3.7", "source-3.7"])("%s says its version in the line that Kubernetes' scripts read", (server) => {
+test.each(["etcd-3.7", "source-3.7"])("%s prints its version in the line that Kubernetes' scripts parse", (server) => {
   const [program, ...args] = serverBinary(server).command;
   expect(run(program, [...args, "--version"]).split("\n")[0]).toBe("etcd Version: 3.7.4");
 });

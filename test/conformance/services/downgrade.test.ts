@@ -20,7 +20,7 @@ async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[
     }
   };
   const waitForClusterVersion = (version: string) =>
-    waitUntil(`the cluster speaks ${version}`, async () => {
+    waitUntil(`the cluster version is ${version}`, async () => {
       const versions = (await (await fetch(`${endpoint}/version`)).json()) as { readonly etcdcluster: string };
       return versions.etcdcluster === version ? true : undefined;
     });
@@ -63,7 +63,7 @@ async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[
   return lines;
 }
 
-test("a downgrade is validated, enabled and cancelled as etcd does it", async () => {
+test("validates, enables and cancels a downgrade as etcd does", async () => {
   const servers = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   const [theirs, ours] = await Promise.all(servers.map(({ endpoint }) => runDowngradeScenario(endpoint)));
   expect(ours).toEqual(theirs);

@@ -47,14 +47,14 @@ async function collectStreamErrors(server: "source" | "etcd"): Promise<Readonly<
   return Object.fromEntries(await Promise.all(outcomes));
 }
 
-test("streams that asked for a leader end without one, as etcd's do", async () => {
+test("streams that require a leader fail when the leader is lost, as in etcd", async () => {
   const [ours, theirs] = await Promise.all([collectStreamErrors("source"), collectStreamErrors("etcd")]);
   expect(ours).toEqual(theirs);
   const noLeader = { code: 14, message: "etcdserver: no leader" };
   expect(ours).toEqual({ keepAlive: noLeader, observe: noLeader, watch: noLeader });
 });
 
-test("so does a RangeStream that is under way, after the pieces that were sent", async () => {
+test("a RangeStream in progress that requires a leader fails after the chunks already sent when the leader is lost", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 2 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

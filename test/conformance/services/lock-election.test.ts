@@ -33,7 +33,7 @@ async function comparableResult(call: Promise<unknown>): Promise<unknown> {
 
 /** Waits until `count` keys exist. A blocked lock or campaign call has joined the queue once its key exists. */
 async function waitForKeyCount(client: Client, count: bigint): Promise<void> {
-  await waitUntil("the line is that long", async () => {
+  await waitUntil("the queue has the expected length", async () => {
     const response = await client.kv.range({ ...ALL, countOnly: true });
     return response.count === count ? true : undefined;
   });
@@ -46,10 +46,7 @@ async function contents(client: Client): Promise<unknown> {
 type Scenario = (client: Client, record: (line: unknown) => void) => Promise<void>;
 
 const scenarios: Record<string, Scenario> = {
-  "a free lock is had at once, again by the same lease, and by the next when it is unlocked": async (
-    client,
-    record,
-  ) => {
+  "a free lock is acquired at once, again by the same lease, and by a waiter after unlock": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));
     record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));
@@ -62,7 +59,7 @@ const scenarios: Record<string, Scenario> = {
     record(await comparableResult(client.lock.unlock({ key: bytes("l/2") })));
     record(await contents(client));
   },
-  "whoever gives up leaves the line, and the others keep their order": async (client, record) => {
+  "a canceled waiter leaves the queue, and the others keep their order": async (client, record) => {
     for (const ID of [1n, 2n, 3n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.lock.lock({ name: bytes("l"), lease: 1n });
     const waiting = new AbortController();
@@ -80,7 +77,7 @@ const scenarios: Record<string, Scenario> = {
     record(await third);
     record(await contents(client));
   },
-  "a lease that ends while it waits does not get the lock": async (client, record) => {
+  "a waiter whose lease is revoked does not get the lock": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.lock.lock({ name: bytes("l"), lease: 1n });
     const second = comparableResult(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_TIMEOUT_MS }));
@@ -90,7 +87,7 @@ const scenarios: Record<string, Scenario> = {
     record(await second);
     record(await contents(client));
   },
-  "without a lease the server makes one of 60 seconds": async (client, record) => {
+  "a lock request without a lease gets a 60-second lease": async (client, record) => {
     const { key } = await client.lock.lock({ name: bytes("l") });
     const { leases } = await client.lease.leaseLeases({});
     const ID = leases[0]?.ID ?? 0n;
@@ -98,7 +95,7 @@ const scenarios: Record<string, Scenario> = {
     const { grantedTTL, keys } = await client.lease.leaseTimeToLive({ ID, keys: true });
     record([String(grantedTTL), keys.length]);
   },
-  "what cannot be": async (client, record) => {
+  "invalid requests get the same responses": async (client, record) => {
     record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 99n })));
     record(await comparableResult(client.lock.unlock({ key: bytes("") })));
     record(await comparableResult(client.election.campaign({ name: bytes("e"), lease: 99n, value: bytes("v") })));
@@ -116,17 +113,17 @@ const scenarios: Record<string, Scenario> = {
     record(await comparableResult(client.election.resign({ leader: { ...unknownLeader, key: bytes("") } })));
     record(await contents(client));
   },
-  "a line without a name": async (client, record) => {
+  "a lock or election may have an empty name": async (client, record) => {
     await client.lease.leaseGrant({ ID: 255n, TTL: 60n });
     record(await comparableResult(client.lock.lock({ lease: 255n })));
     record(await comparableResult(client.election.leader({})));
   },
-  "a campaign is won, proclaims, is won again and resigns": async (client, record) => {
+  "a candidate wins, proclaims, campaigns again and resigns": async (client, record) => {
     for (const ID of [1n, -2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     const won = await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
     record(comparable(won));
     const { leader } = won;
-    if (!leader) throw new Error("who wins is told as what");
+    if (!leader) throw new Error("a successful campaign must return a leader key");
     record(await comparableResult(client.election.leader({ name: bytes("e") })));
     record(await comparableResult(client.election.proclaim({ leader, value: bytes("more") })));
     record(
@@ -144,7 +141,7 @@ const scenarios: Record<string, Scenario> = {
     record(await comparableResult(client.election.proclaim({ leader, value: bytes("too late") })));
     record(await contents(client));
   },
-  "a candidate that gives up leaves the line": async (client, record) => {
+  "a canceled candidate leaves the queue": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
     const waiting = new AbortController();
@@ -160,7 +157,7 @@ const scenarios: Record<string, Scenario> = {
     await waitForKeyCount(client, 1n);
     record(await contents(client));
   },
-  "an observer is told of every leader and of what it proclaims": async (client, record) => {
+  "an observer receives every new leader and proclaimed value": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     const observed = client.election.observe({ name: bytes("e") });
     const next = async (): Promise<void> => {
@@ -168,7 +165,7 @@ const scenarios: Record<string, Scenario> = {
       record(comparable(value));
     };
     const { leader } = await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
-    if (!leader) throw new Error("who wins is told as what");
+    if (!leader) throw new Error("a successful campaign must return a leader key");
     await next();
     await client.election.proclaim({ leader, value: bytes("more") });
     await next();
@@ -184,7 +181,7 @@ const scenarios: Record<string, Scenario> = {
   },
 };
 
-describe("locks and elections are etcd's", () => {
+describe("locks and elections behave as in etcd", () => {
   test.each(Object.entries(scenarios))("%s", async (_, scenario) => {
     const servers = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
     const [theirs, ours] = await Promise.all(

@@ -60,7 +60,7 @@ function runOnBothServers(scenario: (cluster: Cluster) => Promise<readonly strin
   );
 }
 
-test("limits, revisions and ends of a range are streamed as by etcd", async () => {
+test("RangeStream handles limits, revisions and range ends as etcd does", async () => {
   const [ours, theirs] = await runOnBothServers(async (cluster) => {
     await cluster.member(0).client.call(KV.method.compact, { revision: 4n });
     return Promise.all(REQUESTS.map((request) => readMerged(cluster.member(0), request)));
@@ -69,7 +69,7 @@ test("limits, revisions and ends of a range are streamed as by etcd", async () =
   expect(theirs?.filter((result) => result.startsWith("error"))).toHaveLength(2);
 });
 
-test("so is who may read what, also by two ranges that cover the request together", async () => {
+test("RangeStream checks permissions as etcd does, including two ranges that cover the request together", async () => {
   const [ours, theirs] = await runOnBothServers(async (cluster) => {
     const member = cluster.member(0);
     const { client } = member;
@@ -95,7 +95,7 @@ test("so is who may read what, also by two ranges that cover the request togethe
   expect(theirs?.filter((result) => !result.startsWith("error"))).toHaveLength(1);
 });
 
-test("and what a learner says, or a member without a leader", async () => {
+test("RangeStream responds as etcd does on a learner and on a member without a leader", async () => {
   const [ours, theirs] = await runOnBothServers(async (cluster) => {
     const driver = new MembershipDriver(cluster);
     const [first, second] = [cluster.member(0), await driver.addLearner()];

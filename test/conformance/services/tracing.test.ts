@@ -92,14 +92,14 @@ function describeSpans(spans: readonly CollectedSpan[]): readonly string[] {
 test.each([
   ["etcd", "source", 12],
   ["etcd-3.7", "kvorum", 25],
-])("calls within a client's trace have the spans that they have at %s", async (theirs, ours, count) => {
+])("calls within a client's trace produce the same spans as in %s", async (theirs, ours, count) => {
   const work = (client: Client): Promise<void> => runAllOperations(client, theirs === "etcd-3.7");
   const [expected, actual] = await Promise.all([collectSpans(theirs, 0, work), collectSpans(ours, 0, work)]);
   expect(describeSpans(actual)).toEqual(describeSpans(expected));
   expect(actual).toHaveLength(count);
 });
 
-test("calls outside a trace are sampled by the rate, long keys are cut, and large ids are exact", async () => {
+test("samples calls outside a trace at the configured rate, truncates long keys and keeps large IDs exact", async () => {
   const spans = await collectSpans("kvorum", 1_000_000, async ({ kv, lease }) => {
     await kv.put({ key: bytes("k".repeat(100_000)) });
     await kv.put({ key: bytes("refused") }, { metadata: { traceparent: `00-${TRACE}-${PARENT}-00` } });
@@ -110,7 +110,7 @@ test("calls outside a trace are sampled by the rate, long keys are cut, and larg
   );
 });
 
-test("a trace's state goes on with its spans, unless it is too long", async () => {
+test("propagates the trace state to spans unless it is too long", async () => {
   const spans = await collectSpans("kvorum", 0, async ({ cluster }) => {
     for (const tracestate of ["a=1", `a=1${",b=2".repeat(200)}`])
       await cluster.memberList({}, { metadata: { ...SAMPLED.metadata, tracestate } });
@@ -118,7 +118,7 @@ test("a trace's state goes on with its spans, unless it is too long", async () =
   expect(spans.map(({ traceState }) => traceState)).toEqual(["a=1", ""]);
 });
 
-test("a member serves and stops without its collector, and says that spans are lost", async () => {
+test("a member serves requests and stops while its collector is unreachable, and logs the lost spans", async () => {
   const [port] = await freePorts(1);
   const flags = [`--distributed-tracing-address=127.0.0.1:${String(port)}`];
   const log = await runWithTracing("kvorum", flags, ({ kv }) => kv.put({ key: bytes("a") }, SAMPLED));

@@ -21,7 +21,7 @@ async function firstResponses(endpoint: string): Promise<readonly unknown[]> {
   return responses;
 }
 
-test("events of the past come with the present revision in their header, later ones with their own", async () => {
+test("the header has the current revision for historical events, and the event's own revision for later ones", async () => {
   const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   const expected = [
     { revision: 6n, created: true, events: [] },
@@ -47,7 +47,7 @@ async function eventsPerResponse(endpoint: string): Promise<readonly number[]> {
   return eventCounts;
 }
 
-test("two megabytes of history come in one answer to whoever has not asked for fragments", async () => {
+test("sends two megabytes of history in one response if the watcher did not request fragments", async () => {
   const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   expect(await eventsPerResponse(theirs.endpoint)).toEqual([10]);
   expect(await eventsPerResponse(ours.endpoint)).toEqual([10]);
@@ -81,7 +81,7 @@ async function responsesAfterCompaction(endpoint: string): Promise<readonly unkn
   return responses;
 }
 
-test("a watcher that compaction has ended keeps its id until its client cancels it", async () => {
+test("a watcher that compaction has canceled keeps its ID until the client cancels it", async () => {
   const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   const expected = await responsesAfterCompaction(theirs.endpoint);
   expect(expected).toContainEqual(expect.objectContaining({ compactRevision: 4n }));

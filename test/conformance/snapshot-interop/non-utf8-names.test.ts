@@ -83,7 +83,7 @@ async function restoreAndStart(server: "source-3.7" | "etcd-3.7", file: string):
   return member;
 }
 
-test("a snapshot with names that are not UTF-8, which ends etcd 3.7, is served, and is fit for it once they are deleted", async () => {
+test("Kvorum serves a snapshot with non-UTF-8 names that crashes etcd 3.7, and etcd 3.7 accepts the data once those names are deleted", async () => {
   const file = saveSnapshot((await startEtcd36()).member(0));
   const ours = await restoreAndStart("source-3.7", file);
   await ours.ready();
@@ -100,7 +100,7 @@ test("a snapshot with names that are not UTF-8, which ends etcd 3.7, is served, 
   expect(await readContents(repaired)).toEqual({ keys: 1n, users: ["a"], roles: [], granted: [] });
 });
 
-test("a member that is sent such a snapshot goes on with etcd 3.6, also after a restart", async () => {
+test("a member that receives a snapshot with non-UTF-8 names stays consistent with etcd 3.6, also after a restart", async () => {
   const cluster = await startEtcd36();
   const driver = new MembershipDriver(cluster);
   const ours = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });

@@ -78,25 +78,28 @@ test.each<[string, Restore, Restore]>([
   ["a snapshot of the same revision without the users", ["users"], FIRST],
   ["a revision that was not bumped", ["first", ...BUMP], FIRST],
   ["no data", FIRST, undefined],
-])("a member with %s ends and says why, the others go on", async (_, majorityRestore, differentRestore) => {
-  const cluster = await restoreCluster(majorityRestore, majorityRestore, differentRestore);
-  const members = [cluster.member(0), cluster.member(1)];
-  await Promise.all(
-    members.map((member) => {
-      member.start();
-      return member.ready();
-    }),
-  );
-  expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
-  const differentMember = cluster.member(2);
-  differentMember.start();
-  await differentMember.ended();
-  expect(differentMember.exit).toBe(1);
-  expect(differentMember.lastLog()).toContain("started from different initial data");
-  expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
-});
+])(
+  "a member with %s exits and logs the reason, and the others keep serving",
+  async (_, majorityRestore, differentRestore) => {
+    const cluster = await restoreCluster(majorityRestore, majorityRestore, differentRestore);
+    const members = [cluster.member(0), cluster.member(1)];
+    await Promise.all(
+      members.map((member) => {
+        member.start();
+        return member.ready();
+      }),
+    );
+    expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
+    const differentMember = cluster.member(2);
+    differentMember.start();
+    await differentMember.ended();
+    expect(differentMember.exit).toBe(1);
+    expect(differentMember.lastLog()).toContain("started from different initial data");
+    expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
+  },
+);
 
-test("restores of one snapshot make one cluster, which takes in another member", async () => {
+test("members restored from the same snapshot form a cluster that accepts a new member", async () => {
   const cluster = await restoreCluster(["users"], ["users"], ["users"]);
   await cluster.start();
   expect(new Set(await hashesAfterWrite(cluster.members)).size).toBe(1);
@@ -105,7 +108,7 @@ test("restores of one snapshot make one cluster, which takes in another member",
   expect(new Set(await hashesAfterWrite(cluster.members)).size).toBe(1);
 });
 
-test("members that etcd and Kvorum have restored, each its own, make one cluster", async () => {
+test("etcd and Kvorum members form one cluster after each is restored with its own etcdutl", async () => {
   const ports = await freePorts(6);
   const memberConfigs = ["etcd", "source", "etcd"].map((kind, index) => ({
     kind,

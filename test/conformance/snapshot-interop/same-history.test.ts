@@ -30,7 +30,7 @@ test.each([
   ["etcd", 1, "source"],
   ["etcd-3.7", 20_26, "source-3.7"],
 ])(
-  "the same calls get the same answers and the same hashes from Kvorum and from %s (seed %d)",
+  "the same calls get the same responses and hashes from Kvorum and from %s (seed %d)",
   async (reference, seed, server) => {
     const started = Date.now();
     const [theirs, ours] = await Promise.all([

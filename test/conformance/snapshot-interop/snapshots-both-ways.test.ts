@@ -44,7 +44,7 @@ const PEER = `http://127.0.0.1:${String(PEER_PORT)}`;
 const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-peer-urls", PEER];
 const START = ["--listen-peer-urls", PEER, ...RESTORE];
 
-test("etcd serves what a snapshot of Kvorum holds", async () => {
+test("etcd serves the contents of a Kvorum snapshot", async () => {
   const kvorum = await startKvorum(tempFolder());
   const { file, contents } = await fillAndSave(kvorum, 3);
   const theirs = run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"]);
@@ -55,7 +55,7 @@ test("etcd serves what a snapshot of Kvorum holds", async () => {
   expect(await readContents(etcd)).toEqual(contents);
 });
 
-test("Kvorum serves what a snapshot of etcd holds, also after a restart", async () => {
+test("Kvorum serves the contents of an etcd snapshot, also after a restart", async () => {
   const etcd = await startEtcd(tempFolder());
   const { file, contents } = await fillAndSave(etcd, 4);
   const dataDir = join(tempFolder(), "restored");
@@ -68,7 +68,7 @@ test("Kvorum serves what a snapshot of etcd holds, also after a restart", async 
 });
 
 // etcd 3.7.4 saved this snapshot after the keys a and b were written.
-test("a snapshot of etcd 3.7 becomes data of ours, which says 3.6", async () => {
+test("Kvorum in 3.6 mode restores an etcd 3.7 snapshot and reports version 3.6", async () => {
   const dataDir = join(tempFolder(), "restored");
   const file = goldenPath("snapshots/etcd-3.7.db");
   expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE).status).toBe(0);
@@ -85,7 +85,7 @@ async function start37(server: "source-3.7" | "etcd-3.7", dataDir: string): Retu
   return started;
 }
 
-test("a snapshot of etcd 3.7 is 3.7 again in a member of 3.7, whose own snapshot etcd 3.7 serves", async () => {
+test("Kvorum in 3.7 mode restores an etcd 3.7 snapshot as version 3.7, and etcd 3.7 serves Kvorum's snapshot", async () => {
   const [ours, theirs] = [join(tempFolder(), "ours"), join(tempFolder(), "theirs")];
   const golden = goldenPath("snapshots/etcd-3.7.db");
   expect(kvorumTool("etcdutl", "snapshot", "restore", golden, "--data-dir", ours, ...RESTORE).status).toBe(0);
@@ -98,7 +98,7 @@ test("a snapshot of etcd 3.7 is 3.7 again in a member of 3.7, whose own snapshot
   expect(await readContents(await start37("etcd-3.7", theirs))).toEqual(contents);
 });
 
-test("a bumped revision is the same after a restore by etcdutl and by ours", async () => {
+test("a restore with a bumped revision gives the same contents with etcd's and Kvorum's etcdutl", async () => {
   const etcd = await startEtcd(tempFolder());
   const { file } = await fillAndSave(etcd, 5);
   const bump = ["--bump-revision", "1000000000", "--mark-compacted"];
@@ -129,7 +129,7 @@ async function pauseAndHash(client: Client): Promise<number> {
   return (await client.maintenance.hashKV({})).hash;
 }
 
-test("dump-log gives the same requests of a member of etcd's or ours while it runs and after it was killed", async () => {
+test("dump-log prints the same requests while an etcd or Kvorum member runs and after it is killed", async () => {
   for (const start of [startEtcd, startKvorum]) {
     const dataDir = tempFolder();
     const server = await start(dataDir);

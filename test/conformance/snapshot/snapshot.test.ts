@@ -38,7 +38,7 @@ async function writeSnapshot(slices: () => RowSlices, layOut?: typeof layOutByTo
 }
 
 test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
-  "etcdutl takes the snapshot %s as we write it",
+  "etcdutl accepts the snapshot %s after Kvorum rewrites it",
   async (name) => {
     const golden = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
     const rows = await gather(readDatabase(golden));
@@ -51,7 +51,7 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
   },
 );
 
-test("a restored etcd serves what we wrote, compacts it and saves it again", async () => {
+test("etcd serves, compacts and saves the data restored from a snapshot that Kvorum wrote", async () => {
   const rows = Array.from({ length: 3000 }, (_, i) => putRow(i + 2, `key${i % 1000}`, Buffer.from(`value ${i}`)));
   const path = await writeSnapshot(() => slicesOf([...rows, ...metaRows()]));
   const etcd = await startEtcd(restore(path));
@@ -90,7 +90,7 @@ test("etcd checks, serves and compacts a snapshot with large leaves and unused p
   expect(results[1]).toEqual(results[0]);
 });
 
-test("a snapshot of a live etcd database file is read where pages are out of order", async () => {
+test("reads a copy of etcd's live database file, whose pages are out of order", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir);
   for (let i = 0; i < 200; i++) etcd.etcdctl("put", `key${i % 50}`, "v".repeat(i * 20));
@@ -106,7 +106,7 @@ const ROWS = 300_000;
 /** The memory that writing the rows may add to the process. It is much less than their 100 MB. */
 const MAX_GROWTH_MIB = 64;
 
-test("a hundred megabytes are written in bounded memory, and etcdutl takes them", async () => {
+test("writes a 100 MB snapshot in bounded memory, and etcdutl accepts it", async () => {
   const path = join(tempFolder(), "large.db");
   const script = join(import.meta.dirname, "write-many-rows.ts");
   const [grownMiB = 0, elapsedMs = 0] = run(process.execPath, [script, path, `${ROWS}`])

@@ -55,7 +55,7 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
     // Go's protobuf library randomly doubles spaces.
     return { errors: errors.map((text) => text.replace("  ", " ")) };
   },
-  "auth status of nobody": async ({ auth }) => {
+  "auth status without credentials": async ({ auth }) => {
     await auth.userAdd({ name: "root", options: { noPassword: true } });
     await auth.userGrantRole({ user: "root", role: "root" });
     await auth.authEnable({});
@@ -72,9 +72,9 @@ const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | 
   release: "down to 3.6",
   keysOnlyHasLease: "keys only",
   txnPutReportsMissing: "neither key nor lease",
-  authStatusNeedsRoot: "auth status of nobody",
+  authStatusNeedsRoot: "auth status without credentials",
   alarmSuffix: "alarms",
-  unreadableText: "no message",
+  unreadableText: "malformed request",
   hasLatencyMetrics: "etcd_server_request_duration_seconds",
   hasV2StoreMetrics: "etcd_debugging_store_writes_total",
 };
@@ -106,14 +106,14 @@ async function collectResponses(server: string, version: string): Promise<readon
     responses.push(`${name}: ${(await comparableResponse({ name, make }, client)).text}`);
   const error = await sendRawRequest(endpoint, "KV/Range", "ffffff");
   // Some builds of Go's protobuf library write a non-breaking space.
-  responses.push(`no message: ${String(error?.details.replace("\u00A0", " "))}`);
+  responses.push(`malformed request: ${String(error?.details.replace("\u00A0", " "))}`);
   const metrics = await (await fetch(`${endpoint}/metrics`)).text();
   for (const family of [SHOWN_BY.hasLatencyMetrics, SHOWN_BY.hasV2StoreMetrics])
     responses.push(`${family}: ${String(metrics.includes(`# TYPE ${family} `))}`);
   return responses;
 }
 
-test("where etcd 3.6 and 3.7 differ, a member answers as the one that it stands in for", async () => {
+test("where etcd 3.6 and 3.7 differ, a member responds like the release of its compatibility mode", async () => {
   const [older, ourOlder, newer, ourNewer] = await Promise.all([
     collectResponses("etcd", "3.6.0"),
     collectResponses("source", "3.6.0"),
@@ -131,7 +131,7 @@ test.each([
   ["KV/Range", "ffffff", "proto: cannot parse invalid wire-format data"],
   ["Auth/UserAdd", "0a01ff120161", "string field contains invalid UTF-8"],
   ["Cluster/MemberAdd", "0a01ff", "string field contains invalid UTF-8"],
-])("%s refuses the bytes %s in the words of etcd 3.7", async (method, hex, message) => {
+])("%s rejects the bytes %s with the error message of etcd 3.7", async (method, hex, message) => {
   const { endpoint } = await startServer(serverBinary("source-3.7").command, tempFolder());
   const error = await sendRawRequest(endpoint, method, hex);
   expect(error).toMatchObject({ code: 13, details: `grpc: error unmarshalling request: ${message}` });
@@ -149,7 +149,7 @@ async function moveLeader(cluster: Cluster, member: ClusterMember): Promise<void
   }
 }
 
-test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last member, and comes back by a downgrade", async () => {
+test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 upgrades to 3.7 when its last 3.6 member leaves, and returns to 3.6 by a downgrade", async () => {
   // Every member that joins needs a snapshot.
   const flags = ["--strict-reconfig-check=false", "--snapshot-count=2", "--snapshot-catchup-entries=1"];
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
@@ -210,6 +210,6 @@ async function streamsOfferedWithTls(server: string): Promise<number | undefined
 test.each([
   ["etcd", "source", 2 ** 32 - 1],
   ["etcd-3.7", "source-3.7", 2 ** 31 - 1],
-])("with TLS a member offers as many streams as %s", async (theirs, ours, streams) => {
+])("with TLS, a member allows as many concurrent streams as %s", async (theirs, ours, streams) => {
   expect(await Promise.all([theirs, ours].map(streamsOfferedWithTls))).toEqual([streams, streams]);
 });

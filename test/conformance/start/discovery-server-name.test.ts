@@ -12,7 +12,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const TOKEN = "8A591FAB";
 
 test.each(["source", "etcd"] as const)(
-  "%s takes server-name in the configuration file, and asks the discovery service for its host's certificate all the same",
+  "%s accepts server-name in the config file, but still verifies the discovery service's certificate against its host",
   async (server) => {
     const ca = await TestCA.make(tempFolder(), "authority");
     const cacert = ca.caFile;

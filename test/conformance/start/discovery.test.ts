@@ -32,7 +32,7 @@ function registeredMembers(registry: RunningEtcd): readonly string[] {
 }
 
 test.each(["source", "etcd"] as const)(
-  "three members (%s) find each other in a registry of the other kind",
+  "three members (%s) discover each other through a registry of the other implementation",
   async (server) => {
     const folder = tempFolder();
     const registry = await (server === "etcd" ? startKvorum(folder) : startEtcd(folder));
@@ -57,7 +57,7 @@ test.each(["source", "etcd"] as const)(
   },
 );
 
-test("a member of ours and one of etcd's write themselves under the same key", async () => {
+test("Kvorum and etcd members register under the same key", async () => {
   const keys: string[] = [];
   for (const server of ["source", "etcd"] as const) {
     const registry = await startEtcd(tempFolder());
@@ -76,7 +76,7 @@ test("a member of ours and one of etcd's write themselves under the same key", a
   expect(keys[0]).toBe(keys[1]);
 });
 
-test("a configuration file says all about discovery in the same keys to both", async () => {
+test("Kvorum and etcd read the same discovery settings from a config file and register under the same key", async () => {
   const keys: string[] = [];
   for (const server of ["source", "etcd"] as const) {
     const registry = await startEtcd(tempFolder());
@@ -93,7 +93,7 @@ test("a configuration file says all about discovery in the same keys to both", a
     let log = "";
     member.stderr.on("data", (chunk) => (log += String(chunk)));
     await waitUntil("the member serves", async () => {
-      if (member.exitCode !== null) throw new Error(`it ended: ${log}`);
+      if (member.exitCode !== null) throw new Error(`the member exited: ${log}`);
       return (await fetch(`http://127.0.0.1:${String(client)}/health`)).ok || undefined;
     });
     keys.push(registry.etcdctl("--user=root:secret", "get", `/_etcd/registry/${TOKEN}/members`, "--prefix"));

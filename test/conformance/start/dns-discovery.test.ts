@@ -83,7 +83,7 @@ test.each([
     flags: [...SRV, "--discovery-srv-name=blue"],
   },
 ] satisfies readonly DnsClusterOptions[])(
-  "members ($servers) found a cluster with those that DNS names",
+  "members ($servers) bootstrap a cluster from DNS SRV records",
   async (options) => {
     const { members, places: targets, dns } = await createDnsMembers(options);
     await startAll(members);
@@ -100,7 +100,7 @@ test.each([
   },
 );
 
-test("members that DNS named over https show the domain's certificate to each other", async () => {
+test("members discovered through DNS with https verify each other's certificates against the domain", async () => {
   const folder = tempFolder();
   const ca = await TestCA.make(folder, "machine");
   // The certificate lists only the domain, not the host names.
@@ -120,7 +120,7 @@ test("members that DNS named over https show the domain's certificate to each ot
   );
 });
 
-test.each(["source", "etcd"] as const)("%s whom DNS does not know ends, and says so", async (server) => {
+test.each(["source", "etcd"] as const)("%s exits with an error if DNS does not list the member", async (server) => {
   const { wrapper } = await NameServer.start({
     srv: { [`_etcd-server._tcp.${DOMAIN}`]: [{ host: `other.${DOMAIN}`, port: 1 }] },
     a: { [`other.${DOMAIN}`]: "127.0.0.1" },

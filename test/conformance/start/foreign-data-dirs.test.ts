@@ -21,7 +21,7 @@ function listFiles(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: "utf8" }).toSorted();
 }
 
-test("etcd 3.5, 3.6 and 3.7 refuse a data dir that Kvorum has started on or restored, and change nothing", async () => {
+test("etcd 3.5, 3.6 and 3.7 reject a data directory that Kvorum has used or restored, and leave it unchanged", async () => {
   const [usedDataDir, file] = [tempFolder(), join(tempFolder(), "snapshot.db")];
   const member = await startKvorum(usedDataDir);
   member.etcdctl("put", "key", "ours");
@@ -39,7 +39,7 @@ test("etcd 3.5, 3.6 and 3.7 refuse a data dir that Kvorum has started on or rest
   }
 });
 
-test("Kvorum refuses an older data dir of its own that etcd has written to, and its advice recovers the store", async () => {
+test("Kvorum rejects an older data directory of its own that etcd has written to, and the suggested command recovers the store", async () => {
   const [first, file] = [await startKvorum(tempFolder()), join(tempFolder(), "snapshot.db")];
   first.etcdctl("put", "key", "ours");
   first.etcdctl("snapshot", "save", file);
@@ -58,7 +58,7 @@ test("Kvorum refuses an older data dir of its own that etcd has written to, and 
   expect((await startKvorum(restoreToNewDir(dataDir))).etcdctl(...GET)).toBe("ours\n");
 });
 
-test("Kvorum creates nothing in etcd's data dir, and its advice moves the data of a stopped etcd", async () => {
+test("Kvorum creates nothing in etcd's data directory, and the suggested command migrates the data of a stopped etcd", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir);
   etcd.etcdctl("put", "key", "theirs");

@@ -109,7 +109,7 @@ test.each([
   ["source", "3.6"],
   ["etcd-3.7", "3.7"],
   ["source-3.7", "3.7"],
-] as const)("%s logs a start and a restart in the words of %s", async (server, release) => {
+] as const)("%s logs a start and a restart with the messages of etcd %s", async (server, release) => {
   const { lines, id } = await collectLog(server);
   const start = lines.find(({ msg }) => String(msg).startsWith("starting an etcd")) ?? {};
   const logged = new Set([...Object.keys(start), ...lines.map(({ msg }) => msg)]);

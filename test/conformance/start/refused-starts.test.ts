@@ -14,22 +14,22 @@ function contents(folder: string): string {
 test.each([
   ["an unknown flag", ["--no-such-flag"], 2, /no-such-flag/],
   ["a bad value", ["--heartbeat-interval=soon"], 2, /heartbeat-interval/],
-  ["an argument that is no flag", ["serve"], 1, /not a valid flag/],
+  ["an argument that is not a flag", ["serve"], 1, /not a valid flag/],
   [
-    "listening for clients without saying where they find it",
+    "--listen-client-urls without --advertise-client-urls",
     ["--listen-client-urls=http://127.0.0.1:0"],
     1,
     /advertise-client-urls/,
   ],
   [
-    "joining a cluster of which no member is named",
+    "joining a cluster without listing any other member",
     [...ANY_PORTS, "--initial-cluster-state=existing"],
     1,
     /lists only this member/,
   ],
-  ["a name that the cluster does not have", [...ANY_PORTS, "--name=other"], 1, /other/],
+  ["a name that is not in the initial cluster", [...ANY_PORTS, "--name=other"], 1, /other/],
   [
-    "a certificate that is not there",
+    "a missing certificate file",
     [
       ...ANY_PORTS.slice(1),
       "--listen-client-urls=https://127.0.0.1:0",
@@ -40,12 +40,12 @@ test.each([
     /\/nonexistent\/cert\.pem/,
   ],
   [
-    "a discovery service that speaks another protocol",
+    "a discovery URL with an unsupported scheme",
     [...ANY_PORTS, "--initial-cluster=", "--discovery=ftp://127.0.0.1:1/token"],
     1,
     /invalid URL .*ftp:.*--discovery must begin with http/,
   ],
-])("%s ends the start with one line that says so", async (_, flags, status, line) => {
+])("%s fails the start with an error message and no stack trace", async (_, flags, status, line) => {
   const folder = tempFolder();
   const result = runUntilExit(join(folder, "data"), ...flags);
   expect(result.status).toBe(status);
@@ -53,7 +53,7 @@ test.each([
   expect(result.stderr).not.toMatch(/^\s+at /m);
 });
 
-test("a used port is named, and no data dir is left behind", async () => {
+test("reports a port that is in use, and leaves no data directory behind", async () => {
   const folder = tempFolder();
   const server = createServer();
   const port = await new Promise<number>((resolve) => {
@@ -73,7 +73,7 @@ test("a used port is named, and no data dir is left behind", async () => {
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("etcd's own data dir is refused with what to do, and stays as it is", async () => {
+test("rejects etcd's data directory with instructions, and leaves it unchanged", async () => {
   const folder = tempFolder();
   mkdirSync(join(folder, "member/snap"), { recursive: true });
   mkdirSync(join(folder, "member/wal"), { recursive: true });
@@ -85,7 +85,7 @@ test("etcd's own data dir is refused with what to do, and stays as it is", async
   expect(contents(folder)).toBe(before);
 });
 
-test("the log of an etcd that runs is refused, and stays as it is", async () => {
+test("rejects the WAL of a running etcd, and leaves it unchanged", async () => {
   const [folder, wal] = [tempFolder(), join(tempFolder(), "wal")];
   await startEtcd(folder, `--wal-dir=${wal}`);
   const before = readdirSync(wal);
@@ -99,7 +99,7 @@ test("the log of an etcd that runs is refused, and stays as it is", async () => 
   expect(readdirSync(empty)).toEqual([]);
 });
 
-test("a data dir of a newer release is refused", async () => {
+test("rejects the data directory of a newer release", async () => {
   const folder = tempFolder();
   mkdirSync(join(folder, "member"), { recursive: true });
   writeFileSync(join(folder, "member/format"), "999\n");
@@ -108,7 +108,7 @@ test("a data dir of a newer release is refused", async () => {
   expect(result.last).toMatch(/format 999.*newer release/);
 });
 
-test("a data dir that another process has open is refused", async () => {
+test("rejects a data directory that another process has open", async () => {
   const folder = tempFolder();
   await startKvorum(folder);
   const result = runUntilExit(folder, ...ANY_PORTS);
@@ -116,7 +116,7 @@ test("a data dir that another process has open is refused", async () => {
   expect(result.last).toContain("held by another process");
 });
 
-test("a log that another process writes is refused to a copy of its data dir", async () => {
+test("rejects a WAL that another process is writing, even from a copy of its data directory", async () => {
   const folder = tempFolder();
   const [data, copy, wal] = ["data", "copy", "wal"].map((name) => join(folder, name)) as [string, string, string];
   for (const [log, flags] of [
@@ -133,7 +133,7 @@ test("a log that another process writes is refused to a copy of its data dir", a
   }
 });
 
-test("a damaged log names its file and offset, and nothing is overwritten", async () => {
+test("reports the file and offset of WAL corruption, and overwrites nothing", async () => {
   const folder = tempFolder();
   const running = await startKvorum(folder);
   for (let i = 0; i < 20; i++) running.etcdctl("put", `key${String(i)}`, "value".repeat(50));

@@ -47,26 +47,29 @@ async function waitForStorageVersion(member: ClusterMember, version: string): Pr
 test.each([
   ["source", runKvorumTool],
   ["etcd", runEtcdTool],
-] as const)("%s keeps a store of 3.6 while its log holds what 3.5 does not know", async (server, etcdutl) => {
-  const flags = [`--snapshot-count=${String(SNAPSHOT_COUNT)}`];
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  const member = cluster.member(0);
-  await cluster.start();
-  await waitForStorageVersion(member, "3.6.0");
+] as const)(
+  "%s keeps storage version 3.6 while its log contains an entry that 3.5 does not support",
+  async (server, etcdutl) => {
+    const flags = [`--snapshot-count=${String(SNAPSHOT_COUNT)}`];
+    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
+    onTestFinished(() => cluster.destroy());
+    const member = cluster.member(0);
+    await cluster.start();
+    await waitForStorageVersion(member, "3.6.0");
 
-  // This entry does not block the downgrade, because the snapshot taken after the cluster version is lowered covers it.
-  await proposeNewerRequest(member);
-  etcdctl(member, "downgrade", "enable", "3.5");
-  await waitForStorageVersion(member, "3.5.0");
+    // This entry does not block the downgrade, because the snapshot taken after the cluster version is lowered covers it.
+    await proposeNewerRequest(member);
+    etcdctl(member, "downgrade", "enable", "3.5");
+    await waitForStorageVersion(member, "3.5.0");
 
-  await proposeNewerRequest(member);
-  await member.stop();
-  expect(etcdutl("migrate", "--data-dir", member.dataDir, "--target-version", "3.6").status).toBe(0);
-  await cluster.start();
-  await expect.poll(() => countRefusedDowngrades(member), { timeout: 30_000 }).toBeGreaterThan(1);
-  expect((await member.client.status()).storageVersion).toBe("3.6.0");
+    await proposeNewerRequest(member);
+    await member.stop();
+    expect(etcdutl("migrate", "--data-dir", member.dataDir, "--target-version", "3.6").status).toBe(0);
+    await cluster.start();
+    await expect.poll(() => countRefusedDowngrades(member), { timeout: 30_000 }).toBeGreaterThan(1);
+    expect((await member.client.status()).storageVersion).toBe("3.6.0");
 
-  for (let i = 0; i <= SNAPSHOT_COUNT; i++) etcdctl(member, "put", "key", String(i));
-  await waitForStorageVersion(member, "3.5.0");
-});
+    for (let i = 0; i <= SNAPSHOT_COUNT; i++) etcdctl(member, "put", "key", String(i));
+    await waitForStorageVersion(member, "3.5.0");
+  },
+);

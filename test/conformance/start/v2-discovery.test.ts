@@ -15,7 +15,7 @@ const SERVERS = ["source", "etcd"] as const;
 /** A member's ID, and therefore its registry key, is derived from this URL. */
 const FIXED_PEER_URL_FLAG = "--initial-advertise-peer-urls=http://127.0.0.1:4242";
 
-test("members of ours and of etcd's found one cluster through one token of etcd 3.5", async () => {
+test("Kvorum and etcd members bootstrap one cluster through a discovery token on etcd 3.5", async () => {
   const registry = await V2Registry.start();
   const url = await registry.token("mixed", 3);
   const members = [];
@@ -39,7 +39,7 @@ test("members of ours and of etcd's found one cluster through one token of etcd 
   expect(etcdctl(members[2]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
 });
 
-test("a member of ours and one of etcd's write themselves under the same key, and have the same ids", async () => {
+test("Kvorum and etcd members register under the same key and get the same IDs", async () => {
   let service = "";
   // The IDs are derived from the whole discovery URL, so both members must use the same one.
   const frontServer = await startHttpServer((incoming, response) =>
@@ -64,7 +64,7 @@ test("a member of ours and one of etcd's write themselves under the same key, an
   expect(results[0]).toEqual(results[1]);
 });
 
-test.each(SERVERS)("%s that has nothing to hope for ends, and says why", async (server) => {
+test.each(SERVERS)("%s exits and logs the reason when discovery fails permanently", async (server) => {
   const registry = await V2Registry.start();
   const full = await registry.token("full", 1);
   await registry.write(full, "1", "first=http://127.0.0.1:1");
@@ -99,7 +99,7 @@ test.each(SERVERS)("%s that has nothing to hope for ends, and says why", async (
   expect(await logOfFailedStart(server, `${unresponsive.url}/t`)).toContain("context deadline exceeded");
 });
 
-test.each(SERVERS)("%s asks a service that is away, or has no leader, again and again", async (server) => {
+test.each(SERVERS)("%s retries a discovery service that is down or has no leader", async (server) => {
   let requestCount = 0;
   const leaderless = await startHttpServer((_, response) => {
     requestCount++;
@@ -119,7 +119,7 @@ test.each(SERVERS)("%s asks a service that is away, or has no leader, again and 
   expect(requestCount).toBe(2);
 });
 
-test("a service may send members elsewhere", async () => {
+test("members follow redirects from the discovery service", async () => {
   const registry = await V2Registry.start();
   const url = await registry.token("moved", 2);
   const requests: string[] = [];
@@ -132,7 +132,7 @@ test("a service may send members elsewhere", async () => {
   expect(requests.filter((line) => line.startsWith("PUT"))).toHaveLength(2);
 });
 
-test("members ask through --discovery-proxy", async () => {
+test("members send discovery requests through --discovery-proxy", async () => {
   const registry = await V2Registry.start();
   const url = await registry.token("far", 2);
   const requests: string[] = [];
@@ -145,7 +145,7 @@ test("members ask through --discovery-proxy", async () => {
   expect(requests.filter((line) => line.startsWith(`PUT ${url}/`))).toHaveLength(2);
 });
 
-test("members ask an https service as well, through a tunnel where there is a proxy", async () => {
+test("members reach an https discovery service through a proxy tunnel", async () => {
   const ca = await TestCA.make(tempFolder(), "machine");
   const { certFile, keyFile } = await ca.issue("service", ["127.0.0.1"]);
   const registry = await V2Registry.start();

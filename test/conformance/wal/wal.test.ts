@@ -28,7 +28,7 @@ test.each([
   [8192, 1],
   [65536, 700],
   [64_000_000, 100],
-])("etcd's package reads our log of %d bytes a segment with %d entries", async (segmentBytes, count) => {
+])("etcd's package reads a Kvorum WAL with %d bytes per segment and %d entries", async (segmentBytes, count) => {
   const folder = join(tempFolder(), "wal");
   await writeSampleLog(nodeDisk, folder, segmentBytes, count);
   const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } });
@@ -42,22 +42,25 @@ test.each([
 test.each([
   [8192, 40],
   [65536, 700],
-])("we read a log that etcd's package wrote with %d bytes a segment and %d entries", async (segmentBytes, count) => {
-  const folder = join(tempFolder(), "wal");
-  run(program, ["write", folder, `${segmentBytes}`, `${count}`]);
-  const index = Math.floor(count / 2) - 1;
-  for (const from of [
-    { index: 0, term: 0 },
-    { index, term: 1 },
-  ]) {
-    const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from, segmentBytes });
-    const { snapshots: _, ...expected } = readWithEtcd(folder, from.index, from.term);
-    expect(asGoContents(contents)).toEqual(expected);
-    await wal.close();
-  }
-});
+])(
+  "Kvorum reads a WAL that etcd's package wrote with %d bytes per segment and %d entries",
+  async (segmentBytes, count) => {
+    const folder = join(tempFolder(), "wal");
+    run(program, ["write", folder, `${segmentBytes}`, `${count}`]);
+    const index = Math.floor(count / 2) - 1;
+    for (const from of [
+      { index: 0, term: 0 },
+      { index, term: 1 },
+    ]) {
+      const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from, segmentBytes });
+      const { snapshots: _, ...expected } = readWithEtcd(folder, from.index, from.term);
+      expect(asGoContents(contents)).toEqual(expected);
+      await wal.close();
+    }
+  },
+);
 
-test("etcd's package reads on where we have appended to its log", async () => {
+test("etcd's package reads the entries that Kvorum appended to its WAL", async () => {
   const folder = join(tempFolder(), "wal");
   run(program, ["write", folder, "8192", "40"]);
   const { wal } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 }, segmentBytes: 8192 });
@@ -68,7 +71,7 @@ test("etcd's package reads on where we have appended to its log", async () => {
   expect(readWithEtcd(folder, 19, 1).entries).toHaveLength(61);
 });
 
-test("we read the log of a running etcd", async () => {
+test("Kvorum reads the WAL of a running etcd", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir, "--snapshot-count", "50");
   for (let i = 0; i < 120; i++) etcd.etcdctl("put", `key${i}`, "x".repeat(i * 10));

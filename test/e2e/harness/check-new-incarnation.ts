@@ -25,6 +25,6 @@ export async function checkNewIncarnation(
   const nextRevision = await waitUntil("the watcher sees a new write", () => revisions[eventCount]);
   test.check(
     eventCount > 0 && compactions.length === 1,
-    `a watcher saw ${String(eventCount)} events, was told of a compaction at ${compactions.join()}, and went on at ${String(nextRevision)}`,
+    `a watcher saw ${String(eventCount)} events, was notified of a compaction at ${compactions.join()}, and resumed at ${String(nextRevision)}`,
   );
 }

@@ -88,7 +88,7 @@ export class ClusterUnderTest {
     try {
       await this.deletePods(ordinal);
       const isGone = async () => (await this.pods()).every(({ metadata }) => metadata.uid !== uid) || undefined;
-      await waitUntil("the member is away", isGone, { timeoutMs: SETTLE_LIMIT_MS, everyMs: POLL_MS });
+      await waitUntil("the member is down", isGone, { timeoutMs: SETTLE_LIMIT_MS, everyMs: POLL_MS });
       await action();
     } finally {
       await this.#test.kubectl("uncordon", node);
@@ -151,7 +151,7 @@ export class ClusterUnderTest {
   async waitUntilRecovered(replicas: number, oldUids: readonly string[], timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
     await waitUntil(
-      `the pods of ${this.name} are there anew`,
+      `the pods of ${this.name} have been re-created`,
       async () => {
         const pods = await this.pods();
         return pods.length >= replicas && !pods.some(({ metadata }) => oldUids.includes(metadata.uid))
@@ -179,7 +179,7 @@ export class ClusterUnderTest {
   /** Transfers leadership to the member with this ordinal. */
   async moveLeaderTo(ordinal: number): Promise<void> {
     const target = parseHexId((await this.memberIds()).get(`${this.name}-${String(ordinal)}`) ?? "");
-    if (target === undefined) throw new Error(`${this.name}-${String(ordinal)} is no member`);
+    if (target === undefined) throw new Error(`${this.name}-${String(ordinal)} is not a member`);
     await waitUntil(
       `${hexId(target)} leads`,
       async () => {
@@ -242,7 +242,7 @@ function isSettled({ metadata, spec, status = {} }: EtcdCluster, replicas: numbe
 }
 
 function describeStatus(object: EtcdCluster | undefined): string {
-  if (!object) return "not there";
+  if (!object) return "missing";
   const { replicas, readyReplicas, voters, learners, operation, conditions = [] } = object.status ?? {};
   const conditionLines = conditions.map(
     ({ type, status, reason, message }) => `${type}=${status} ${reason}: ${message}`,

@@ -51,7 +51,7 @@ export class KubeReader {
           else reject(new KubeReadError(status, `GET ${path}: ${String(status)} ${text.slice(0, 300)}`));
         });
       });
-      call.on("timeout", () => call.destroy(new Error(`GET ${path}: no answer within ${String(TIMEOUT_MS)} ms`)));
+      call.on("timeout", () => call.destroy(new Error(`GET ${path}: no response within ${String(TIMEOUT_MS)} ms`)));
       call.on("error", reject);
       call.end();
     });

@@ -42,7 +42,7 @@ export async function checkApplications(test) {
   const admitted = [test.namespace, web, "other"].map((namespace) =>
     allowsIngress(policy, { namespace, labels: {} }, 2379),
   );
-  test.check(String(admitted) === "true,true,false", "the NetworkPolicy admits both of their namespaces, and no third");
+  test.check(String(admitted) === "true,true,false", "the NetworkPolicy admits both of their namespaces, and no other");
 }
 
 async function put(test, namespace, password) {

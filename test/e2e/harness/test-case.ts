@@ -175,7 +175,7 @@ export class TestCase {
     const startMs = performance.now();
     const error = await this.#deleteNamespace().catch((reason: unknown) => reason);
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    this.check(error === undefined, `the namespace goes with all that is in it (${seconds} s)`);
+    this.check(error === undefined, `the namespace and its contents are deleted (${seconds} s)`);
   }
 
   async #deleteNamespace(): Promise<void> {

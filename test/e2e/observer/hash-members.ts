@@ -13,7 +13,7 @@ export interface NamedClient {
 /** Returns each member's HashKV at the latest revision, waiting for members that have not reached it yet. */
 export async function hashMembers(members: readonly NamedClient[]): Promise<readonly MemberHash[]> {
   const revision = await waitUntil(
-    "a linearizable read gives the newest revision",
+    "a linearizable read returns the latest revision",
     async () => {
       const request = { key: Buffer.of(0), countOnly: true };
       const responses = members.map(({ client }) => client.kv.range(request, { timeoutMs: 5000 }));

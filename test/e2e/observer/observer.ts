@@ -145,12 +145,12 @@ export class Observer {
         `${writes.length} writes, ${rate}`,
       ),
       finding(
-        "I5 the watcher misses nothing and never goes back",
+        "I5 the watcher receives every event in order",
         [...increasingRevisions(this.#watcher.revisions), ...noEventMissed(writes, this.#watcher.revisions)],
         `${this.#watcher.revisions.length} events`,
       ),
       finding(
-        "I6 the data are equal over all members",
+        "I6 all members have the same data",
         equalData(hashes),
         `${String(hashes.length)} members at revision ${String(hashes[0]?.revision)}`,
       ),
@@ -162,21 +162,21 @@ export class Observer {
       ...observation,
       pods: observation.pods.map((pod) => ({ ...pod, isStoppedByScenario: this.#stoppedByScenario.has(pod.uid) })),
     }));
-    const observationCount = `${String(observations.length)} looks`;
+    const observationCount = `${String(observations.length)} observations`;
     const lists = this.#memberListPoller.all;
     return [
-      finding("I2 at most one change of members is in flight", oneChangeAtATime(lists), `${lists.length} lists`),
+      finding("I2 at most one membership change is in progress", oneChangeAtATime(lists), `${lists.length} lists`),
       finding(
         "I3 a quorum is healthy after every step of the operator",
         quorumPreserved(observations),
         observationCount,
       ),
       finding(
-        "I4 there is one cluster id",
+        "I4 there is only one cluster ID",
         oneClusterId(observations),
         observations.at(-1)?.recordedClusterId ?? "none",
       ),
-      finding("I7 the status tells the truth", accurateStatus(observations, Infinity), observationCount),
+      finding("I7 the status is accurate", accurateStatus(observations, Infinity), observationCount),
       {
         ...finding("I7 the status reports an outage in time", accurateStatus(observations), observationCount),
         isTimed: true,

@@ -13,7 +13,7 @@ const RECOVERY_LIMIT_MS = 120_000;
  */
 export const apiServerDown: Scenario = {
   id: "api-server-down",
-  title: "the API server is away for 60 s under writes",
+  title: "the API server is down for 60 s under writes",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -29,16 +29,16 @@ export const apiServerDown: Scenario = {
     await waitUntil("the API server is back", () => kubectl("get", "--raw", "/readyz"), {
       timeoutMs: RECOVERY_LIMIT_MS,
     });
-    test.check(gapMs <= 2000, `the longest gap of writes meanwhile was ${gapMs.toFixed(0)} ms`);
+    test.check(gapMs <= 2000, `the longest write gap during the outage was ${gapMs.toFixed(0)} ms`);
     const after = (await cluster.pods()).map(describePod);
     test.check(after.join() === before.join(), `the pods are the same, none was restarted: ${after.join(", ")}`);
-    test.check((await cluster.raftTerm()) === term, "nobody was elected");
+    test.check((await cluster.raftTerm()) === term, "no election took place");
 
     await cluster.scale(5);
     const time = await cluster.waitUntilSettled(5);
-    test.check(true, `the operator goes on: 3 → 5 after ${time}`);
+    test.check(true, `the operator resumes: 3 → 5 after ${time}`);
     const originalPods = (await cluster.pods()).slice(0, 3).map(describePod);
-    test.check(originalPods.join() === before.join(), "with the first three as they were");
+    test.check(originalPods.join() === before.join(), "the first three pods are unchanged");
   },
 };
 

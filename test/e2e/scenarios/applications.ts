@@ -22,7 +22,7 @@ const RESTRICTED = {
  */
 export const applications: Scenario = {
   id: "applications",
-  title: "etcdctl and the Go client with a mounted Secret",
+  title: "etcdctl and the Go client connect with a mounted Secret",
   run: async (test) => {
     etcdctlBinary();
     buildGoExample();

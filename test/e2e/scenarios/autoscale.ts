@@ -25,7 +25,7 @@ export const autoscale: Scenario = {
       await test.kubectl("patch", "hpa", "x", "--type=merge", `--patch=${patch}`);
       test.check(true, `${String(size)} members after ${await cluster.waitUntilSettled(size)}`);
     }
-    test.check(cluster.observer.allMemberIds().size === 5, "five members ever joined");
+    test.check(cluster.observer.allMemberIds().size === 5, "five members joined in total");
 
     using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-proxy-"));
     const ca = await TestCA.make(folder.path, "ca");

@@ -35,7 +35,7 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
   );
   const [member] = await source.servingMembers();
   const hash = await member?.client.maintenance.hashKV({ revision: BigInt(revision) });
-  test.check(hash?.hash === hashKV, `its HashKV is the source's at that revision (${String(hashKV)})`);
+  test.check(hash?.hash === hashKV, `its HashKV matches the source's at that revision (${String(hashKV)})`);
   await test.checkInvariants(source);
 
   await test.applyKvorum("EtcdRestore", "again", {
@@ -71,8 +71,11 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
   );
   test.check(
     lost.length === 0 && backedUpWrites.length >= KEYS,
-    `all ${String(backedUpWrites.length)} writes up to there are in it, with their revisions`,
+    `all ${String(backedUpWrites.length)} writes up to that revision are restored with their revisions`,
   );
   const { clusterID } = await copy.status();
-  test.check(clusterID !== undefined && clusterID !== sourceId, `it is a cluster of its own: ${String(clusterID)}`);
+  test.check(
+    clusterID !== undefined && clusterID !== sourceId,
+    `the restored cluster has a new ID: ${String(clusterID)}`,
+  );
 }

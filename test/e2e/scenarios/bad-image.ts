@@ -5,7 +5,7 @@ import type { Scenario } from "../harness/scenario.ts";
 /** A nonexistent image stalls the rollout at the first pod. Reverting to the previous image repairs the cluster. */
 export const badImage: Scenario = {
   id: "bad-image",
-  title: "roll out an image that does not exist, and take it back",
+  title: "roll out an image that does not exist, and revert it",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -18,15 +18,15 @@ export const badImage: Scenario = {
     );
     const progressing = findCondition(status?.conditions, "Progressing");
     test.check(progressing?.status === "False", `Progressing=False, RolloutStalled: ${progressing?.message ?? ""}`);
-    test.check(/ErrImageNeverPull/.test(progressing?.message ?? ""), "it says what the kubelet says");
+    test.check(/ErrImageNeverPull/.test(progressing?.message ?? ""), "the message includes the kubelet's error");
     const unchangedCount = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
-    test.check(unchangedCount === 2, `one pod was touched, ${String(unchangedCount)} were not`);
+    test.check(unchangedCount === 2, `one pod was replaced, ${String(unchangedCount)} were not`);
     test.check(findCondition(status?.conditions, "Available")?.status === "True", "the cluster is Available");
     test.check(findCondition(status?.conditions, "QuorumHealthy")?.status === "True", "its quorum is healthy");
-    await waitUntil("RolloutStalled is told", async () => (await cluster.events("RolloutStalled"))[0]);
+    await waitUntil("RolloutStalled is reported", async () => (await cluster.events("RolloutStalled"))[0]);
     await cluster.patch({ image: { repository: null } });
     const time = await cluster.waitUntilSettled(3);
-    test.check(true, `the former image heals it in ${time}`);
+    test.check(true, `the previous image repairs the cluster in ${time}`);
     test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

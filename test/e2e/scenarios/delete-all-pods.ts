@@ -14,11 +14,11 @@ export const deleteAllPods: Scenario = {
     const [membersAfter, claimsAfter] = [await cluster.memberIds(), await cluster.claims()];
     test.check(
       [...members].every(([name, id]) => membersAfter.get(name) === id),
-      `after ${time} all are back as themselves`,
+      `after ${time} all members are back with their IDs`,
     );
     test.check(
       [...claims].every(([name, uid]) => claimsAfter.get(name) === uid),
-      "with the same claims",
+      "the claims are the same",
     );
     test.check(cluster.observer.allMemberIds().size === 3, "no member was added or removed");
   },

@@ -11,7 +11,7 @@ const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Neve
 /** A user deletes the cluster, applies the same manifest again, and follows the instructions in the status. */
 export const deleteByMistake: Scenario = {
   id: "adopt",
-  title: "a cluster is deleted by mistake and has its volumes back",
+  title: "a cluster is deleted by mistake and adopts its volumes again",
   run: async (test) => {
     const cluster = await test.createCluster("x", SPEC);
     await cluster.waitUntilSettled(3);
@@ -33,12 +33,15 @@ export const deleteByMistake: Scenario = {
       { timeoutMs: DELETION_LIMIT_MS, everyMs: 300 },
     );
     await test.applyKvorum("EtcdCluster", "x", SPEC);
-    const { status } = await cluster.waitFor("it says that it is degraded", (object) => {
+    const { status } = await cluster.waitFor("the cluster is Degraded", (object) => {
       return findCondition(object.status?.conditions, "Degraded")?.reason === "ForeignVolume";
     });
     const message = findCondition(status?.conditions, "Degraded")?.message ?? "";
-    test.check(message.includes(`set spec.bootstrap.adopt to ${oldUid}`), `the status says what to write: ${message}`);
-    test.check((await cluster.pods()).length === 0, "nothing runs beside the volumes that were left");
+    test.check(
+      message.includes(`set spec.bootstrap.adopt to ${oldUid}`),
+      `the status names the field to set: ${message}`,
+    );
+    test.check((await cluster.pods()).length === 0, "no pod runs while the old volumes are not adopted");
     await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: "a-typo" });
     await waitForReason(test, "Degraded", "AdoptionBlocked");
     await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
@@ -61,7 +64,10 @@ export const deleteByMistake: Scenario = {
     test.check(hashesAfter === hashes, `etcdutl's HashKV at ${String(revision)}: ${hashesAfter}, before ${hashes}`);
     await cluster.scale(1);
     await cluster.waitUntilSettled(1);
-    test.check((await test.objects.claims("x")).length === 1, "scaled to 1, the claims of the others go as usual");
+    test.check(
+      (await test.objects.claims("x")).length === 1,
+      "after scaling to 1, the other claims are deleted as usual",
+    );
     // I3 does not apply, because the deletion stopped all pods at once.
     await test.checkInvariants(cluster, { except: ["I3"] });
   },

@@ -7,7 +7,7 @@ const DELETION_LIMIT_MS = 180_000;
 /** Deletes one cluster with each deletion policy. */
 export const deleteCluster: Scenario = {
   id: "delete-cluster",
-  title: "delete clusters that say Retain, Delete and SnapshotThenDelete",
+  title: "delete clusters with the policies Retain, Delete and SnapshotThenDelete",
   needsS3: true,
   run: async (test) => {
     const retainCluster = await test.createCluster("keep", { replicas: 3, deletionPolicy: "Retain" });
@@ -23,22 +23,22 @@ export const deleteCluster: Scenario = {
     const retained = await retainCluster.claims();
     for (const cluster of [retainCluster, deletePolicyCluster, snapshotCluster]) await test.checkInvariants(cluster);
 
-    test.check(true, `Retain: gone in ${await remove(test, "keep")}`);
+    test.check(true, `Retain: deleted in ${await remove(test, "keep")}`);
     const remainingUids = new Set((await test.objects.claims("keep")).map(({ metadata }) => metadata.uid));
     test.check(
       [...retained.values()].every((uid) => remainingUids.has(uid)),
       `its ${String(remainingUids.size)} claims are kept`,
     );
 
-    test.check(true, `Delete: gone in ${await remove(test, "drop")}`);
+    test.check(true, `Delete: deleted in ${await remove(test, "drop")}`);
     test.check(await waitForClaimDeletion(test, "drop"), "its claim is deleted");
 
-    test.check(true, `SnapshotThenDelete: gone in ${await remove(test, "save")}`);
+    test.check(true, `SnapshotThenDelete: deleted in ${await remove(test, "save")}`);
     const [backup] = (await test.objects.backups()).filter(({ spec }) => spec.clusterRef.name === "save");
     const phase = backup?.status?.phase ?? "none";
     test.check(
       phase === "Verified" || phase === "Completed",
-      `a last backup was taken: ${backup?.metadata.name ?? ""} ${phase}`,
+      `a final backup was taken: ${backup?.metadata.name ?? ""} ${phase}`,
     );
     test.check(await waitForClaimDeletion(test, "save"), "then its claim is deleted");
 
@@ -48,8 +48,8 @@ export const deleteCluster: Scenario = {
       image: { repository: "localhost/there-is-none", pullPolicy: "Never" },
       storage: { size: "1Gi" },
     });
-    await waitUntil("a pod of it is made", async () => (await test.objects.pods("dead"))[0]);
-    test.check(true, `one that never ran: gone in ${await remove(test, "dead")}`);
+    await waitUntil("its first pod is created", async () => (await test.objects.pods("dead"))[0]);
+    test.check(true, `a cluster that never ran: deleted in ${await remove(test, "dead")}`);
     test.check(await waitForClaimDeletion(test, "dead"), "its claims are deleted");
   },
 };

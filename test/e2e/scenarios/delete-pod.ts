@@ -16,7 +16,7 @@ export const deletePod: Scenario = {
       membersAfter.get("x-1") === members.get("x-1"),
       `after ${time} x-1 is member ${String(membersAfter.get("x-1"))} again`,
     );
-    test.check(claimsAfter.get("data-x-1") === claims.get("data-x-1"), "with the same claim");
-    test.check(cluster.observer.allMemberIds().size === 3, "nobody was removed and nobody added");
+    test.check(claimsAfter.get("data-x-1") === claims.get("data-x-1"), "it has the same claim");
+    test.check(cluster.observer.allMemberIds().size === 3, "no member was added or removed");
   },
 };

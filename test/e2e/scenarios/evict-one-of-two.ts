@@ -5,7 +5,7 @@ import type { Scenario } from "../harness/scenario.ts";
 /** Evicts pods as a node drain does. In a two-member cluster, the members can be evicted one at a time. */
 export const evictOneOfTwo: Scenario = {
   id: "evict-one-of-two",
-  title: "evict both members of a cluster of two, one after the other",
+  title: "evict both members of a two-member cluster, one at a time",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 2 });
     await cluster.waitUntilSettled(2);
@@ -16,7 +16,7 @@ export const evictOneOfTwo: Scenario = {
       const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name, namespace: test.namespace } };
       const path = `/api/v1/namespaces/${test.namespace}/pods/${name}/eviction`;
       await waitUntil(
-        `${name} may go`,
+        `${name} can be evicted`,
         () =>
           kubectlWithInput(JSON.stringify(eviction), "create", "--raw", path, "-f", "-").then(
             () => true as const,

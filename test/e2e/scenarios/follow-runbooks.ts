@@ -15,7 +15,7 @@ const SPEC = {
 /** Causes a series of problems in one cluster, and fixes each with the commands from its runbook. */
 export const followRunbooks: Scenario = {
   id: "runbooks",
-  title: "the commands of the runbooks, as they are written",
+  title: "the runbook commands work as written",
   run: async (test) => {
     await test.kubectl("create", "service", "clusterip", "x-client", "--tcp=80");
     await test.applyKvorum("EtcdCluster", "x", SPEC);
@@ -41,7 +41,7 @@ async function repairClientProblems(test: TestCase): Promise<void> {
   const endpoint = `http://${pod?.status?.podIP ?? ""}:2379`;
   const variables = { POD: "x-0", ETCDCTL_ENDPOINTS: endpoint };
   for (const link of [...RUNBOOK_COMMANDS.keys()].filter((candidate) => candidate.endsWith("#look")))
-    test.check((await followRunbook(test, link, variables)) !== "", `${link} shows something`);
+    test.check((await followRunbook(test, link, variables)) !== "", `${link} prints output`);
   await followRunbook(test, "cluster-id-mismatch.md#save-both", variables);
   const client = new Client({ endpoints: [endpoint] });
   try {

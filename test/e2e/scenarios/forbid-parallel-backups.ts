@@ -7,7 +7,7 @@ const MIN_SKIPPED_RUNS = 2;
 /** A backup takes longer than the schedule's one-minute interval. The next runs are skipped and counted. */
 export const forbidParallelBackups: Scenario = {
   id: "slow-backup",
-  title: "a schedule of every minute while a backup takes three",
+  title: "a schedule that runs every minute skips runs while a backup is in progress",
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
@@ -42,7 +42,7 @@ export const forbidParallelBackups: Scenario = {
       true,
       `${String(status.skippedRuns)} runs were skipped while ${status.active?.map(({ name }) => name).join(", ") ?? "none"} ran`,
     );
-    test.check(maxBackups === 1, `there never was more than one backup (${String(maxBackups)})`);
+    test.check(maxBackups === 1, `at most one backup existed at any time (${String(maxBackups)})`);
     await test.kubectl("patch", "etcdbackupschedule", "often", "--type=merge", '--patch={"spec":{"suspend":true}}');
     await test.kubectl("delete", "resourcequota", "full");
     const backup = await waitUntil(
@@ -50,8 +50,8 @@ export const forbidParallelBackups: Scenario = {
       async () => (await test.objects.backups()).find((candidate) => candidate.status?.phase === "Verified"),
       { timeoutMs: 200_000, everyMs: 1000 },
     );
-    test.check(true, `with room for its pod it ends Verified at revision ${String(backup.status?.revision)}`);
+    test.check(true, `without the quota, the backup is Verified at revision ${String(backup.status?.revision)}`);
     const available = await test.kubectl("wait", "--for=condition=Available", "etcdcluster/x", "--timeout=5s");
-    test.check(available.includes("condition met"), "the cluster is Available all the while");
+    test.check(available.includes("condition met"), "the cluster is still Available");
   },
 };

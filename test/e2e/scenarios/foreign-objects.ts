@@ -11,7 +11,7 @@ const IDENTITY_OUTPUT =
  */
 export const foreignObjects: Scenario = {
   id: "foreign-objects",
-  title: "make a cluster beside an application that has the names of its objects, and delete it",
+  title: "create and delete a cluster whose object names conflict with an application's",
   run: async (test) => {
     await test.apply({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "shop" } });
     const spec = { selector: { app: "shop" }, ports: [{ port: 80 }] };
@@ -27,15 +27,18 @@ export const foreignObjects: Scenario = {
       storage: { size: "1Gi" },
       image: { pullPolicy: "Never" },
     });
-    const progressing = await waitUntil("the clash is told", async () => {
+    const progressing = await waitUntil("the conflict is reported", async () => {
       const { status } = (await test.objects.cluster("shop")) ?? {};
       const found = findCondition(status?.conditions, "Progressing");
       return found?.reason === "ForeignObject" ? found : undefined;
     });
-    test.check(progressing.message.includes("Service shop-client"), `the clash is named: ${progressing.message}`);
-    test.check((await test.objects.pods("shop")).length === 0, "no pod was made");
+    test.check(
+      progressing.message.includes("Service shop-client"),
+      `the message names the conflicting object: ${progressing.message}`,
+    );
+    test.check((await test.objects.pods("shop")).length === 0, "no pod was created");
     await test.kubectl("delete", "etcdcluster", "shop", "--timeout=60s");
     const after = await objects();
-    test.check(before.join() === after.join(), "the application's objects are as they were");
+    test.check(before.join() === after.join(), "the application's objects are unchanged");
   },
 };

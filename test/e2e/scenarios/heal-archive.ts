@@ -15,7 +15,7 @@ const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 export const healArchive: Scenario = {
   id: "archive-gap",
   title:
-    "an archive heals after losing two segments, and a restore in place is reversed to the last acknowledged write",
+    "an archive recovers from losing two segments, and an in-place restore is reversed up to the last acknowledged write",
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 }, { writesPerSecond: 0 });
@@ -43,7 +43,7 @@ export const healArchive: Scenario = {
         archive: { period: "3s" },
         rehearsal: { schedule: "@yearly" },
       });
-      const { conditions } = await waitForSchedule(test, "it has rehearsed", (status) => status.rehearsal?.jobUID);
+      const { conditions } = await waitForSchedule(test, "a rehearsal has run", (status) => status.rehearsal?.jobUID);
       const { status, message } = findCondition(conditions, "Restorable");
       test.check(status === "True" && message.includes("rebuild"), `the rehearsal checks the archive: ${message}`);
       await checkUnschedulableRestore(test, cluster);
@@ -60,7 +60,10 @@ export const healArchive: Scenario = {
       test.check(archived >= last, `the archive has revision ${archived}, and the last acknowledged one is ${last}`);
       await waitUntilArchiving(test);
       const { stderr } = await plugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
-      test.check(stderr.includes("--into past"), `an undo to a time before the restore names the way: ${stderr}`);
+      test.check(
+        stderr.includes("--into past"),
+        `an undo to a time before the restore suggests an alternative: ${stderr}`,
+      );
 
       await restoreInPlace(test, last);
       const found = await readAppendedKeys((await members())[0]);
@@ -90,7 +93,7 @@ function waitForSchedule(test, description, predicate) {
 function waitUntilArchiving(test) {
   return waitForSchedule(
     test,
-    "it archives",
+    "the schedule is archiving",
     ({ conditions }) => findCondition(conditions, "Archiving")?.status === "True",
   );
 }
@@ -108,7 +111,7 @@ async function loseTwoSegments(test) {
   s3.destroy();
   const startMs = Date.now();
   const gap = `revisions ${lost[0].first} to ${lost[1].last}`;
-  const broken = await waitForSchedule(test, "it notices", ({ archive }) => archive.lastGap === gap);
+  const broken = await waitForSchedule(test, "the status reports the gap", ({ archive }) => archive.lastGap === gap);
   const { status, message } = findCondition(broken.conditions, "Archiving");
   test.check(
     status === "False" && broken.archive.revision === lost[0].first - 1,
@@ -120,7 +123,7 @@ async function loseTwoSegments(test) {
     `after ${Math.round((Date.now() - startMs) / 1000)} s a new window runs from ${archive.recoverableFrom}`,
   );
   const event = await test.kubectl("get", "events", "--field-selector=reason=ArchiveGap", "-o=jsonpath={..message}");
-  test.check(event.includes(gap), `the event ArchiveGap says: ${event}`);
+  test.check(event.includes(gap), `the ArchiveGap event names the gap: ${event}`);
   const timeInGap = new Date(lost[0].timeMs).toISOString();
   const { code, stderr } = await plugin(test, ["restore", "x", `--to=${timeInGap}`, "--into=never"]);
   test.check(

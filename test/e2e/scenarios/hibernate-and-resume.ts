@@ -18,7 +18,10 @@ export const hibernateAndResume: Scenario = {
       "it is hibernated",
       (object) => findCondition(object.status?.conditions, "Hibernated")?.status === "True",
     );
-    test.check(findCondition(status?.conditions, "Available")?.status === "False", "asleep: Hibernated, not Available");
+    test.check(
+      findCondition(status?.conditions, "Available")?.status === "False",
+      "the cluster is Hibernated and not Available",
+    );
     test.check((await cluster.pods()).length === 0, "no pod is left");
     const revision = Math.max(...cluster.observer.writer.writes.map((write) => write.revision));
     await cluster.scale(3);
@@ -30,7 +33,7 @@ export const hibernateAndResume: Scenario = {
     ];
     test.check(
       resumedStatus.clusterID === clusterID,
-      `awake after ${time} as cluster ${String(resumedStatus.clusterID)}`,
+      `resumed after ${time} as cluster ${String(resumedStatus.clusterID)}`,
     );
     test.check(
       [...members].every(([name, id]) => membersAfter.get(name) === id),
@@ -44,7 +47,7 @@ export const hibernateAndResume: Scenario = {
     const response = await first?.client.kv.range({ key: Buffer.of(0) });
     test.check(
       Number(response?.header?.revision) >= revision,
-      `the revision goes on: ${String(response?.header?.revision)} after ${String(revision)}`,
+      `the revision has not decreased: ${String(response?.header?.revision)} after ${String(revision)}`,
     );
   },
 };

@@ -10,7 +10,7 @@ import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd }
 
 export const importEtcd: Scenario = {
   id: "import",
-  title: "kubectl kvorum import copies a default release of Bitnami's shape, as the manual says",
+  title: "kubectl kvorum import copies a default Bitnami-style release, as the manual describes",
   needsS3: true,
   run: async (test) => {
     using cleanUp = new DisposableStack();
@@ -29,7 +29,10 @@ export const importEtcd: Scenario = {
       .split(/[\s\\]+/)
       .slice(2);
     const imported = await plugin(test, [...command, "--size=1Gi"]);
-    test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
+    test.check(
+      imported.code === 0 && /was not written to/.test(imported.stdout),
+      `the import succeeds${imported.text}`,
+    );
     const addresses = await podAddresses(test, "kvorum.io/cluster=main,kvorum.io/serving=true");
     const copy = cleanUp.adopt(rootClient(...addresses), (client) => client.close());
     const [[original], [copied]] = [(await source.kv.range({ key })).kvs, (await copy.kv.range({ key })).kvs];
@@ -67,7 +70,10 @@ export const importOverTls: Scenario = {
     await source.kv.put({ key: Buffer.from("/shop/a"), value: Buffer.from("from 3.5") });
     const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi"];
     const imported = await plugin(test, ["import", "x", ...flags, "--tls-secret=root"]);
-    test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
+    test.check(
+      imported.code === 0 && /was not written to/.test(imported.stdout),
+      `the import succeeds${imported.text}`,
+    );
     const mode = await test.kubectl("get", "etcdcluster", "x", "-o=jsonpath={.status.tls.mode}");
     test.check(mode.trim() === "Required", "the new cluster requires TLS");
     const read = await plugin(test, ["etcdctl", "x", "--as-root", "--", "get", "/shop/a"]);
@@ -89,6 +95,9 @@ export const importOverAutoTls: Scenario = {
       `the certificate is refused, with the remedy${refused.text}`,
     );
     const imported = await plugin(test, ["import", "x", ...flags, "--source-skip-verify"]);
-    test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
+    test.check(
+      imported.code === 0 && /was not written to/.test(imported.stdout),
+      `the import succeeds${imported.text}`,
+    );
   },
 };

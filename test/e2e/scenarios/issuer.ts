@@ -10,7 +10,7 @@ const WAIT = { timeoutMs: 90_000, everyMs: 500 } as const;
 /** A cluster is created under a company root CA that cert-manager manages, and then switches to another issuer. */
 export const issuer: Scenario = {
   id: "issuer",
-  title: "an issuer of cert-manager signs the authority",
+  title: "a cert-manager issuer signs the cluster's CA",
   run: (test) => withCertManager(() => run(test)),
 };
 
@@ -21,9 +21,9 @@ async function run(test: TestCase): Promise<void> {
   const root = { isCA: true, commonName: "company", duration: "87600h" };
   await apply("Certificate", "company", { ...root, secretName: "company", issuerRef: { name: "self" } });
   await apply("Issuer", "company", { ca: { secretName: "company" } });
-  await apply("Certificate", "stranger", {
+  await apply("Certificate", "unrelated", {
     commonName: "root",
-    secretName: "stranger",
+    secretName: "unrelated",
     issuerRef: { name: "company" },
   });
   const cluster = await test.createCluster("x", { replicas: 3, tls: { issuerRef: { name: "company" } } });
@@ -42,19 +42,16 @@ async function run(test: TestCase): Promise<void> {
     await canConnect("x-connection", 2379),
     "an application that trusts only the company's root accepts the members",
   );
-  const isAccepted = (await canConnect("stranger", 2379)) || (await canConnect("stranger", 2380));
-  test.check(!isAccepted, "a certificate named root from the same issuer opens neither port");
+  const isAccepted = (await canConnect("unrelated", 2379)) || (await canConnect("unrelated", 2380));
+  test.check(!isAccepted, "a certificate named root from the same issuer is rejected on both ports");
 
   await cluster.patch({ tls: { issuerRef: { name: "self" } } });
   const trustsBoth = async () =>
     secretTrustedCAs((await test.objects.secret("x-connection"))?.data).length === 2 || undefined;
-  test.check(
-    await waitUntil("two authorities are trusted", trustsBoth, WAIT),
-    "another issuer brings another authority",
-  );
+  test.check(await waitUntil("two CAs are trusted", trustsBoth, WAIT), "changing the issuer creates a new CA");
   await cluster.waitUntilSettled(3);
   await test.checkInvariants(cluster);
   await test.kubectl("delete", "etcdcluster", "x");
   const isGone = async () => (await test.objects.secret("x-kvorum-issued")) === undefined || undefined;
-  test.check(await waitUntil("the issued Secret is gone", isGone, WAIT), "the authority's key goes with the cluster");
+  test.check(await waitUntil("the issued Secret is gone", isGone, WAIT), "the CA's key is deleted with the cluster");
 }

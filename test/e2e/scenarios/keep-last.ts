@@ -6,7 +6,7 @@ const MIN_BACKUPS_TAKEN = 4;
 
 export const keepLast: Scenario = {
   id: "keep-last",
-  title: "a schedule of every minute keeps its last two backups",
+  title: "a schedule that runs every minute keeps its last two backups",
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 }, { writesPerSecond: 2 });

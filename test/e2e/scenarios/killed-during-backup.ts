@@ -21,7 +21,7 @@ export const killedDuringBackup: Scenario = {
       await test.operator.setFailpoint(undefined);
     }
     const backup = await waitForVerifiedBackup(test, "first", 180_000);
-    test.check(true, `I8 it ends Verified all the same, at revision ${String(backup.revision)}`);
+    test.check(true, `I8 the backup is still Verified, at revision ${String(backup.revision)}`);
     const events = await test.objects.events("first");
     const uploads = events.filter(({ reason }) => reason === "BackupCompleted").length;
     test.check(uploads === 1, `it was stored once (BackupCompleted: ${String(uploads)})`);

@@ -5,12 +5,12 @@ const GAP_MAX_MS = 1000;
 /** A scale-down removes the member that is currently the leader. */
 export const leaderLeaves: Scenario = {
   id: "leader-leaves",
-  title: "3 → 1 while the last member leads",
+  title: "3 → 1 while the last member is the leader",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 }, { writesPerSecond: 100 });
     await cluster.waitUntilSettled(3);
     await cluster.moveLeaderTo(2);
-    await cluster.waitFor("the status says so", ({ status }) => status?.leader === "x-2");
+    await cluster.waitFor("the status shows the new leader", ({ status }) => status?.leader === "x-2");
     const [term, fromMs] = [await cluster.raftTerm(), performance.now()];
     await cluster.scale(1);
     const time = await cluster.waitUntilSettled(1);
@@ -19,7 +19,7 @@ export const leaderLeaves: Scenario = {
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(
       leaderMovedEvents.length >= 1,
-      `one member after ${time}; the leadership was handed over: ${leaderMovedEvents[0]?.note ?? "never"}`,
+      `one member after ${time}; leadership was transferred: ${leaderMovedEvents[0]?.note ?? "never"}`,
     );
     test.check(terms <= 1, `the term grew by ${String(terms)}`);
     test.check(gapMs < GAP_MAX_MS, `longest write gap ${gapMs.toFixed(0)} ms`);

@@ -25,9 +25,9 @@ export const loseDisk: Scenario = {
     const [membersAfter, claimsAfter] = [await cluster.memberIds(), await cluster.claims()];
     test.check(
       membersAfter.get("x-1") !== members.get("x-1"),
-      `after ${seconds} s x-1 is another member: ${String(membersAfter.get("x-1"))}`,
+      `after ${seconds} s x-1 has a new member ID: ${String(membersAfter.get("x-1"))}`,
     );
-    test.check(claimsAfter.get("data-x-1") !== claims.get("data-x-1"), "on another claim");
+    test.check(claimsAfter.get("data-x-1") !== claims.get("data-x-1"), "it has a new claim");
     test.check(
       membersAfter.get("x-0") === members.get("x-0") && membersAfter.get("x-2") === members.get("x-2"),
       "the others are the same",
@@ -37,9 +37,12 @@ export const loseDisk: Scenario = {
         .filter((observation) => observation.atMs >= startMs && observation.members)
         .map((observation) => votingMembers(observation).length),
     );
-    test.check(minVoters === 3, `there never were fewer than three voters (${String(minVoters)})`);
-    test.check(cluster.observer.allMemberIds().size === 4, "one member was added, and no other");
-    const event = await waitUntil("MemberReplaced is told", async () => (await cluster.events("MemberReplaced"))[0]);
+    test.check(minVoters === 3, `there were always at least three voters (${String(minVoters)})`);
+    test.check(cluster.observer.allMemberIds().size === 4, "exactly one member was added");
+    const event = await waitUntil(
+      "MemberReplaced is reported",
+      async () => (await cluster.events("MemberReplaced"))[0],
+    );
     test.check(true, `MemberReplaced: ${event.note ?? ""}`);
   },
 };

@@ -10,7 +10,7 @@ import { readAppendedKeys } from "../observer/appending-client.ts";
 /** Two of three disks are permanently lost, and a user follows the instructions in the status. */
 export const loseTheQuorum: Scenario = {
   id: "quorum",
-  title: "two of three disks are lost, and the cluster comes back from the third",
+  title: "two of three disks are lost, and the cluster recovers from the third",
   needsS3: true,
   run: async (test) => {
     const before = await test.createCluster("x", { replicas: 3 });
@@ -37,7 +37,7 @@ export const loseTheQuorum: Scenario = {
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
     const startMs = performance.now();
     await followRunbook(test, "recovery-blocked.md#try-again");
-    await after.waitFor("it waits for the silent pod", (object) => {
+    await after.waitFor("the operator waits for the unresponsive pod", (object) => {
       return /^waiting for x-1 to stop.*out-of-service/.test(
         findCondition(object.status?.conditions, "Ready")?.message ?? "",
       );
@@ -52,12 +52,12 @@ export const loseTheQuorum: Scenario = {
     const survivingWrites = writes.filter(({ key, revision }) => found.get(key)?.modRevision === revision);
     test.check(
       survivingWrites.length === writes.length,
-      `${String(survivingWrites.length)} of ${String(writes.length)} writes are there`,
+      `${String(survivingWrites.length)} of ${String(writes.length)} writes are preserved`,
     );
     const { clusterID } = await after.status();
     test.check(
       clusterID !== oldClusterId,
-      `under another cluster id: ${String(clusterID)}, before ${String(oldClusterId)}`,
+      `the cluster has a new ID: ${String(clusterID)}, before ${String(oldClusterId)}`,
     );
     await checkNewIncarnation(test, after, snapshots);
     await followRunbook(test, "recovery-blocked.md#withdraw");

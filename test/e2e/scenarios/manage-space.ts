@@ -23,7 +23,7 @@ const put = (client: Client, key: string) => client.kv.put({ key: Buffer.from(ke
 /** Overwrites a few keys continuously. Any rejected write fails the scenario. */
 export const steadyOverwrites: Scenario = {
   id: "overwrites",
-  title: "overwrites of ten times the quota, with automatic compaction",
+  title: "overwrites that total ten times the quota succeed with automatic compaction",
   run: async (test) => {
     const server = { quotaBackendBytes: "16Mi", autoCompaction: { retention: "2s" } } as const;
     const cluster = await test.createCluster("x", { ...PLAIN, server });
@@ -57,7 +57,7 @@ export const recoverFromNoSpace: Scenario = {
       const message = findCondition((await cluster.status()).conditions, "SpaceLow")?.message ?? "";
       test.check(
         /uses \d+% of its quota of 8Mi.*Delete keys/.test(message),
-        `SpaceLow blames the live keys: ${message}`,
+        `SpaceLow names the live keys as the cause: ${message}`,
       );
       await client.kv.deleteRange({ key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
       const { header } = await client.kv.range({ key: Buffer.from("k") });

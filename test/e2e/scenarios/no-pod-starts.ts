@@ -7,7 +7,7 @@ import type { Scenario } from "../harness/scenario.ts";
  */
 export const noPodStarts: Scenario = {
   id: "nothing-runs",
-  title: "no pod of a cluster can start any more, until the image is there again",
+  title: "no pod of a cluster can start until the image is reverted",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -26,7 +26,7 @@ export const noPodStarts: Scenario = {
     test.check(findCondition(status?.conditions, "Ready")?.status === "False", "it is not Ready");
     await cluster.patch({ image: { repository: null } });
     const time = await cluster.waitUntilSettled(3);
-    test.check(true, `with the former image it comes back in ${time}`);
+    test.check(true, `with the previous image, the cluster recovers in ${time}`);
     test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

@@ -11,6 +11,6 @@ export const oneToSeven: Scenario = {
     const time = await cluster.waitUntilSettled(7);
     test.check(true, `seven members vote after ${time}`);
     const members = cluster.observer.allMemberIds().size;
-    test.check(members === 7, `six members joined and nobody twice: there ever were ${String(members)}`);
+    test.check(members === 7, `six members joined, each only once; distinct member IDs: ${String(members)}`);
   },
 };

@@ -54,7 +54,10 @@ function operatorKilled(interruption: Interruption): Scenario {
         },
         await cluster.endState(),
       );
-      test.check(differences.length === 0, `I8 it comes to the same end, ${time} later ${differences.join("; ")}`);
+      test.check(
+        differences.length === 0,
+        `I8 the cluster reaches the same end state, ${time} later ${differences.join("; ")}`,
+      );
     },
   };
 }

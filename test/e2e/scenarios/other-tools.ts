@@ -77,14 +77,14 @@ async function checkWritesSurvive(
     await writer.stop();
   }
   const found = await waitUntil(
-    "they are read",
+    "the keys can be read",
     async () => readAppendedKeys(await member()).catch(() => undefined),
     LIMIT,
   );
   const lost = noWriteLost(writer.writes, found);
   test.check(
     lost.length === 0,
-    `${description}: ${String(writer.writes.length)} acknowledged writes are there ${lost[0] ?? ""}`,
+    `${description}: ${String(writer.writes.length)} acknowledged writes are preserved ${lost[0] ?? ""}`,
   );
 }
 
@@ -106,7 +106,10 @@ async function recreateAll(test: TestCase, cluster: ClusterUnderTest): Promise<v
   await adopt(test, cluster, metadata.uid);
 
   const { clusterID, tls } = await cluster.status();
-  test.check(clusterID === status?.clusterID, `${String(items.length)} objects are new, and the cluster has its id`);
+  test.check(
+    clusterID === status?.clusterID,
+    `${String(items.length)} objects were re-created, and the cluster ID is unchanged`,
+  );
   const isSameCa = (await test.objects.secret("x-kvorum-authority"))?.data["tls.crt"] === caSecret?.data["tls.crt"];
   test.check(
     tls?.mode === status?.tls?.mode && tls?.notice === undefined && isSameCa,
@@ -144,15 +147,15 @@ async function deleteAndRestore(test: TestCase, cluster: ClusterUnderTest, casca
   const template = await test.withSecurityDefaults("x", { ...SPEC, replicas: 1 });
   await test.applyKvorum("EtcdRestore", cascade, { clusterName: "x", source: { latest: STORE }, template });
   const { snapshot } = await waitForCompletedRestore(test, cascade);
-  test.check(snapshot?.key === finalBackup.key, `latest finds the last backup: ${String(snapshot?.key)}`);
+  test.check(snapshot?.key === finalBackup.key, `source.latest selects the final backup: ${String(snapshot?.key)}`);
   await cluster.waitUntilSettled(1);
 }
 
 async function remove(test: TestCase, cascade: string): Promise<void> {
   const startMs = performance.now();
   await test.kubectl("delete", "etcdcluster", "x", `--cascade=${cascade}`, "--wait=false");
-  await waitUntil("the deletion ends", async () => !(await test.objects.cluster("x")) || undefined, LIMIT);
-  test.check(true, `--cascade=${cascade} ends after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+  await waitUntil("the deletion finishes", async () => !(await test.objects.cluster("x")) || undefined, LIMIT);
+  test.check(true, `--cascade=${cascade} finishes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 }
 
 async function adopt(test: TestCase, cluster: ClusterUnderTest, oldUid: string): Promise<void> {

@@ -7,7 +7,7 @@ const OPERATOR = "--as=system:serviceaccount:kvorum-system:kvorum";
 /** Installs the chart as users do. The operator has a Role in each listed namespace, and no permissions elsewhere. */
 export const ownNamespaces: Scenario = {
   id: "namespaces",
-  title: "an operator with rights in one namespace alone",
+  title: "an operator with permissions in only one namespace",
   needsS3: true,
   run: async (test) => {
     await test.operator.watchNamespaces([test.namespace]);
@@ -18,10 +18,10 @@ export const ownNamespaces: Scenario = {
       await test.applyKvorum("EtcdBackup", "b", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
       test.check(
         true,
-        `it makes a cluster, and a backup of revision ${String((await waitForVerifiedBackup(test, "b")).revision)}`,
+        `the operator creates a cluster and a backup of revision ${String((await waitForVerifiedBackup(test, "b")).revision)}`,
       );
       await cluster.scale(2);
-      test.check(true, `it takes a member away in ${await cluster.waitUntilSettled(2)}`);
+      test.check(true, `the operator removes a member in ${await cluster.waitUntilSettled(2)}`);
       await test.checkAllInvariants();
       await stopWatchingNamespace(test);
     } finally {
@@ -36,17 +36,23 @@ async function stopWatchingNamespace(test: TestCase): Promise<void> {
   const isProtected = (await deletion("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
   test.check(isProtected, "the namespace cannot be deleted while it is in the list");
   const upgrade = await test.operator.watchNamespaces(["default"]).then(() => "done", String);
-  test.check(upgrade.includes(`EtcdCluster ${test.namespace}/x`), "nor can it leave the list while it has a cluster");
+  test.check(
+    upgrade.includes(`EtcdCluster ${test.namespace}/x`),
+    "it cannot be removed from the list while it has a cluster",
+  );
   for (const kind of ["etcdclusters", "etcdbackupstores", "kvorum"])
     await test.kubectl("delete", kind, "--all", "--timeout=100s");
   await test.operator.watchNamespaces(["default"]);
-  test.check((await deletion("--timeout=100s")) === undefined, "without Kvorum's objects it leaves the list, and goes");
+  test.check(
+    (await deletion("--timeout=100s")) === undefined,
+    "without Kvorum's objects, it can be removed from the list and deleted",
+  );
 }
 
 async function checkPermissions(test: TestCase): Promise<void> {
   const isAllowed = async (...args: readonly string[]): Promise<boolean> =>
     (await test.refusal("auth", "can-i", OPERATOR, ...args)) === undefined;
-  test.check(await isAllowed("list", "secrets"), "it may read the Secrets of that namespace");
+  test.check(await isAllowed("list", "secrets"), "the operator may read the Secrets of that namespace");
   for (const [verb, resource] of [
     ["get", "secrets"],
     ["list", "secrets"],
@@ -55,6 +61,6 @@ async function checkPermissions(test: TestCase): Promise<void> {
   ] as const)
     test.check(
       !(await isAllowed(verb, resource, "--namespace=kube-system")),
-      `it may not ${verb} ${resource} of another`,
+      `it may not ${verb} ${resource} in another namespace`,
     );
 }

@@ -9,11 +9,14 @@ export const pause: Scenario = {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
     await cluster.patch({ paused: true });
-    await cluster.waitFor("it says so", ({ status }) => findCondition(status?.conditions, "Paused")?.status === "True");
+    await cluster.waitFor(
+      "the cluster is Paused",
+      ({ status }) => findCondition(status?.conditions, "Paused")?.status === "True",
+    );
     const [before, { metadata }] = [await test.objects.statefulSet("x"), await cluster.pod(1)];
     await cluster.patch({ replicas: 5, server: { snapshotCount: 20_000 } });
     await cluster.deletePods(1);
-    const { status } = await cluster.waitFor("the pod is back, in the status too", (object) => {
+    const { status } = await cluster.waitFor("the pod is ready again, and the status shows it", (object) => {
       const { observedGeneration, readyReplicas, members = [] } = object.status ?? {};
       const isBack =
         cluster.observer.observations
@@ -28,14 +31,14 @@ export const pause: Scenario = {
     });
     test.check(
       true,
-      `the status goes on: ${String(status?.readyReplicas)} ready, generation ${String(status?.observedGeneration)} seen`,
+      `the status is still updated: ${String(status?.readyReplicas)} ready, generation ${String(status?.observedGeneration)} seen`,
     );
     const after = await test.objects.statefulSet("x");
     test.check(
       after?.spec.replicas === 3 && JSON.stringify(after.spec.template) === JSON.stringify(before?.spec.template),
-      `nothing of the edit was applied (${String(after?.spec.replicas)} pods)`,
+      `the edit was not applied (${String(after?.spec.replicas)} pods)`,
     );
-    test.check(status?.voters === 3 && cluster.observer.allMemberIds().size === 3, "nobody was added or removed");
+    test.check(status?.voters === 3 && cluster.observer.allMemberIds().size === 3, "no member was added or removed");
     await cluster.patch({ paused: false });
     const time = await cluster.waitUntilSettled(5);
     test.check(true, `after the pause the edit is applied, in ${time}`);

@@ -11,12 +11,12 @@ function quota(pods: string): object {
  */
 export const podQuota: Scenario = {
   id: "quota",
-  title: "a quota of two pods for a cluster of three, which is raised",
+  title: "a quota of two pods blocks a three-member cluster until the quota is raised",
   run: async (test) => {
     await test.apply(quota("2"));
     const cluster = await test.createCluster("x", { replicas: 3 });
     const { status } = await cluster.waitFor(
-      "the quota is told",
+      "the exceeded quota is reported",
       (object) => object.status?.conditions?.some(({ message }) => message.includes("exceeded quota")) === true,
       120_000,
     );
@@ -25,6 +25,6 @@ export const podQuota: Scenario = {
     test.check(findCondition(status?.conditions, "Ready")?.status === "False", "it is not Ready");
     await test.apply(quota("10"));
     await cluster.waitUntilSettled(3);
-    test.check(true, "with a larger quota it is there");
+    test.check(true, "with a larger quota, all three members start");
   },
 };

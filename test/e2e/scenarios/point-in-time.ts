@@ -51,7 +51,10 @@ export const pointInTime: Scenario = {
     const undo = ["undo", "x", "--as-root", "--prefix=/shop/", `--to=${time}`];
     await checkPluginSucceeds(test, undo, /^\+ \/shop\/a .*\n\+ \/shop\/b .*\nPass --apply/);
     await checkPluginSucceeds(test, [...undo, "--apply"], /Wrote 2 keys/);
-    test.check((await etcdctl("x", "del", "--prefix", "/shop/")) === "2", "the keys were back, and are deleted again");
+    test.check(
+      (await etcdctl("x", "del", "--prefix", "/shop/")) === "2",
+      "the undo restored both keys, and they are deleted again",
+    );
 
     const { writes } = cluster.observer.writer;
     await test.checkInvariants(cluster);
@@ -60,7 +63,7 @@ export const pointInTime: Scenario = {
     const refused = await plugin(test, ["restore", "x", "--to=999999", "--into=never"]);
     test.check(
       refused.code === 1 && /nearest that can be restored is revision/.test(refused.stderr),
-      `past the end${refused.text}`,
+      `a revision past the end of the archive is rejected${refused.text}`,
     );
 
     await checkPluginSucceeds(test, ["restore", "x", `--to=${time}`, "--size=1Gi"], /x-restored is restored/);

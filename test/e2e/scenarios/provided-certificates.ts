@@ -6,7 +6,7 @@ import type { Scenario } from "../harness/scenario.ts";
 /** A cluster runs with certificates from a CA whose private key is not stored in Kubernetes. */
 export const providedCertificates: Scenario = {
   id: "secrets",
-  title: "a cluster with certificates that the user brings",
+  title: "a cluster with user-provided certificates",
   needsS3: true,
   run: async (test) => {
     const [ca, { namespace }] = [await createCompanyCA("company"), test];
@@ -17,8 +17,8 @@ export const providedCertificates: Scenario = {
     await test.apply(await providedTlsSecret({ name: "members", namespace }, ca));
     await cluster.waitUntilSettled(3);
     const { tls } = await cluster.status();
-    test.check(tls?.mode === "Required", "three members serve with TLS as soon as their Secret is there");
-    test.check((await test.objects.secret("x-kvorum-authority")) === undefined, "the operator has made no authority");
+    test.check(tls?.mode === "Required", "three members serve with TLS as soon as their Secret exists");
+    test.check((await test.objects.secret("x-kvorum-authority")) === undefined, "the operator has not created a CA");
     await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
     const { revision } = await waitForVerifiedBackup(test, "first");
     test.check(true, `a Job with its own certificate has backed up revision ${String(revision)}`);

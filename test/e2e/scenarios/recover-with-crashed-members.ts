@@ -10,7 +10,7 @@ import type { TestCase } from "../harness/test-case.ts";
 /** Two of three members fail to start. The data of one is intact, and the data of the other is damaged. */
 export const recoverWithCrashedMembers: Scenario = {
   id: "volumes",
-  title: "a recovery backs up the volume of a member that does not start, and passes over a damaged one",
+  title: "a recovery backs up the volume of a member that does not start, and skips a damaged volume",
   needsS3: true,
   run: async (test) => {
     const before = await test.createCluster("x", { replicas: 3 });
@@ -35,12 +35,12 @@ export const recoverWithCrashedMembers: Scenario = {
     test.check(intact?.phase === "Verified", `the volume of x-1 is backed up: ${String(intact?.message)}`);
     test.check(
       intact?.revision === survivor?.revision && intact?.hashKV === survivor?.hashKV,
-      `with the survivor's revision and HashKV: ${String(intact?.revision)}, ${String(intact?.hashKV)}`,
+      `that backup has the survivor's revision and HashKV: ${String(intact?.revision)}, ${String(intact?.hashKV)}`,
     );
     const reason = findCondition(damaged?.conditions, "Failed")?.reason;
-    test.check(reason === "VolumeUnreadable", `that of x-0 is passed over: ${String(damaged?.message)}`);
+    test.check(reason === "VolumeUnreadable", `the volume of x-0 is skipped: ${String(damaged?.message)}`);
     const [event] = await after.events("VolumeNotBackedUp");
-    test.check(event?.note?.includes("x-0") === true, `and an event of the cluster says so: ${String(event?.note)}`);
+    test.check(event?.note?.includes("x-0") === true, `an event reports the skipped volume: ${String(event?.note)}`);
     await test.checkInvariants(after, { except: ["I3", "I4"] });
   },
 };

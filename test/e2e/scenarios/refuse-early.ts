@@ -8,7 +8,7 @@ import type { Scenario } from "../harness/scenario.ts";
  */
 export const unexpandedVolume: Scenario = {
   id: "unexpanded",
-  title: "an expansion that is accepted and never performed, and its revert",
+  title: "an expansion that is accepted but never performed can be reverted",
   run: async (test) => {
     const cluster = await test.createCluster("x", {
       replicas: 1,
@@ -51,7 +51,7 @@ const limitsObject = (kind: string, spec: object): object => ({
 
 export const refusedRestart: Scenario = {
   id: "refused-restart",
-  title: "a restart waits while its new pod would be refused, and not for a quota that is exactly full",
+  title: "a restart waits while its new pod would be rejected, but proceeds under a quota that is exactly full",
   run: async (test) => {
     const resources = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "512Mi" } };
     const cluster = await test.createCluster("x", { replicas: 1, resources }, { writesPerSecond: 0 });

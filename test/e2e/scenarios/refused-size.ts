@@ -10,7 +10,7 @@ const REPORT_LIMIT_MS = 20_000;
  */
 export const refusedSize: Scenario = {
   id: "refused-size",
-  title: "ask for larger volumes that the StorageClass refuses, and for two more members",
+  title: "request larger volumes, which the StorageClass rejects, together with two more members",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -18,17 +18,17 @@ export const refusedSize: Scenario = {
     const startMs = performance.now();
     await cluster.patch({ replicas: 5, storage: { size: "2Gi" } });
     const { status } = await cluster.waitFor(
-      "the refusal is told",
+      "the rejection is reported",
       (object) => findCondition(object.status?.conditions, "Progressing")?.reason === "ObjectRefused",
       REPORT_LIMIT_MS,
     );
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    test.check(true, `told after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
-    const [event] = await waitUntil("ObjectRefused is told", async () => {
+    test.check(true, `reported after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
+    const [event] = await waitUntil("ObjectRefused is reported", async () => {
       const events = await cluster.events("ObjectRefused");
       return events.length > 0 ? events : undefined;
     });
-    test.check(event?.type === "Warning", `as an event, too: ${event?.note ?? ""}`);
+    test.check(event?.type === "Warning", `a warning event reports it too: ${event?.note ?? ""}`);
     await cluster.waitFor("five members vote", (object) => object.status?.voters === 5);
     test.check(true, "five members vote");
     const refusal = await test.refusal(
@@ -38,13 +38,16 @@ export const refusedSize: Scenario = {
       "--type=merge",
       '--patch={"spec":{"storage":{"size":"512Mi"}}}',
     );
-    test.check(refusal?.includes("cannot shrink") ?? false, `less than the volumes have is refused: ${refusal ?? ""}`);
+    test.check(
+      refusal?.includes("cannot shrink") ?? false,
+      `a size below the current volumes is rejected: ${refusal ?? ""}`,
+    );
     await followRunbook(test, "object-refused.md#take-back-a-larger-size");
     await cluster.waitUntilSettled(5);
     const unchangedCount = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
     test.check(
       unchangedCount === 3,
-      `the wish is taken back, and no pod was restarted (${String(unchangedCount)} of 3 are the same)`,
+      `the size increase is reverted, and no pod was restarted (${String(unchangedCount)} of 3 are the same)`,
     );
   },
 };

@@ -7,7 +7,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 export const rehearseRestores: Scenario = {
   id: "rehearsal",
-  title: "a rehearsal passes, and reports a lost key, too little memory, a damaged object and a Job without a node",
+  title: "a rehearsal passes, and reports a lost key, too little memory, a damaged object and an unschedulable Job",
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });

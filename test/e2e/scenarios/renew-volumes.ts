@@ -12,7 +12,7 @@ const volumes = (test) =>
 
 export const renewVolumes: Scenario = {
   id: "renewal",
-  title: "another class and a smaller size replace the volumes under writes",
+  title: "changing to another StorageClass and a smaller size replaces the volumes under writes",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -31,7 +31,7 @@ export const renewVolumes: Scenario = {
 
 export const revertRenewal: Scenario = {
   id: "renewal-revert",
-  title: "a class that does not exist halts the renewal, and a revert heals the cluster",
+  title: "a nonexistent StorageClass halts the renewal, and reverting it repairs the cluster",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -42,7 +42,7 @@ export const revertRenewal: Scenario = {
         object.status?.voters === 2 && /unbound/.test(findCondition(object.status.conditions, "Ready")?.message ?? "")
       );
     });
-    test.check(true, `it waits: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`);
+    test.check(true, `the renewal waits: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`);
     await cluster.patch({ storage: { renewal: null, storageClassName: null } });
     await cluster.waitUntilSettled(3);
     const unchangedClaims = [...(await cluster.claims())].filter(([name, uid]) => before.get(name) === uid);
@@ -51,6 +51,6 @@ export const revertRenewal: Scenario = {
     await cluster.patch({ storage: { renewal: "Automatic", size: "2Gi" } });
     await cluster.waitFor("the volumes have grown", (object) => object.status?.volumeSize === "2Gi", RENEWAL_LIMIT_MS);
     await cluster.waitUntilSettled(3);
-    test.check(true, `a class without expansion grows by a renewal: ${await volumes(test)}`);
+    test.check(true, `a renewal grows volumes whose StorageClass cannot expand: ${await volumes(test)}`);
   },
 };

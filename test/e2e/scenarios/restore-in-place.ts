@@ -11,7 +11,7 @@ const KEYS = 100;
 /** Restores a backup into the existing cluster, which keeps its name. */
 export const restoreInPlace: Scenario = {
   id: "in-place",
-  title: "a cluster goes back to the data of its backup, in place",
+  title: "a cluster is restored in place from its backup",
   needsS3: true,
   run: async (test) => {
     const before = await test.createCluster("x", { replicas: 3 });
@@ -50,17 +50,17 @@ export const restoreInPlace: Scenario = {
     const { clusterID } = await after.status();
     test.check(
       clusterID !== oldClusterId,
-      `it is another cluster now: ${String(clusterID)}, before ${String(oldClusterId)}`,
+      `the cluster has a new ID: ${String(clusterID)}, before ${String(oldClusterId)}`,
     );
     const hashes = await Promise.all(serving.map(({ client }) => client.maintenance.hashKV({ revision: 0n })));
     const [{ header, hash } = { header: undefined, hash: 0 }] = hashes;
     test.check(
       hashes.length === 3 && hashes.every((response) => response.hash === hash),
-      `all members have one HashKV (${String(hash)}; the backup's was ${String(hashKV)})`,
+      `all members have the same HashKV (${String(hash)}; the backup's was ${String(hashKV)})`,
     );
     test.check(
       Number(header?.revision ?? 0) > revision + writer.writes.length,
-      `revisions go on above all that was ever told: ${String(header?.revision)}`,
+      `revisions continue above every revision that clients have seen: ${String(header?.revision)}`,
     );
     const claimsAfter = await after.claims();
     const isFirstKept = claims.get("data-x-0") === claimsAfter.get("data-x-0");

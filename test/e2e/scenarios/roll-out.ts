@@ -4,12 +4,15 @@ import type { Scenario } from "../harness/scenario.ts";
 /** After a flag changes, the followers restart first and the leader last. */
 export const rollOut: Scenario = {
   id: "rollout",
-  title: "change a flag of the server, then kubectl rollout restart",
+  title: "change a server flag, then run kubectl rollout restart",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
     await cluster.moveLeaderTo(0);
-    const { status } = await cluster.waitFor("the status says so", (object) => object.status?.leader === "x-0");
+    const { status } = await cluster.waitFor(
+      "the status shows the new leader",
+      (object) => object.status?.leader === "x-0",
+    );
     const leader = status?.leader ?? "";
     const term = await cluster.raftTerm();
     const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);

@@ -28,13 +28,13 @@ const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
  */
 export const rotateCA: Scenario = {
   id: "authority",
-  title: "another authority, and certificates of it",
+  title: "rotate the CA and reissue the certificates",
   run: async (test) => {
     const spec = { replicas: 3, tls: { mode: "Required" }, auth: { enabled: true } } as const;
     const cluster = await test.createCluster("x", spec, { writesPerSecond: WRITES_PER_SECOND });
     const waitForCertificate = (secret: string, caCount: number): Promise<ClientTls> =>
       waitUntil(
-        `${secret} trusts ${String(caCount)} authorities`,
+        `${secret} trusts ${String(caCount)} CAs`,
         async () => {
           const tls = await test.certificate(secret, "x-client").catch(() => undefined);
           return tls && countCAs(tls) === caCount ? tls : undefined;
@@ -52,7 +52,7 @@ export const rotateCA: Scenario = {
       cluster.observer.useTls(await waitForCertificate("x-kvorum-operator", 2));
       await test.kubectl("delete", "secret", "x-connection");
       const tls = await waitForCertificate("x-connection", 2);
-      await waitForMembers(test, cluster, "trust the new authority", (host) => isAccepted(host, tls));
+      await waitForMembers(test, cluster, "trust the new CA", (host) => isAccepted(host, tls));
     });
     await cluster.waitUntilSettled(3);
 
@@ -65,7 +65,7 @@ export const rotateCA: Scenario = {
       );
       const tls = await waitForCertificate("x-kvorum-operator", 2);
       cluster.observer.useTls(tls);
-      await waitForMembers(test, cluster, "show a certificate of it", async (host) => {
+      await waitForMembers(test, cluster, "present a certificate from the new CA", async (host) => {
         return ![oldIssuer, undefined].includes(await fetchIssuer(host, tls));
       });
     });
@@ -73,10 +73,10 @@ export const rotateCA: Scenario = {
 
     await cluster.withMemberDown(2, async () => {
       await simulateOneYear(test, cluster);
-      await cluster.waitFor("the change is over", ({ status }) => status?.tls?.authorityChange === undefined);
+      await cluster.waitFor("the CA rotation is complete", ({ status }) => status?.tls?.authorityChange === undefined);
       const tls = await waitForCertificate("x-kvorum-operator", 1);
       cluster.observer.useTls(tls);
-      await waitForMembers(test, cluster, "have renewed, and refuse the former authority", async (host) => {
+      await waitForMembers(test, cluster, "have renewed their certificates and reject the old CA", async (host) => {
         const isRenewed =
           Number((await fetchCertificate(host, tls))?.validToDate) > Date.now() + CERTIFICATE_LIFETIME_MS - DAY_MS;
         return (
@@ -87,7 +87,7 @@ export const rotateCA: Scenario = {
       });
     });
     await cluster.waitUntilSettled(3);
-    test.check(true, "certificates are renewed for their age, and the former authority has left");
+    test.check(true, "aging certificates are renewed, and the old CA is removed");
     cluster.checkRate(WRITES_PER_SECOND);
     await checkOwnCertificates(test, cluster, await waitForCertificate("x-kvorum-operator", 1));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
@@ -135,7 +135,10 @@ async function checkOwnCertificates(test: TestCase, cluster: ClusterUnderTest, t
     const verifiedPods = pods
       .flatMap(({ metadata }, index) => (issuers[index] === undefined ? [] : [metadata.name]))
       .join();
-    test.check(verifiedPods === "x-1", `at port ${String(port)} the name of x-1 is shown by: ${verifiedPods}`);
+    test.check(
+      verifiedPods === "x-1",
+      `at port ${String(port)} a certificate for x-1 is presented by: ${verifiedPods}`,
+    );
   }
 }
 

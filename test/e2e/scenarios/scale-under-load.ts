@@ -21,13 +21,13 @@ export const scaleUnderLoad: Scenario = {
     }
     const [claims, members] = [await cluster.claims(), cluster.observer.allMemberIds()];
     test.check(claims.size === 1 && claims.has("data-x-0"), `one claim is left: ${[...claims.keys()].join(", ")}`);
-    test.check(members.size === 5, `${String(members.size)} members there ever were`);
-    await waitUntil("the certificates of those who left are gone", async () => {
+    test.check(members.size === 5, `${String(members.size)} members existed in total`);
+    await waitUntil("the certificates of the removed members are deleted", async () => {
       const secrets = await test.kubectl("get", "secrets", "--output=name");
       return !/x-kvorum-member-[1-4]/.test(secrets) || undefined;
     });
     const gapMs = cluster.observer.writer.longestGapMs();
     cluster.checkRate(WRITES_PER_SECOND);
-    test.checkTime(gapMs <= GAP_MAX_MS, `longest write gap of all: ${gapMs.toFixed(0)} ms`);
+    test.checkTime(gapMs <= GAP_MAX_MS, `longest write gap overall: ${gapMs.toFixed(0)} ms`);
   },
 };

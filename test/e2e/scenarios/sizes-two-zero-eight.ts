@@ -12,15 +12,15 @@ export const sizesTwoZeroEight: Scenario = {
     const refusal = await test.refusal("scale", "etcdcluster/x", "--replicas=8");
     test.check(
       refusal?.includes("replicas must be 0 to 7") ?? false,
-      `8 is refused: ${refusal?.trim() ?? "it was taken"}`,
+      `8 is refused: ${refusal?.trim() ?? "it was accepted"}`,
     );
     await cluster.scale(2);
     const time = await cluster.waitUntilSettled(2);
-    const [warning] = await waitUntil("EvenSize is told", async () => {
+    const [warning] = await waitUntil("EvenSize is reported", async () => {
       const events = await cluster.events("EvenSize");
       return events.length > 0 ? events : undefined;
     });
-    test.check(warning?.type === "Warning", `2 is taken (${time}) with a warning: ${warning?.note ?? ""}`);
+    test.check(warning?.type === "Warning", `2 is accepted (${time}) with a warning: ${warning?.note ?? ""}`);
     await test.checkInvariants(cluster);
     const claims = await cluster.claims();
     await cluster.scale(0);
@@ -30,7 +30,7 @@ export const sizesTwoZeroEight: Scenario = {
     );
     test.check(
       status?.replicas === 0 && (await cluster.pods()).length === 0,
-      "0 is taken: no pods, condition Hibernated",
+      "0 is accepted: no pods, condition Hibernated",
     );
     const claimsAfter = await cluster.claims();
     test.check(

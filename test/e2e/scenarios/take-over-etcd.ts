@@ -66,7 +66,7 @@ class Application {
     );
     test.checkTime(
       this.writer.longestGapMs() < 5000,
-      `the longest pause of the writes was ${Math.round(this.writer.longestGapMs())} ms`,
+      `the longest write gap was ${Math.round(this.writer.longestGapMs())} ms`,
     );
   }
 
@@ -109,12 +109,15 @@ async function startTakeover(test, application, size, source) {
 
 const finishScenario = (id, release): Scenario => ({
   id,
-  title: `four members take over three of etcd ${release}, with authentication on and under writes`,
+  title: `four members take over from three etcd ${release} members, with authentication enabled and under writes`,
   run: async (test) => {
     await using application = new Application();
     await startTakeover(test, application, 3, { release });
     await waitForPhase(test, "Holding");
-    test.check((await status(test)).leader.startsWith("x-"), "it holds, and one of its members leads");
+    test.check(
+      (await status(test)).leader.startsWith("x-"),
+      "the takeover is Holding, and a Kvorum member is the leader",
+    );
     const refusal = await test.refusal(
       "patch",
       "etcdcluster",
@@ -122,32 +125,32 @@ const finishScenario = (id, release): Scenario => ({
       "--type=merge",
       "--patch=spec: {tls: {mode: Required}}",
     );
-    test.check(/a takeover is in progress/.test(refusal ?? ""), "TLS cannot be required meanwhile");
+    test.check(/a takeover is in progress/.test(refusal ?? ""), "TLS cannot be required during the takeover");
     await application.moveTo(await kvorumPodAddresses(test));
     await setGoal(test, "Finish");
     await waitForPhase(test, "Finishing");
     await uninstallSourceEtcd(test);
     await waitForPhase(test, "Finished");
     await test.kubectl("wait", "etcdcluster/x", "--for=condition=Ready", "--timeout=110s");
-    test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only its own members are left");
+    test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only the EtcdCluster's members are left");
     await application.judge(test);
   },
 });
 
 const giveBackScenario = (id, release): Scenario => ({
   id,
-  title: `a takeover gives back to etcd ${release} when told to, and before a foreground deletion`,
+  title: `a takeover returns the cluster to etcd ${release} on request, and before a foreground deletion`,
   run: async (test) => {
     await using application = new Application();
     await startTakeover(test, application, 1, { release, tokens: "simple" });
     await waitForPhase(test, "Holding");
     await setGoal(test, "GiveBack");
     await waitForPhase(test, "GivenBack");
-    test.check((await memberNames(application)) === "etcd-0", "etcd is alone again");
+    test.check((await memberNames(application)) === "etcd-0", "etcd is the only member again");
     await setGoal(test, "Hold");
     await waitForPhase(test, "Holding");
     await test.kubectl("delete", "etcdcluster", "x", "--cascade=foreground", "--timeout=110s");
-    test.check((await memberNames(application)) === "etcd-0", "etcd is alone after the deletion");
+    test.check((await memberNames(application)) === "etcd-0", "etcd is the only member after the deletion");
     const remainingObjects = () =>
       test.kubectl("get", "pods,statefulsets,services,configmaps", "-l", "kvorum.io/cluster=x", "-o=name");
     await waitUntil(
@@ -161,7 +164,7 @@ const giveBackScenario = (id, release): Scenario => ({
 
 const documentedTakeover: Scenario = {
   id: "takeover-manual",
-  title: "the manual's takeover of a default release of Bitnami's shape needs no helm upgrade, and loses no write",
+  title: "the manual's takeover of a default Bitnami-style release needs no helm upgrade, and loses no write",
   run: async (test) => {
     await using application = new Application();
     await application.moveTo(await startSourceEtcd(test, 1));
@@ -177,7 +180,7 @@ const documentedTakeover: Scenario = {
     await uninstallSourceEtcd(test);
     await runCommands(test, manualBlock(test, "=Finished"));
     await test.kubectl("wait", "etcdcluster/main", "--for=condition=Ready", "--timeout=110s");
-    test.check((await memberNames(application)) === "main-0 main-1 main-2", "only its own members are left");
+    test.check((await memberNames(application)) === "main-0 main-1 main-2", "only the EtcdCluster's members are left");
     await application.judge(test);
     await checkApplications(test);
   },

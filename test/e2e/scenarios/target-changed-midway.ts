@@ -4,14 +4,14 @@ import type { Scenario } from "../harness/scenario.ts";
 /** A scale-up is reverted while a member is joining. */
 export const targetChangedMidway: Scenario = {
   id: "scale-and-revert",
-  title: "3 → 5, and back to 3 while a member learns",
+  title: "3 → 5, and back to 3 while a new member is a learner",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
     const before = await cluster.memberIds();
     await cluster.scale(5);
     await waitUntil(
-      "a fourth member learns",
+      "a fourth member has joined as a learner",
       () =>
         (cluster.observer.observations.at(-1)?.members ?? []).some(({ isLearner }) => isLearner) ? true : undefined,
       { timeoutMs: 120_000 },
@@ -22,7 +22,7 @@ export const targetChangedMidway: Scenario = {
     const after = await cluster.memberIds();
     test.check(
       [...before].every(([name, id]) => after.get(name) === id) && after.size === 3,
-      `they are the three of before: ${[...after].map(([name, id]) => `${name} ${id}`).join(", ")}`,
+      `they are the original three: ${[...after].map(([name, id]) => `${name} ${id}`).join(", ")}`,
     );
     const claims = await waitUntil("two claims are deleted", async () => {
       const found = await cluster.claims();

@@ -25,7 +25,7 @@ export const turnAuthenticationOn: Scenario = {
       await anonymous.auth.userAdd(ROOT);
       await anonymous.auth.userGrantRole({ user: ROOT.name, role: "root" });
       await anonymous.auth.authEnable({});
-      const conditions = await waitUntil("it is told", async () => {
+      const conditions = await waitUntil("LoginRequired is reported", async () => {
         const { status } = (await test.objects.cluster("x")) ?? {};
         return findCondition(status?.conditions, "Degraded")?.reason === "LoginRequired"
           ? status?.conditions
@@ -35,11 +35,11 @@ export const turnAuthenticationOn: Scenario = {
       const others = ["Available", "QuorumHealthy"].map((type) => findCondition(conditions, type)?.status);
       test.check(others.join() === "True,True", `it is Available, with a quorum (${others.join(", ")})`);
       await root.auth.authDisable({});
-      await waitUntil("the operator goes on", async () => {
+      await waitUntil("the operator resumes", async () => {
         const { status } = (await test.objects.cluster("x")) ?? {};
         return findCondition(status?.conditions, "Progressing")?.reason === "AsWanted" || undefined;
       });
-      test.check(true, "without it the operator goes on");
+      test.check(true, "with authentication off, the operator resumes");
     } finally {
       anonymous.close();
       root.close();

@@ -21,7 +21,7 @@ const ROOT = { name: "root", password: "secret" } as const;
  */
 export const turnTlsOn: Scenario = {
   id: "tls",
-  title: "go over to TLS and back",
+  title: "switch to TLS and back",
   needsS3: true,
   run: async (test) => {
     const options = { writesPerSecond: WRITES_PER_SECOND };
@@ -40,8 +40,8 @@ export const turnTlsOn: Scenario = {
     const { ca, ...application } = await test.certificate("x-connection", "x-client");
     test.check(await canRead(cluster, "https", { ca, ...application } as ClientTls), "an application uses its Secret");
     const anonymous = { ca, serverName: application.serverName } as ClientTls;
-    test.check(!(await canRead(cluster, "https", anonymous)), "who has no certificate is turned away");
-    test.check(!(await canRead(cluster, "http")), "so is who has no TLS");
+    test.check(!(await canRead(cluster, "https", anonymous)), "a client without a certificate is rejected");
+    test.check(!(await canRead(cluster, "http")), "a client without TLS is rejected");
     await checkPeerPortAccess(test, cluster, {
       member: root,
       application: { ca, ...application } as ClientTls,
@@ -57,7 +57,7 @@ export const turnTlsOn: Scenario = {
     await cluster.patch({ tls: null });
     await cluster.waitUntilSettled(3);
     const { tls } = await cluster.status();
-    test.check(tls?.mode === "Disabled", `without a word it stays as it is: ${String(tls?.mode)}`);
+    test.check(tls?.mode === "Disabled", `removing spec.tls keeps the current mode: ${String(tls?.mode)}`);
   },
 };
 
@@ -109,7 +109,7 @@ async function checkPeerPortAccess(
     await requestMembers("http"),
   ];
   const isRestricted = results.join() === "200,refused,refused,refused";
-  test.check(isRestricted, `the peer port lets in the operator, and no application: ${results.join(", ")}`);
+  test.check(isRestricted, `the peer port accepts the operator and rejects applications: ${results.join(", ")}`);
 }
 
 async function withMember<T>(
@@ -142,10 +142,10 @@ async function checkWithAuthentication(test: TestCase, cluster: ClusterUnderTest
     const { conditions, members = [] } = await cluster.status();
     const degraded = findCondition(conditions, "Degraded");
     const isHealthy = degraded?.status === "False" && members.every(({ healthy }) => healthy);
-    test.check(isHealthy, `with authentication on the operator looks after it as before (${degraded?.reason ?? ""})`);
+    test.check(isHealthy, `with authentication on the operator still manages the cluster (${degraded?.reason ?? ""})`);
     await test.applyKvorum("EtcdBackup", "secure", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
     const { revision } = await waitForVerifiedBackup(test, "secure");
-    test.check(true, `so does a backup, of revision ${String(revision)}`);
+    test.check(true, `a backup also succeeds, at revision ${String(revision)}`);
     await root.auth.authDisable({});
     await root.auth.userDelete({ name: ROOT.name });
   });

@@ -123,7 +123,7 @@ export const changeWithPlugin: Scenario = {
     const refused = await plugin(test, ["restore", "x", "--in-place"], { input: "n\n" });
     test.check(
       refused.code === 1 && (await readValue("x")) === "newer",
-      `a restore in place asks first${refused.text}`,
+      `an in-place restore asks for confirmation${refused.text}`,
     );
     await checkPluginSucceeds(test, ["restore", "x", "--in-place", "--yes"], /x is restored/);
     test.check((await readValue("x")) === "backed up", "the cluster has the backup's data");

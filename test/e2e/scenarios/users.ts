@@ -20,7 +20,7 @@ export const users: Scenario = {
     const options = { writesPerSecond: WRITES_PER_SECOND };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Optional" } }, options);
     await cluster.waitUntilSettled(3);
-    await cluster.waitFor("all members take TLS", ({ status }) => status?.tls?.mode === "Optional");
+    await cluster.waitFor("all members accept TLS", ({ status }) => status?.tls?.mode === "Optional");
     cluster.observer.useTls(await test.certificate("x-kvorum-operator", "x-client"));
 
     const permissions = [{ access: "ReadWrite", prefix: "/shop/" }];
@@ -33,21 +33,27 @@ export const users: Scenario = {
     const results = [await put(cluster, shop, "/shop/a"), await put(cluster, shop, "/other")];
     test.check(
       results.join() === "done,etcdserver: permission denied",
-      `then what its EtcdUser says: ${results.join()}`,
+      `with authentication on, it has the permissions of its EtcdUser: ${results.join()}`,
     );
     permissions.push({ access: "Write", prefix: "/other" });
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
     const hasNewPermission = async () => (await put(cluster, shop, "/other")) === "done" || undefined;
-    test.check(await waitUntil("it may do more", hasNewPermission), "it may do more as soon as its EtcdUser says so");
+    test.check(
+      await waitUntil("the new permission applies", hasNewPermission),
+      "a permission added to the EtcdUser takes effect",
+    );
     await checkPodRecovery(test, cluster);
 
     await test.kubectl("delete", "etcduser", "shop", "--timeout=60s");
     const refusal = await put(cluster, shop, "/shop/a");
-    test.check(refusal !== "done", `a user that is deleted may do nothing: ${refusal}`);
+    test.check(refusal !== "done", `a deleted user cannot write: ${refusal}`);
 
     await cluster.patch({ auth: { enabled: false } });
     await cluster.waitFor("authentication is off", ({ status }) => status?.auth?.enabled === false);
-    test.check((await put(cluster, shop, "/shop/a")) === "done", "without authentication everybody may do everything");
+    test.check(
+      (await put(cluster, shop, "/shop/a")) === "done",
+      "with authentication off, the deleted user can write again",
+    );
   },
 };
 

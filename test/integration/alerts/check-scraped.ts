@@ -66,14 +66,14 @@ export async function checkScraped(
   verdicts.check((await countAlerts("KvorumMemberDown", "pending")) === 2, "KvorumMemberDown is pending for both");
   for (const member of stopped) member.start();
   await waitUntil("no alert is left", async () => (await prometheus.count("ALERTS")) === 0 || undefined, WAIT_OPTIONS);
-  verdicts.check(true, "the alerts end when the members return");
+  verdicts.check(true, "the alerts resolve when the members return");
 }
 
 async function startOperator(simulated: SimulatedKubernetes, metricsPort: number): Promise<void> {
   const { objects } = simulated;
   objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" } }, NAME));
   await simulated.start({ built: join(repositoryRoot, "dist"), nodeFlags: OPERATOR_NODE_FLAGS, metricsPort });
-  await waitUntil("the cluster is founded", () => simulated.isBootstrapped || undefined, WAIT_OPTIONS);
+  await waitUntil("the cluster is bootstrapped", () => simulated.isBootstrapped || undefined, WAIT_OPTIONS);
   objects.create("stores", etcdBackupStore(BUCKET));
   objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {}, rehearsal: { schedule: "@daily" } }));
   await waitUntil("a rehearsal has passed", () => objects.get("schedules", "h")["status"]?.lastRehearsal, WAIT_OPTIONS);

@@ -224,7 +224,7 @@ export const CASES: readonly RuleCase[] = [
     firing: [backupTooOld("2d 0h 30m 0s")],
   },
   {
-    name: "the same with a weekly limit",
+    name: "the last backup is two days old, but the limit is a week",
     series: { [clusterSeries("last_backup_timestamp_seconds")]: always(-2 * DAY) },
     values: "--set-json=prometheusRule.maxBackupAgeHours=170",
     firing: [],

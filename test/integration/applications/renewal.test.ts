@@ -10,7 +10,7 @@ import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, clusterSecrets } from "../../support/secured-member.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-test("gRPC, the gateway, metrics and the peer port take new certificates and authorities without a restart", async () => {
+test("gRPC, the gateway, metrics and the peer port load new certificates and CAs without a restart", async () => {
   const [old, next] = [await clusterSecrets(), await clusterSecrets()];
   const folder = mountedSecret(old.Members);
   const files = { caFile: join(folder, "ca.crt"), certFile: join(folder, "tls.crt"), keyFile: join(folder, "tls.key") };

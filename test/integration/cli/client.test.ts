@@ -53,7 +53,7 @@ test("put, get and del print what etcdctl prints", async () => {
   expect(kvorum(["get", "--prefix", ""], { env })).toBe("ü\n--dash\n");
 });
 
-test("a variable for etcdctl's output causes a warning, and one that chooses the cluster is refused", async () => {
+test("warns about etcdctl's output variables, and rejects an unsupported variable that selects the cluster", async () => {
   const env = { ...process.env, ETCDCTL_ENDPOINTS: await startMember() };
   const run = (variables: object, ...args: string[]) =>
     spawnSync(KVORUM, args, { env: { ...env, ...variables }, encoding: "utf8" });
@@ -104,7 +104,7 @@ test("status lists the endpoints that respond, and fails for one that does not",
   expect(output).not.toContain("kvorum dev");
 });
 
-test("a request to a cluster without a quorum names the missing leader in one line", async () => {
+test("a request to a cluster without a quorum fails with a one-line error about the missing leader", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 2, flags: ["--election-timeout=500"] });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -117,7 +117,7 @@ test("a request to a cluster without a quorum names the missing leader in one li
   );
 });
 
-test("a failure to read the value or to write the output is one line", async () => {
+test("a failure to read the value or to write the output is reported in one line", async () => {
   const env = { ...process.env, ETCDCTL_ENDPOINTS: await startMember() };
   const stderrOf = (line: string) => spawnSync("sh", ["-c", line, KVORUM], { env, encoding: "utf8" }).stderr;
   const full = "Error: cannot write to standard output: no space left on device\n";
@@ -136,7 +136,7 @@ test.each([
   expect(stderr).toMatch(/^Error: .* is not valid UTF-8: .*\n$/);
 });
 
-test("kvorum dev outlives its terminal under nohup, and its members do not outlive it", async () => {
+test("kvorum dev survives SIGHUP under nohup, and its members exit when it is killed", async () => {
   const { child, exited, folder, port } = await startDev(["nohup", KVORUM]);
   child.kill("SIGHUP");
   const env = { ETCDCTL_ENDPOINTS: [0, 10, 20].map((step) => `127.0.0.1:${String(port + step)}`).join(",") };
@@ -147,7 +147,7 @@ test("kvorum dev outlives its terminal under nohup, and its members do not outli
   expect(existsSync(folder)).toBe(false);
 });
 
-test("the TLS and user flags are etcdctl's", async () => {
+test("accepts etcdctl's TLS and user flags", async () => {
   const testCA = await TestCA.make(tempFolder(), "ca");
   const [server, clientCertificate] = [await testCA.issue("server", ["127.0.0.1"]), await testCA.issue("nobody", [])];
   const url = await startMember(
@@ -191,6 +191,6 @@ test.each([
   [["put", "k", "two", "words"], "quote a value"],
   [["dev", "--members=0"], "--members takes a number from 1 to 9"],
   [["demo", "--context="], "needs the name of a context"],
-])("kvorum %j is refused with the cause", (args, cause) => {
+])("kvorum %j fails with an error that states the cause", (args, cause) => {
   expect(kvorum(args)).toMatch(new RegExp(`^exit \\d+: \\s*Error: .*${cause}`));
 });

@@ -20,7 +20,7 @@ function demo(cache: string, scripts: Readonly<Record<string, string>>, ...args:
   return stdout + stderr;
 }
 
-test("a cluster in kind has a kubeconfig of its own, gets the image, serves the next run too, and is deleted", () => {
+test("the kind cluster gets its own kubeconfig and the image, is reused by the next run, and is deleted by --down", () => {
   const cache = tempFolder();
   const first = demo(cache, {});
   expect(first.match(/(?<=^\$ )\w+ \w+/gm)).toEqual([
@@ -37,11 +37,11 @@ test("a cluster in kind has a kubeconfig of its own, gets the image, serves the 
   expect(demo(cache, {}, "--down")).toContain("no kind cluster");
 });
 
-test("Docker's client without an engine is not enough", () => {
+test("reports a Docker engine that does not respond", () => {
   expect(demo(tempFolder(), { docker: '[ "$1" != info ]' })).toContain("the Docker engine does not respond");
 });
 
-test("in a Kubernetes of one's own the demo's end takes neither operator nor definitions from other clusters", () => {
+test("in the user's own Kubernetes, --down keeps the operator and the CRDs if other namespaces need them", () => {
   const kubectl = '[ "$2" != get ] || echo etcdcluster.kvorum.io/production';
   const { stdout, stderr } = spawnSync("dist/bin/kvorum", ["demo", "--down", "--context=mine"], {
     env: { PATH: standInPrograms({ kubectl, helm: "" }) },

@@ -39,7 +39,7 @@ export class KubeFailure extends Error {
   readonly status: number;
 
   constructor(status: number, message: string, options?: ErrorOptions) {
-    super(`${status === 0 ? "no answer" : String(status)}: ${message}`, options);
+    super(`${status === 0 ? "no response" : String(status)}: ${message}`, options);
     this.status = status;
   }
 

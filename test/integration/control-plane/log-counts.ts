@@ -1,14 +1,14 @@
 /** Patterns for the lines that an API server logs when its watches or its store have problems. */
 const PATTERNS = {
   "watch cache terminated its watchers": /Terminating all watchers from cacher/,
-  "watch cache filled anew": /unexpected ListAndWatch error|watch of .* (?:ended|closed) with/,
+  "watch cache refilled": /unexpected ListAndWatch error|watch of .* (?:ended|closed) with/,
   "watch of the store broke": /watch chan error/,
   "too old resource version": /too old resource version|required revision has been compacted/,
   "cache inconsistent": /Cache consistency check failed/,
   "cache check not possible": /Cache consistency check error/,
   "fell back to pages": /does not support RangeStream/,
   "compaction failed": /compact failed/,
-  "store said etcdserver: …": /etcdserver: /,
+  "store returned etcdserver: …": /etcdserver: /,
   "store not reached": /connection refused|connection reset|transport is closing|error reading from server/,
   "timed out": /context deadline exceeded|Timeout: request did not complete/,
   panic: /panic|fatal error:/,

@@ -76,7 +76,7 @@ export class ObjectChurn {
       const { items } = await api.list(`/api/v1/namespaces/${namespace}/${kind}`);
       const names = items.map(({ metadata }) => metadata.name).filter((name) => name.startsWith("churn-"));
       for (const name of names) {
-        if (!this.#model.keys.includes(`${kind}/${name}`)) mismatches.push(`${kind}/${name}: nobody wrote it`);
+        if (!this.#model.keys.includes(`${kind}/${name}`)) mismatches.push(`${kind}/${name}: no writer created it`);
       }
     }
     return { objects: this.#model.keys.length, mismatches };

@@ -61,7 +61,7 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
   }
   await nodes.start();
   await waitUntil(
-    "pods may be made",
+    "pods can be created",
     async () =>
       (await api.call("GET", `/api/v1/namespaces/${NAMESPACES.scaled}/serviceaccounts/default`)).metadata.name,
     { timeoutMs: NAMESPACE_TIMEOUT_MS },

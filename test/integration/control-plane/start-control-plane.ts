@@ -99,7 +99,7 @@ async function waitUntilReady(api: KubeApi, apiServer: ControlPlaneProgram): Pro
     async () => (apiServer.isOriginal ? await api.text("GET", "/readyz") : "ended"),
     { timeoutMs: START_TIMEOUT_MS, everyMs: 250 },
   );
-  if (result === "ended") throw new Error(`the API server ended:\n${apiServer.log.split("\n").slice(-20).join("\n")}`);
+  if (result === "ended") throw new Error(`the API server exited:\n${apiServer.log.split("\n").slice(-20).join("\n")}`);
 }
 
 function apiServerFlags(

@@ -27,7 +27,7 @@ export async function verifyRun(verdicts: Verdicts, run: Run): Promise<void> {
 
 /** Checks that a program is still the process that was started. */
 export function verifyNoRestart(verdicts: Verdicts, { name, pid, isOriginal }: ControlPlaneProgram): void {
-  verdicts.check(isOriginal, `${name} ran from the start to the end, process ${String(pid)}`);
+  verdicts.check(isOriginal, `${name} ran without a restart, process ${String(pid)}`);
 }
 
 /** Checks that a member, which requires client certificates, rejects a client that has none. */
@@ -38,7 +38,7 @@ export async function verifyClientCertificateRequired(verdicts: Verdicts, { clus
     () => false,
   );
   unauthenticatedClient.close();
-  verdicts.check(!isAccepted, "a client without a certificate is turned away");
+  verdicts.check(!isAccepted, "a client without a certificate is rejected");
 }
 
 /** Checks that the deployments still have the sizes of the last round after the last member kill. */
@@ -91,7 +91,7 @@ async function verifyNoObjectLost(verdicts: Verdicts, { churn, plane, nodes }: R
   );
   verdicts.check(
     churn.violations.length === 0,
-    `every answer on the way fitted those before: ${String(churn.violations.length)} did not${formatSample(churn.violations)}`,
+    `every response was consistent with the earlier ones: ${String(churn.violations.length)} did not${formatSample(churn.violations)}`,
   );
   verdicts.check(
     nodes.ledger.started > 0 && pods.length === 0,
@@ -105,8 +105,8 @@ async function verifyWatchesAgree(verdicts: Verdicts, { plane, watchers }: Run):
     const problems = [...watcher.state.violations, ...mismatches];
     verdicts.check(
       problems.length === 0 && watcher.relists === 0,
-      `${resource}: ${String(objects)} objects, the same to the watcher (${String(watcher.state.events)} events in order, ` +
-        `${String(watcher.watches)} watches, ${String(watcher.relists)} lists anew), a quorum and the cache${formatSample(problems)}`,
+      `${resource}: ${String(objects)} objects, identical in the watcher (${String(watcher.state.events)} events in order, ` +
+        `${String(watcher.watches)} watches, ${String(watcher.relists)} relists), a quorum list and the cache${formatSample(problems)}`,
     );
   }
 }
@@ -141,16 +141,16 @@ async function verifyWatchCaches(verdicts: Verdicts, { plane, cachesAtStart, opt
   const terminated = metricSum(metricValues(page, "apiserver_terminated_watchers_total"));
   console.log(
     `     consistent lists from the cache: ${String(metricSum(reads, 'success="true"'))}, not in time: ` +
-      `${String(metricSum(reads, 'success="false"'))}; watchers ended as too slow: ${String(terminated)}`,
+      `${String(metricSum(reads, 'success="false"'))}; watchers terminated as too slow: ${String(terminated)}`,
   );
   const refilled = formatSample(refills.map(([labels]) => labels));
   verdicts.check(
     fills.size > 0 && refills.length === 0,
-    `no watch cache of ${String(fills.size)} had to be filled anew: ${String(refills.length)}${refilled}`,
+    `no watch cache of ${String(fills.size)} had to be refilled: ${String(refills.length)}${refilled}`,
   );
   verdicts.check(
     failure === 0 && (success > 0 || options.minutes < CONSISTENCY_CHECK_MINUTES),
-    `the API server found its caches as its store: ${String(success)} checks of its own passed, ${String(failure)} failed`,
+    `the API server's caches matched its store: ${String(success)} consistency checks passed, ${String(failure)} failed`,
   );
 }
 
@@ -163,7 +163,7 @@ async function verifyCompaction(verdicts: Verdicts, { cluster, options }: Run): 
   const compactionRounds = Number(kvs[0]?.version ?? 0n);
   verdicts.check(
     compactionRounds >= expected && compactRevision > 0n,
-    `the API server compacted: ${String(compactionRounds)} turns every ${String(options.compactionMs / 1000)} s, the last to ` +
+    `the API server compacted: ${String(compactionRounds)} rounds every ${String(options.compactionMs / 1000)} s, the last to ` +
       `revision ${String(compactRevision)}`,
   );
 }
@@ -174,7 +174,10 @@ function verifyLog(verdicts: Verdicts, log: string): void {
   const fatal = (["panic", "cache inconsistent", "watch cache terminated its watchers"] as const).flatMap((kind) =>
     matchingLines(log, kind),
   );
-  verdicts.check(fatal.length === 0, `its log tells of no panic and no lost watch cache${formatSample(fatal)}`);
+  verdicts.check(
+    fatal.length === 0,
+    `the API server's log shows no panic and no lost watch cache${formatSample(fatal)}`,
+  );
 }
 
 function milliseconds(ms: number): string {

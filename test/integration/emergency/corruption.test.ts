@@ -22,7 +22,7 @@ async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; d
   }
   const leader = await cluster.leader();
   const damaged = cluster.members.find((member) => member !== leader) ?? leader;
-  await waitUntil("the follower has it all", async () => {
+  await waitUntil("the follower has caught up", async () => {
     const [leaderStatus, followerStatus] = await Promise.all([leader.client.status(), damaged.client.status()]);
     return leaderStatus.header !== undefined && followerStatus.header?.revision === leaderStatus.header.revision
       ? true
@@ -34,7 +34,7 @@ async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; d
   return { cluster, damaged, id };
 }
 
-test("a member whose data is another raises the alarm, and keys are served no more", async () => {
+test("a member with corrupt data causes the CORRUPT alarm, and all members reject writes and fail /readyz", async () => {
   const { cluster, damaged, id } = await damagedCluster("--corrupt-check-time=1s");
   damaged.start();
   await damaged.ready();
@@ -53,7 +53,7 @@ test("a member whose data is another raises the alarm, and keys are served no mo
   }
 });
 
-test("with InitialCorruptCheck such a member does not serve at all", async () => {
+test("with InitialCorruptCheck, a member with corrupt data exits at startup", async () => {
   const { cluster, damaged } = await damagedCluster("--feature-gates=InitialCorruptCheck=true");
   damaged.start();
   await damaged.ended();

@@ -25,7 +25,7 @@ async function clusterWithBug(member?: string): Promise<Cluster> {
   return cluster;
 }
 
-test("an entry that no member can apply changes nothing, is answered so, and all go on, also after a restart", async () => {
+test("an entry that no member can apply returns an error and changes nothing, and the cluster keeps working, also after a restart", async () => {
   const cluster = await clusterWithBug();
   const { client } = cluster.member(0);
   const rejection: unknown = await client.put("poison", "1").catch((error: unknown) => error);
@@ -34,7 +34,7 @@ test("an entry that no member can apply changes nothing, is answered so, and all
   expect(cluster.members.every((member) => member.isRunning)).toBe(true);
   const statusErrors = async (): Promise<readonly string[][]> =>
     Promise.all(cluster.members.map(async (member) => (await member.client.status()).errors));
-  await waitUntil("all say so", async () =>
+  await waitUntil("all members report the failure", async () =>
     (await statusErrors()).every(([error = ""]) => /entry \d+ could not be applied/.test(error)) ? true : undefined,
   );
   for (const member of cluster.members) await member.kill();
@@ -44,7 +44,7 @@ test("an entry that no member can apply changes nothing, is answered so, and all
   expect(kvs.map(({ key }) => Buffer.from(key).toString())).toEqual(["a", "b", "c"]);
 });
 
-test("a member that is alone with it ends and has written nothing of it, and the others go on", async () => {
+test("the only member that fails to apply an entry exits, and exits again after a restart, while the others keep working", async () => {
   const cluster = await clusterWithBug("m1");
   const { client } = cluster.member(0);
   // Retry, because the member that exits may have been the leader.
@@ -52,7 +52,7 @@ test("a member that is alone with it ends and has written nothing of it, and the
   const faultyMember = cluster.member(1);
   await faultyMember.ended();
   expect(faultyMember.lastLog()).toMatch(/the other members applied entry \d+, but this member failed to apply it/);
-  await waitUntil("the others go on", () => client.put("b", "2").catch(() => undefined));
+  await waitUntil("the other members accept writes", () => client.put("b", "2").catch(() => undefined));
   faultyMember.start();
   await faultyMember.ended();
   expect(faultyMember.lastLog()).toMatch(/the other members applied entry \d+/);

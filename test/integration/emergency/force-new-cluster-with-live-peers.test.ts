@@ -4,7 +4,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 const DISPUTED_REMOVAL_LOG = "a peer reports this member as removed, but the majority does not";
 
-test("--force-new-cluster is refused on a former leader whose log is longer, and older, than a running member's", async () => {
+test("--force-new-cluster is refused on a former leader whose log is longer than a running member's, but from an older term", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -24,7 +24,7 @@ test("--force-new-cluster is refused on a former leader whose log is longer, and
   await expect(formerLeader.ready()).rejects.toThrow("use the flag on that member instead");
 });
 
-test("--force-new-cluster is refused beside a majority; one that was out of reach can be restarted one by one, and after it in a blackout", async () => {
+test("--force-new-cluster is refused while a majority runs, and a majority that was unreachable survives a member's restart and a full outage", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

@@ -31,7 +31,7 @@ async function writeAndKill(...flags: string[]): Promise<{ readonly syncs: numbe
   return { syncs, found: count };
 }
 
-test("every write is synced; with --unsafe-no-fsync none is, and a killed process loses nothing all the same", async () => {
+test("syncs every write by default, and with --unsafe-no-fsync syncs none but still loses nothing when the process is killed", async () => {
   const safe = await writeAndKill();
   expect(safe.found).toBe(BigInt(WRITES));
   expect(safe.syncs).toBeGreaterThanOrEqual(WRITES);

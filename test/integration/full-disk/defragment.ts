@@ -12,7 +12,7 @@ const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
 /** Checks that a defragmentation that runs out of disk space returns an error, and that the member keeps running. */
 export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
-  const label = "a defragmentation without room";
+  const label = "a defragmentation on a full disk";
   const member = cluster.member(0);
   mount(member, DISK_MIB);
   await cluster.start();
@@ -21,20 +21,23 @@ export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verd
     fillDisk(member, leaveMib);
     const result = await defragment(member);
     const freeSpace = `${String(leaveMib)} MiB left`;
-    verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller is told: ${result}`);
+    verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller gets an error: ${result}`);
     await member.client.put(`after-${String(leaveMib)}`, VALUE);
-    verdicts.check(member.isRunning, `${label}, ${freeSpace}: the member goes on and takes writes`);
+    verdicts.check(member.isRunning, `${label}, ${freeSpace}: the member keeps running and accepts writes`);
     removeFiller(member);
   }
   leaveInodes(member, 1);
   const result = await defragment(member);
-  verdicts.check(result !== "done" && member.isRunning, `${label}, one inode left: the member goes on: ${result}`);
+  verdicts.check(
+    result !== "done" && member.isRunning,
+    `${label}, one inode left: the member keeps running: ${result}`,
+  );
   leaveInodes(member, 10_000);
-  verdicts.check((await defragment(member)) === "done", `${label}: it succeeds once there is room`);
+  verdicts.check((await defragment(member)) === "done", `${label}: it succeeds once space is freed`);
   await member.kill();
   await cluster.start();
   const { count } = await member.client.range({ key: bytes("\0"), rangeEnd: bytes("\0"), countOnly: true }, 30_000);
-  verdicts.check(Number(count) === KEYS + 3, `${label}: every key is there after a restart: ${String(count)}`);
+  verdicts.check(Number(count) === KEYS + 3, `${label}: every key exists after a restart: ${String(count)}`);
 }
 
 async function defragment(member: ClusterMember): Promise<string> {

@@ -18,6 +18,6 @@ export async function checkRestartOnFullDisk(cluster: Cluster, verdicts: Verdict
   fillDisk(member, 0);
   await cluster.start();
   await member.client.put("after", "value");
-  verdicts.check(member.isRunning, `${label}: the member serves and takes writes`);
+  verdicts.check(member.isRunning, `${label}: the member starts and accepts writes`);
   removeFiller(member);
 }

@@ -22,7 +22,7 @@ const DISCONNECTING_CLIENTS = 12;
  * was down, to a client, and to clients that disconnect.
  */
 export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
-  const label = "members without room for a copy of their database";
+  const label = "members without free space for a copy of their database";
   for (const member of cluster.members.slice(0, 2)) mount(member, DISK_MIB);
   const laggingFollower = cluster.member(2);
   mount(laggingFollower, FOLLOWER_DISK_MIB);
@@ -33,7 +33,7 @@ export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdi
   laggingFollower.start();
   await laggingFollower.logged("applied snapshot");
   const agreement = await hashAgreement(cluster.members);
-  verdicts.check(agreement.isEqual, `${label}: a follower that was away gets it ${hashText(agreement)}`);
+  verdicts.check(agreement.isEqual, `${label}: a follower that was down receives a snapshot ${hashText(agreement)}`);
   const leader = await cluster.leader();
   const file = join(cluster.folder, "saved.db");
   verdicts.check((await save(leader, file)) === 0, `${label}: etcdctl snapshot save`);
@@ -42,17 +42,17 @@ export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdi
     Array.from({ length: DISCONNECTING_CLIENTS }, (_, i) => save(leader, `${file}.${String(i)}`, i * 40)),
   );
   await waitUntil(
-    "what was read for them is closed",
+    "the aborted snapshots are released",
     () => (freeMib(leader) > freeMibBefore - 2 ? true : undefined),
     {},
   );
   verdicts.check(
     true,
-    `${label}: ${String(exitCodes.filter((exitCode) => exitCode !== 0).length)} clients hung up and left nothing`,
+    `${label}: ${String(exitCodes.filter((exitCode) => exitCode !== 0).length)} clients disconnected and leaked no disk space`,
   );
   verdicts.check(
     cluster.members.every(({ isRunning }) => isRunning),
-    `${label}: nobody ends`,
+    `${label}: no member exits`,
   );
 }
 

@@ -99,7 +99,7 @@ export class GuardedMember {
         metadata,
         { deadline: Date.now() + TIMEOUT_MS },
         (error, response) => {
-          if (response === undefined) reject(error ?? new Error("no answer"));
+          if (response === undefined) reject(error ?? new Error("no response"));
           else resolve(fromBinary(method.output, response));
         },
       );

@@ -60,24 +60,28 @@ describe("with a running member", () => {
   }
 
   test.each([
-    ["a request with much behind it", post("kv/range", `{"key":"YQ=="}${PADDING}`), "200"],
-    ["a body that is no JSON", post("kv/put", `x ${PADDING}`), "400"],
+    ["a request with a large amount of trailing data", post("kv/range", `{"key":"YQ=="}${PADDING}`), "200"],
+    ["a body that is not JSON", post("kv/put", `x ${PADDING}`), "400"],
     ["a body that is too large", post("kv/put", `{"key":"YQ==","value":"${"A".repeat(9_000_000)}"}`), "429"],
-  ])("the connection serves on after %s", async (__, request, status) => {
+  ])("the connection remains usable after %s", async (__, request, status) => {
     const { statuses } = await sendRequests(request, VERSION_REQUEST);
     await expect.poll(statuses).toEqual([status, "200"]);
   });
 
   test.each([
     ["a refused upgrade", upgrade("nothing"), "x"],
-    ["a WebSocket right behind a GET", VERSION_REQUEST.replace("version", "health") + upgrade("watch"), ""],
-    ["a stream of one request with much behind it", post("election/observe", ELECTION_BODY + PADDING), ""],
+    ["a WebSocket upgrade pipelined after a GET", VERSION_REQUEST.replace("version", "health") + upgrade("watch"), ""],
     [
-      "a WebSocket for one request that is sent many at once",
+      "a single-request stream with a large amount of trailing data",
+      post("election/observe", ELECTION_BODY + PADDING),
+      "",
+    ],
+    [
+      "a single-request WebSocket that receives many requests at once",
       upgrade("election/observe"),
       frame(ELECTION_BODY).repeat(20_000),
     ],
-  ])("a client that hangs up leaves no socket: %s", async (__, first, second) => {
+  ])("a client that disconnects leaks no socket: %s", async (__, first, second) => {
     const before = new Set(sockets());
     const added = (): readonly string[] => sockets().filter((socket) => !before.has(socket));
     const { socket } = await sendRequests(first, second);
@@ -85,7 +89,7 @@ describe("with a running member", () => {
     await expect.poll(added).toEqual([]);
   });
 
-  test("requests before a half-close are answered, whenever it comes", async () => {
+  test("responds to all requests sent before a half-close, whether it comes before or after the first response", async () => {
     const probe = await sendRequests(VERSION_REQUEST.replace("version", "health"));
     await disconnect(probe.socket);
     expect(probe.statuses()).toEqual(["200"]);
@@ -96,7 +100,7 @@ describe("with a running member", () => {
   });
 });
 
-test("a probe that hangs up leaves no socket while the member waits for its cluster", async () => {
+test("closes the connection of a probe that disconnects while the member waits for its cluster", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 2 });
   onTestFinished(() => cluster.destroy());
   const member = cluster.member(0);

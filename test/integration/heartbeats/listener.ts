@@ -24,7 +24,7 @@ export class Listener {
     const { header, member } = await waitUntil("a learner is added", () =>
       leader.client.call(Cluster.method.memberAdd, { peerURLs: [PEER_URL], isLearner: true }),
     );
-    if (!header || !member) throw new Error("the answer names cluster and learner");
+    if (!header || !member) throw new Error("the MemberAdd response lacks its header or member");
     const { version } = await leader.client.status();
     const identity = { selfId: member.ID, clusterId: header.clusterId, etcdVersion: version, localPeerUrls: [] };
     const child = fork(join(import.meta.dirname, "listener-process.ts"), [
@@ -39,7 +39,7 @@ export class Listener {
   /** Returns the heartbeat statistics since the previous call. */
   async takeStats(): Promise<HeartbeatStats> {
     const response = once(this.#process, "message");
-    this.#process.send("what have you heard?");
+    this.#process.send("report");
     return ((await response) as [HeartbeatStats])[0];
   }
 

@@ -15,7 +15,7 @@ function hold(options: Partial<HeldFilesOptions> = {}) {
   return { folder, files, opened: () => openFilesIn(folder) };
 }
 
-test("tables and logs are held, and nothing else; a deleted one until the next look", async () => {
+test("holds only tables and logs open, and releases a deleted file at the next refresh", async () => {
   const { folder, files, opened: listOpenFiles } = hold();
   await files.refresh();
   rmSync(join(folder, "000009.ldb"));
@@ -26,14 +26,14 @@ test("tables and logs are held, and nothing else; a deleted one until the next l
   expect(listOpenFiles()).toEqual([]);
 });
 
-test("of too many the newest are held, and it looks by itself again and again", async () => {
+test("holds the newest files if there are too many, and refreshes periodically", async () => {
   const { folder, opened: listOpenFiles } = hold({ maxFiles: 2, refreshIntervalMs: 5 });
   await expect.poll(listOpenFiles).toEqual(["000010.log", "1000000.ldb"]);
   writeFileSync(join(folder, "1000001.ldb"), "");
   await expect.poll(listOpenFiles).toEqual(["1000000.ldb", "1000001.ldb"]);
 });
 
-test("nothing is held on a disk with little room, nor of a folder that is gone", async () => {
+test("holds nothing if the disk is low on space or the folder was deleted", async () => {
   const lowSpace = hold({ minFreeBytes: Infinity });
   await lowSpace.files.refresh();
   expect(lowSpace.opened()).toEqual([]);

@@ -16,7 +16,7 @@ test.each([
   ["in the file system", () => join(tempFolder(), "notify")],
   ["with an abstract name", () => `@kvorum-test-${String(process.pid)}`],
 ])(
-  "a service manager that listens %s is told once, and no child can speak for the member",
+  "notifies a service manager that listens %s once, and unsets NOTIFY_SOCKET so that child processes cannot use it",
   async (_where, makeAddress) => {
     const address = makeAddress();
     const receivedMessage = await serviceManager(address);
@@ -31,7 +31,7 @@ test.each([
   },
 );
 
-test("where nobody can tell the service manager, one line says so", async () => {
+test("logs one line if the service manager cannot be notified", async () => {
   vi.stubEnv("NOTIFY_SOCKET", "/nowhere/notify");
   vi.stubEnv("PATH", "/nowhere");
   onTestFinished(() => void vi.unstubAllEnvs());

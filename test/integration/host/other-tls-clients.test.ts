@@ -18,7 +18,7 @@ async function createCertificates() {
   return { ca, server: await authority.issue("server", ["127.0.0.1", "localhost"]) };
 }
 
-test("curl trusts a self-signed certificate when it is told to, and not otherwise", async () => {
+test("curl accepts a self-signed certificate only with --cacert or --insecure", async () => {
   const files = await selfSigned({
     folder: tempFolder(),
     hosts: ["127.0.0.1"],
@@ -54,7 +54,7 @@ test("curl is served with a client certificate and refused without", async () =>
   await expect(curl("curl", [...commonArgs, url])).rejects.toThrow();
 });
 
-test("a flood of key updates ends its connection", async () => {
+test("a flood of TLS key updates closes the connection", async () => {
   const { port, closeErrors } = await errorIgnoringPort((await createCertificates()).server);
   const client = spawn("openssl", ["s_client", "-connect", `127.0.0.1:${String(port)}`], {
     stdio: ["pipe", "ignore", "ignore"],

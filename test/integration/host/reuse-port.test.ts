@@ -12,7 +12,7 @@ async function listen(port: number, reusePort: boolean): Promise<SharedListener>
   return listener;
 }
 
-test("two listeners share a port where both are told to, and not otherwise", async () => {
+test("two listeners can share a port only if both set reusePort", async () => {
   const shared = await listen(0, true);
   expect((await listen(shared.port(), true)).port()).toBe(shared.port());
   await expect(listen(shared.port(), false)).rejects.toThrow("EADDRINUSE: address already in use");

@@ -12,7 +12,7 @@ const LOG_TWICE = `
   setTimeout(() => { stream.write("second\\n"); console.log("still there"); }, 10);
 `;
 
-test("a process goes on whose log goes to a full disk", () => {
+test("a process keeps running when its standard error goes to a full disk", () => {
   const full = openSync("/dev/full", "a");
   const { stdout, status } = spawnSync(process.execPath, ["--no-warnings", "--input-type=module", "-e", LOG_TWICE], {
     stdio: ["ignore", "pipe", full],
@@ -21,7 +21,7 @@ test("a process goes on whose log goes to a full disk", () => {
   expect([stdout.toString(), status]).toEqual(["still there\n", 0]);
 });
 
-test("a log file on a full disk drops its lines and throws nothing", () => {
+test("a log file on a full disk drops lines without throwing", () => {
   const file = new RotatingLogFile("/dev/full");
   for (const line of ["first\n", "second\n"]) expect(() => file.write(line)).not.toThrow();
   file.close();

@@ -31,7 +31,7 @@ async function idOf({ client }: ClusterMember): Promise<bigint> {
 }
 
 test.each([2, 3])(
-  "%d members are not all removed, however quickly that is asked for; who stays serves",
+  "concurrent requests to remove all %d members leave at least one, which keeps serving",
   async (size) => {
     const { cluster, leaderFirst } = await startCluster(size);
     await leaderFirst[0]!.client.put("key", "value");
@@ -49,23 +49,26 @@ test.each([2, 3])(
 
 test.each([
   ["the leader", (members: readonly ClusterMember[]) => members[0]!],
-  ["a member each", (members: readonly ClusterMember[], index: number) => members[index]!],
-])("three members that are added at once through %s do not stop the others", async (_, pickMember) => {
-  const { cluster, leaderFirst } = await startCluster(3);
-  const ports = await freePorts(3);
-  const results = await Promise.all(
-    ports.map((port, index) =>
-      pickMember(leaderFirst, index)
-        .client.call(memberAdd, { peerURLs: [`http://127.0.0.1:${String(port)}`] }, CALL_TIMEOUT_MS)
-        .then(() => "added", details),
-    ),
-  );
-  // Three running members are a quorum of five, but not of six.
-  expect(results.filter((result) => result === "added").length, results.join("; ")).toBe(2);
-  await cluster.member(0).client.put("after", "");
-});
+  ["a different member each", (members: readonly ClusterMember[], index: number) => members[index]!],
+])(
+  "adding three members concurrently through %s accepts only two, so the quorum is preserved",
+  async (_, pickMember) => {
+    const { cluster, leaderFirst } = await startCluster(3);
+    const ports = await freePorts(3);
+    const results = await Promise.all(
+      ports.map((port, index) =>
+        pickMember(leaderFirst, index)
+          .client.call(memberAdd, { peerURLs: [`http://127.0.0.1:${String(port)}`] }, CALL_TIMEOUT_MS)
+          .then(() => "added", details),
+      ),
+    );
+    // Three running members are a quorum of five, but not of six.
+    expect(results.filter((result) => result === "added").length, results.join("; ")).toBe(2);
+    await cluster.member(0).client.put("after", "");
+  },
+);
 
-test("members that were down while another was started anew alone find out that they are no part of it", async () => {
+test("members that were down while another was restarted with --force-new-cluster exit as removed", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

@@ -5,8 +5,8 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 test.each([
   ["too long", `unixs://${"a".repeat(120)}:1`],
-  ["with a zero byte", "unixs://a\0b:1"],
-])("a peer whose socket's path is %s ends nobody, and can be removed after a restart", async (_, url) => {
+  ["broken by a zero byte", "unixs://a\0b:1"],
+])("a peer whose socket path is %s does not crash the member, and can be removed after a restart", async (_, url) => {
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

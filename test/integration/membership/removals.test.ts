@@ -70,7 +70,7 @@ async function forget(member: ClusterMember): Promise<void> {
   cluster.forget(member);
 }
 
-test("a leader and a follower that are removed at once are gone soon, and no write is lost on its way", async () => {
+test("removing a leader and a follower concurrently finishes quickly, and no write fails or stalls", async () => {
   const leader = await cluster.leader();
   const [follower, ...remaining] = cluster.members.filter((member) => member !== leader);
   if (!follower || !remaining[0]) throw new Error("there are five members");
@@ -85,7 +85,7 @@ test("a leader and a follower that are removed at once are gone soon, and no wri
   await Promise.all([forget(leader), forget(follower)]);
 });
 
-test("a leader can be removed while an administrator moves its office elsewhere", async () => {
+test("a leader can be removed while an administrator transfers its leadership", async () => {
   const leader = await cluster.leader();
   const remaining = cluster.members.filter((member) => member !== leader);
   const [leaderId, targetID] = [await driver.idOf(leader), await driver.idOf(remaining[1] as ClusterMember)];

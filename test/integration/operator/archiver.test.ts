@@ -13,7 +13,7 @@ const put = async ({ client }, key, value = "v", lease = 0n) =>
   Number((await client.kv.put({ key: Buffer.from(key), value: Buffer.from(value), lease })).header.revision);
 const PREFIX = { key: Buffer.from("p/"), rangeEnd: Buffer.from("p0") };
 
-test("a store outage loses nothing, and a compaction during a pause makes a gap that is refused and needs a backup", async () => {
+test("a store outage loses nothing, but a compaction while the archiver is stopped leaves a gap that cannot be restored and needs a backup", async () => {
   const cluster = await start();
   const first = await cluster.startArchiver();
   await expect.poll(() => first.archiver.state().backupCause).toContain("needs a backup");
@@ -44,7 +44,7 @@ test("a store outage loses nothing, and a compaction during a pause makes a gap 
   );
 });
 
-test("a time includes no later write, and a damaged segment or a lost key is named", async () => {
+test("a restore to a time includes no later write, and reports a damaged segment or a missing encryption key", async () => {
   const cluster = await start();
   const { archiver } = await cluster.startArchiver();
   await cluster.backUp();
@@ -82,7 +82,7 @@ test("a time includes no later write, and a damaged segment or a lost key is nam
 const waitUntilRecoverable = (archiver) =>
   expect.poll(() => archiver.state().archive.recoverableFrom, { timeout: 20_000 }).toBeDefined();
 
-test("a lost segment shrinks the window of a running archiver, refuses its times, and ends with the next backup", async () => {
+test("a deleted segment shrinks a running archiver's recovery window until the next backup, and times in the gap are rejected", async () => {
   const cluster = await start();
   const { archiver } = await cluster.startArchiver();
   await cluster.backUp();
@@ -119,7 +119,7 @@ test("a lost segment shrinks the window of a running archiver, refuses its times
     expect((await cluster.backUp({ time: boundaryTime })).revision).toBe(revisions[3]);
 });
 
-test("a restarted archiver knows that users need a backup, and lists the time that it missed", async () => {
+test("a restarted archiver requests a backup after users changed, and lists the period that it missed", async () => {
   const cluster = await start();
   const first = await cluster.startArchiver();
   await cluster.backUp();
@@ -179,7 +179,7 @@ test("backups in an archive tier or with a wrong manifest stop neither the archi
   expect((await cluster.backUp({ revision })).revision).toBe(revision);
 });
 
-test("the time of data that a restore has replaced leads to the commands that bring it back", async () => {
+test("a time before the data was replaced by a restore is rejected with the commands that recover the old data", async () => {
   const cluster = await start();
   const former = await cluster.startArchiver();
   await cluster.backUp();
@@ -195,7 +195,7 @@ test("the time of data that a restore has replaced leads to the commands that br
   );
 });
 
-test("neither a store that refuses deletions nor another archiver's retention is a problem or a gap", async () => {
+test("neither a store that refuses deletions nor another archiver's retention is reported as a problem or a gap", async () => {
   const cluster = await start();
   const lines = [];
   const { archiver } = await cluster.startArchiver({ log: (line) => lines.push(line) });
@@ -217,7 +217,7 @@ test("neither a store that refuses deletions nor another archiver's retention is
 
 const longKey = (n) => `p/${String(n).padStart(4, "0")}/${"x".repeat(2000)}`;
 
-test("a deletion that arrives in many fragments is one revision, and undo brings its keys back", async () => {
+test("a deletion that arrives in many fragments is archived as one revision, and undo restores its keys", async () => {
   const cluster = await start();
   await cluster.startArchiver();
   await cluster.backUp();

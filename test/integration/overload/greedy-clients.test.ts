@@ -39,7 +39,7 @@ async function startSmallMember(greedyAddress?: string) {
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const [member] = cluster.members;
-  if (!member) throw new Error("there is one");
+  if (!member) throw new Error("the cluster has no member");
   const host = new GreedyHost(member.clientUrl, greedyAddress);
   onTestFinished(() => host.leave());
   return { member, host };
@@ -60,7 +60,7 @@ async function measurePeakMemory(pid: number): Promise<number> {
 }
 
 test.each(Object.entries(DEFERRABLE_LOADS))(
-  "%s do not fill a member's memory, and others are served",
+  "%s do not exhaust a member's memory, and other clients are still served",
   async (_, applyLoad) => {
     const { member, host } = await startSmallMember();
     const before = processMemory(member.pid).anonymous;
@@ -72,7 +72,7 @@ test.each(Object.entries(DEFERRABLE_LOADS))(
 );
 
 test.each(Object.entries(NON_DEFERRABLE_LOADS))(
-  "%s cost their host connections before the memory is full",
+  "%s make the member close their host's connections before its memory is exhausted",
   async (_, applyLoad) => {
     const { member, host } = await startSmallMember();
     const before = processMemory(member.pid).anonymous;
@@ -82,20 +82,20 @@ test.each(Object.entries(NON_DEFERRABLE_LOADS))(
   },
 );
 
-test("a client that reads gets all its answers, though it asks for many times the room at once", async () => {
+test("a client that reads gets all its responses, even if it requests many times the memory budget at once", async () => {
   const { member } = await startSmallMember();
   await member.client.put("key", "x".repeat(60_000), 60_000);
   const read = async (): Promise<bigint> => (await member.client.range({ key: KEY }, 120_000)).count;
   expect(new Set(await Promise.all(Array.from({ length: 1800 }, read)))).toEqual(new Set([1n]));
 });
 
-test("large writes leave the log in memory long before there are enough of them for a snapshot", async () => {
+test("large writes trigger a compaction of the in-memory log long before the snapshot count is reached", async () => {
   const { member } = await startSmallMember();
   await putLarge(member.client, 45);
   await member.logged("compacted Raft logs", 60_000);
 });
 
-test("unread snapshots on one connection leave another one of the same host its turn", async () => {
+test("unread snapshots on one connection do not starve another connection from the same host", async () => {
   const { member, host } = await startSmallMember("127.0.0.1");
   await putLarge(member.client, 1);
   host.call(1, 400, rawCall(Maintenance.method.snapshot, {}));
@@ -108,7 +108,7 @@ test("unread snapshots on one connection leave another one of the same host its 
   expect(await Promise.race([save(), sleep(25_000, 0, { ref: false })])).toBeGreaterThan(MEGABYTE);
 });
 
-test("watchers that read get every event beside those that do not, though it is many times what there is room for", async () => {
+test("watchers that read get every event while others do not read, even if the events far exceed the memory budget", async () => {
   const { member, host } = await startSmallMember();
   host.call(2, 100, WATCH);
   const sessions = Array.from({ length: 5 }, () => connect(member.clientUrl));

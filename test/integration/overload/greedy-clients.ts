@@ -53,11 +53,11 @@ export const DEFERRABLE_LOADS: Loads = {
     const fragments = Buffer.alloc(35 * MEGABYTE, "00810000000020", "hex");
     host.send(1, Buffer.concat([WEBSOCKET_REQUEST, Buffer.from("01810000000020", "hex"), fragments]));
   },
-  async "unread answers about a large role"(host, client) {
+  async "unread responses about a large role"(host, client) {
     await addLargeRole(client);
     host.call(1, 500, rawCall(Auth.method.roleGet, { role: "large" }));
   },
-  async "unread answers about a large role over HTTP"(host, client) {
+  async "unread responses about a large role over HTTP"(host, client) {
     await addLargeRole(client);
     host.post(200, "/v3/auth/role/get", `{"role":"large"}`);
   },
@@ -65,11 +65,11 @@ export const DEFERRABLE_LOADS: Loads = {
 
 /** Loads that would make a member hold a gigabyte or more in data that it cannot defer. */
 export const NON_DEFERRABLE_LOADS: Loads = {
-  async "small unread answers on many connections"(host, client) {
+  async "small unread responses on many connections"(host, client) {
     await client.put("key", "x".repeat(60_000));
     host.call(1000, 60, rawCall(KV.method.range, { key: KEY }));
   },
-  async "unread answers to writes"(host, client) {
+  async "unread responses to writes"(host, client) {
     await putLarge(client, 1);
     const read = { request: { case: "requestRange", value: { key: KEY } } } as const;
     const write = { request: { case: "requestPut", value: { key: Buffer.from("other") } } } as const;
@@ -89,13 +89,13 @@ export const NON_DEFERRABLE_LOADS: Loads = {
     const textOf7MiB = Buffer.from("81ff000000000070000000000000", "hex");
     host.send(500, Buffer.concat([WEBSOCKET_REQUEST, textOf7MiB, Buffer.alloc(6 * MEGABYTE)]));
   },
-  async "waiting requests of many parts"(host, client) {
+  async "waiting requests with many fields"(host, client) {
     await client.put("key", "x".repeat(60_000));
     const { path, body } = rawCall(KV.method.range, { key: KEY });
     const message = Buffer.concat([body.subarray(5), Buffer.alloc(16_000, "7800", "hex")]);
     host.call(1, 900, { path, body: Buffer.concat([messagePrefix(message.length), message]) });
   },
-  async "idle streams that had one request of many parts"(host) {
+  async "idle streams that had one request with many fields"(host) {
     const message = Buffer.alloc(60_000, "7800", "hex");
     const body = Buffer.concat([messagePrefix(message.length), message]);
     // Open the streams one at a time, so that each request is handled before the next arrives.
@@ -104,10 +104,10 @@ export const NON_DEFERRABLE_LOADS: Loads = {
       await sleep(100);
     }
   },
-  "idle streams over HTTP that had one request of many parts"(host) {
+  "idle streams over HTTP that had one request with many fields"(host) {
     host.post(30, "/v3/watch", `{"create_request":{"key":"a2V5","filters":[${"0,".repeat(50_000)}0]}}`);
   },
-  "streams without end"(host) {
+  "streams that never end"(host) {
     host.call(10, 25_000, { path: WATCH.path, body: new Uint8Array() });
   },
   "watchers of long keys"(host) {

@@ -39,7 +39,7 @@ function holdOpen<T extends Socket>(socket: T): T {
 const countOpen = (sockets: readonly Socket[]): number => sockets.filter(({ destroyed }) => !destroyed).length;
 
 test.each(["clientUrl", "peerUrl"] as const)(
-  "unfinished handshakes at the %s have a share of the memory",
+  "unfinished TLS handshakes at the %s are limited to a share of the memory",
   async (url) => {
     const { member } = await startSmallMember();
     const port = Number(new URL(member[url]).port);
@@ -50,7 +50,7 @@ test.each(["clientUrl", "peerUrl"] as const)(
   },
 );
 
-test("so have connections that say nothing after their first bytes", async () => {
+test("connections that go silent after their first bytes are limited to a share of the memory", async () => {
   const { member, tls } = await startSmallMember();
   const port = Number(new URL(member.clientUrl).port);
   const tlsOptions = { cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile), rejectUnauthorized: false };

@@ -13,7 +13,7 @@ function keyOf(index: number): Buffer {
   return Buffer.from(`key/${String(index).padStart(5, "0")}`);
 }
 
-test("a member with 256 MiB lists the keys of 100 MB, serves 50 MB, and explains why it refuses 100 MB", async () => {
+test("a member with 256 MiB lists the keys of 100 MB of data, serves a 50 MB range, and explains why it rejects a 100 MB range", async () => {
   const binary = serverBinary("source-3.7");
   const cluster = await Cluster.create({ binary, size: 1, wrapper: () => ["env", SMALL_MACHINE] });
   atEnd(() => cluster.destroy());

@@ -20,7 +20,7 @@ afterAll(() => cluster.destroy());
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-test("leases that are renewed through the others outlive a leader that stands still", async () => {
+test("leases that are renewed through the other members survive a paused leader", async () => {
   const leader = await cluster.leader();
   const others = cluster.members.filter((member) => member !== leader);
   const [first = leader] = others;
@@ -59,7 +59,7 @@ test("leases that are renewed through the others outlive a leader that stands st
   expect(new Set(leases.map(({ ID }) => ID))).toEqual(new Set(ids));
 });
 
-test("a lease that a follower has granted is known there at once", async () => {
+test("a lease that was granted through a follower is visible on that follower immediately", async () => {
   const leader = await cluster.leader();
   const followers = cluster.members.filter((member) => member !== leader);
   const grantedTtls: bigint[] = [];
@@ -71,7 +71,7 @@ test("a lease that a follower has granted is known there at once", async () => {
   expect(new Set(grantedTtls)).toEqual(new Set([100n]));
 });
 
-test("1,500 questions to a follower do not open a connection to the leader each", async () => {
+test("1,500 concurrent TimeToLive requests to a follower do not each open a connection to the leader", async () => {
   const leader = await cluster.leader();
   const [follower = leader] = cluster.members.filter((member) => member !== leader);
   const { ID } = await waitUntil("a lease is granted", () =>

@@ -31,7 +31,7 @@ async function readStatus(member: ClusterMember) {
 async function findLeader({ members }: Cluster): Promise<ClusterMember> {
   const all = await Promise.all(members.map(async (member) => ({ member, ...(await readStatus(member)) })));
   const found = all.find(({ id, leader }) => id === leader);
-  if (!found) throw new Error("nobody leads");
+  if (!found) throw new Error("the cluster has no leader");
   return found.member;
 }
 
@@ -44,7 +44,7 @@ test("a leader that pauses for less than an election timeout stays the leader, a
   expect(await readStatus(leader)).toMatchObject({ raftTerm });
 });
 
-test("when a leader pauses for longer, the other members accept writes meanwhile", async () => {
+test("the other members accept writes while a leader pauses for longer than an election timeout", async () => {
   const holdFile = join(tempFolder(), "paused");
   const cluster = await startCluster(500, [], holdFile);
   const leader = await findLeader(cluster);
@@ -67,7 +67,7 @@ test("when a leader pauses for longer, the other members accept writes meanwhile
   await leader.client.put("back", "", 10_000);
 });
 
-test("a member joins by a snapshot, and is removed", async () => {
+test("a member joins from a snapshot and can then be removed", async () => {
   const cluster = await startCluster(1000, ["--snapshot-count=10", "--snapshot-catchup-entries=5"]);
   const value = "x".repeat(500_000);
   for (let i = 0; i < 20; i++) await cluster.member(0).client.put(`key-${String(i)}`, value);

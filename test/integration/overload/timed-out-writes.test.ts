@@ -28,7 +28,7 @@ function putWithRetry(members: readonly ClusterMember[], key: string, value: str
   });
 }
 
-test("a write that failed while its member was alone is not done later, over a newer one", async () => {
+test("a write that timed out on an isolated member does not overwrite a newer value later", async () => {
   const [isolated, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
   for (const other of others) other.signal("SIGSTOP");
   // The member may still have a leader during the first put, so that put may reach a log or a socket buffer.
@@ -42,7 +42,7 @@ test("a write that failed while its member was alone is not done later, over a n
   expect(await readValue(isolated, "x")).toBe("new");
 });
 
-test("a write that a follower has sent to a leader that stood still is not done when that wakes", async () => {
+test("a timed-out write that a follower forwarded to a paused leader does not overwrite a newer value when the leader resumes", async () => {
   const leader = await cluster.leader();
   const others = cluster.members.filter((member) => member !== leader);
   leader.signal("SIGSTOP");

@@ -20,7 +20,7 @@ async function startFilledMember() {
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const [member] = cluster.members;
-  if (!member) throw new Error("there is one");
+  if (!member) throw new Error("the cluster has no member");
   for (let index = 0; index < KEYS; index++) await member.client.put(`key-${String(index)}`, "x".repeat(MEBIBYTE));
   return member;
 }
@@ -55,7 +55,7 @@ test.each([
   ["HTTP", requestOverHttp],
   ["gRPC", requestOverGrpc],
 ])(
-  "a hundred answers that nobody takes over %s do not fill a member's memory, nor keep others from theirs",
+  "a hundred unread responses over %s neither exhaust a member's memory nor block other clients",
   async (_, sendRequest) => {
     const member = await startFilledMember();
     const before = processMemory(member.pid).anonymous;

@@ -17,14 +17,14 @@ function isUndefinedFlag(...args: readonly string[]): boolean {
   return loaded.kind === "refused" && loaded.message.includes("not defined");
 }
 
-describe.each(RELEASES)("of $name", (release) => {
+describe.each(RELEASES)("interfaces of release $name", (release) => {
   const released = readFileSync(listFile(release), "utf8").trimEnd().split("\n");
 
-  test("every command, flag, route, metric, chart value, CRD field and client export is still there", () => {
+  test("every command, flag, route, metric, chart value, CRD field and client export still exists", () => {
     expect(brokenPromises(released, current())).toEqual([]);
   });
 
-  test("the default mode takes every server flag except those of v2 discovery, which 3.6 takes", () => {
+  test("the default mode accepts every server flag except the v2 discovery flags, which mode 3.6 accepts", () => {
     const flags = released.flatMap((line) => {
       const [, flag, value] = /^default etcd (\S+) '(.*)'$/.exec(line) ?? [];
       return flag === undefined ? [] : [`${flag}=${String(value)}`];
@@ -35,7 +35,7 @@ describe.each(RELEASES)("of $name", (release) => {
   });
 });
 
-test("a removal and a newly required field are breaks; an addition and a relaxation are not", () => {
+test("a removal and a newly required field are breaking changes, but an addition and a relaxation are not", () => {
   const released = ["flag etcd --old", "crd v1/A.spec is object", "crd v1/A.spec requires relaxed"];
   const currentLines = [
     "flag etcd --new",

@@ -28,7 +28,7 @@ async function metrics(endpoint: string): Promise<ReadonlyMap<string, number>> {
   return new Map(sampleLines(text).map(({ series, value }) => [series, value]));
 }
 
-test("a client may hang up after any byte: the member lives, and holds nothing of it", async () => {
+test("a client can disconnect after any byte without crashing the member or leaking resources", async () => {
   const { endpoint, peerUrl, pid } = await startKvorum(tempFolder());
   const ports = { client: Number(new URL(endpoint).port), peer: Number(new URL(peerUrl).port) };
   const random = seededRandom(SEED);

@@ -47,31 +47,35 @@ const UNSUPPORTED = "RangeStream does not support";
 
 // The errors that etcd 3.7.4 returns.
 const REFUSED: readonly (readonly [words: string, request: Request, refusal: string])[] = [
-  ["no key", { sortOrder: SortOrder.DESCEND }, `${Code.INVALID_ARGUMENT} etcdserver: key is not provided`],
   [
-    "an order that there is not",
+    "a request without a key",
+    { sortOrder: SortOrder.DESCEND },
+    `${Code.INVALID_ARGUMENT} etcdserver: key is not provided`,
+  ],
+  [
+    "an unknown sort order",
     { ...ALL, sortOrder: 9 as SortOrder },
     `${Code.INVALID_ARGUMENT} etcdserver: invalid sort option`,
   ],
   ["descending", { ...ALL, sortOrder: SortOrder.DESCEND }, `${Code.UNIMPLEMENTED} ${UNSUPPORTED} custom sort orders`],
   [
-    "ascending by value",
+    "an ascending sort by value",
     { ...ALL, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.VALUE },
     `${Code.UNIMPLEMENTED} ${UNSUPPORTED} custom sort orders`,
   ],
-  ["a filter", { ...ALL, minModRevision: 5n }, `${Code.UNIMPLEMENTED} ${UNSUPPORTED} revision filters`],
+  ["a revision filter", { ...ALL, minModRevision: 5n }, `${Code.UNIMPLEMENTED} ${UNSUPPORTED} revision filters`],
   [
-    "the future",
+    "a future revision",
     { ...ALL, revision: 9999n },
     `${Code.OUT_OF_RANGE} etcdserver: mvcc: required revision is a future revision`,
   ],
 ];
 
-test.each(REFUSED)("%s is refused as by etcd", async (_, request, refusal) => {
+test.each(REFUSED)("rejects %s with etcd's error", async (_, request, refusal) => {
   expect(await collectStream(request)).toBe(`0 messages, ${refusal}`);
 });
 
-test("a hundred megabytes come in pieces that any client takes, and say in the end what Range says", async () => {
+test("streams 100 MB in small chunks, and only the last chunk carries the header, more and count that Range returns", async () => {
   const chunks = await collectStream({ ...ALL, limit: BigInt(KEYS - 1) });
   if (typeof chunks === "string") throw new Error(chunks);
   expect(chunks.flatMap(({ kvs }) => kvs.map(({ modRevision }) => modRevision))).toEqual(
@@ -83,7 +87,7 @@ test("a hundred megabytes come in pieces that any client takes, and say in the e
   expect(Math.max(...chunks.map(({ kvs }) => kvs.length))).toBe(2);
 });
 
-test("whoever reads nothing holds little memory, and its revision; a compaction waits for it, and other work does not", async () => {
+test("unread streams use little memory and keep their revision through a compaction, without blocking writes", async () => {
   const { pid } = cluster.members[0]!;
   const before = processMemory(pid).anonymous;
   const streams = Array.from({ length: 20 }, () => client.stream(KV.method.rangeStream, ALL));

@@ -28,7 +28,7 @@ async function metric(endpoint: string, name: string): Promise<number> {
   return sampleLines(text).find(({ series }) => series.startsWith(name))?.value ?? Number.NaN;
 }
 
-test("a client that asks a watch stream for its progress and reads no answer is not read any further", async () => {
+test("stops reading from a watch client that requests progress but reads no responses", async () => {
   const { endpoint } = await startKvorum(tempFolder());
   const session = connect(endpoint);
   onTestFinished(() => session.destroy());
@@ -51,7 +51,7 @@ test("a client that asks a watch stream for its progress and reads no answer is 
   expect(current).toBeLessThan(MAX_REQUESTS_READ);
 });
 
-test("a client that pings a WebSocket and reads no answer is not read any further", async () => {
+test("stops reading from a WebSocket client that sends pings but reads no responses", async () => {
   const { endpoint } = await startKvorum(tempFolder());
   const socket = connectSocket(Number(new URL(endpoint).port), "127.0.0.1").on("error", () => undefined);
   onTestFinished(() => void socket.destroy());

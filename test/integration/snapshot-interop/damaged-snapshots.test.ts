@@ -50,7 +50,7 @@ async function outcome(run: () => Promise<unknown>): Promise<"done" | "refused">
 }
 
 test.each(GOLDENS)(
-  "status and restore of damaged forms of %s end with one line and leave nothing behind",
+  "status and restore of damaged copies of %s either succeed or fail with a one-line error and leave no files behind",
   async (name) => {
     const folder = tempFolder();
     const file = join(folder, "damaged.db");
@@ -78,7 +78,7 @@ test.each(GOLDENS)(
   },
 );
 
-test("the commands say it in one line, with exit code 1", () => {
+test("snapshot status and restore report a truncated file in one line, with exit code 1", () => {
   const folder = tempFolder();
   const file = join(folder, "damaged.db");
   writeFileSync(file, goldenFile("snapshots/auth.db").subarray(0, 9000));

@@ -8,7 +8,7 @@ import { testJobDependencies } from "../../support/test-job-dependencies.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-test("a learner whose voters are gone gives a verified backup", async () => {
+test("a verified backup can be taken from a learner whose voters are down", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

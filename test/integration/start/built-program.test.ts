@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { NODE_FLAGS, SERVER_FOLDER } from "../../../tools/launcher.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
-test("all that the built etcd loads for a member has bytecode that V8 takes", () => {
+test("V8 accepts the cached bytecode of every file that the built etcd loads for a member", () => {
   const script = `
     const folder = process.argv[1];
     const program = new (require(folder + "/compiled-program.js").CompiledProgram)(folder);

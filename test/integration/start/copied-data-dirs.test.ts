@@ -32,7 +32,7 @@ function recordedPeerIndexes({ dataDir }: ClusterMember): readonly number[] {
   return Object.values(applied);
 }
 
-test("a member on an older copy of its data dir does not help to outvote what it acknowledged", async () => {
+test("a member on an older copy of its data directory does not help elect a leader that lacks a write it acknowledged", async () => {
   const cluster = await createCluster(3);
   await cluster.start();
   const [holder, copied, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
@@ -59,7 +59,7 @@ test("a member on an older copy of its data dir does not help to outvote what it
     expect((await client.range({ key: Buffer.from("acknowledged") }, 10_000)).count).toBe(1n);
 });
 
-test("a copy does not wait for a voter that has been removed since", async () => {
+test("a member on an older copy does not wait for a voter that has since been removed", async () => {
   const cluster = await createCluster(3, ["--strict-reconfig-check=false"]);
   await cluster.start();
   const [holder, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
@@ -80,7 +80,7 @@ test("a copy does not wait for a voter that has been removed since", async () =>
   expect((await copied.client.range({ key: Buffer.from("acknowledged") })).count).toBe(1n);
 });
 
-test("--force-new-cluster on a copy is refused beside a member that has joined since", async () => {
+test("--force-new-cluster on an older copy is rejected while a member that joined later is running", async () => {
   const cluster = await createCluster(2, ["--strict-reconfig-check=false"]);
   await cluster.start();
   const [copied, former] = cluster.members as [ClusterMember, ClusterMember];
@@ -99,7 +99,7 @@ test("--force-new-cluster on a copy is refused beside a member that has joined s
   await expect(copied.ready()).rejects.toThrow(`the member at ${newcomer.peerUrl} has applied`);
 });
 
-test("a copy that runs beside the original is not heard", async () => {
+test("the leader ignores a copy that runs alongside the original member", async () => {
   const cluster = await createCluster(2);
   await cluster.start();
   const leader = await cluster.leader();
@@ -114,7 +114,7 @@ test("a copy that runs beside the original is not heard", async () => {
   await expect(leader.client.put("with the copy", "", 1000)).rejects.toThrow();
 });
 
-test("a member catches up on an older copy, without its volume, and on that volume again", async () => {
+test("a member catches up from an older copy, from an empty data directory, and from the older copy again", async () => {
   const cluster = await createCluster(3);
   await cluster.start();
   const leader = await cluster.leader();

@@ -45,7 +45,7 @@ async function readKeys(dataDir: string, ...flags: string[]): Promise<readonly s
   return kvs.map(({ key }) => Buffer.from(key).toString());
 }
 
-test("what does not fit together in a data dir ends the start, stays as it is, and serves every key once it fits", async () => {
+test("a member exits on a mismatched store and WAL without changing them, and serves every key once they match", async () => {
   const folder = tempFolder();
   const { data, wal, flag } = await createDataAndWalDirs(folder, "a");
   const other = await createDataAndWalDirs(folder, "b");
@@ -71,12 +71,12 @@ test("what does not fit together in a data dir ends the start, stays as it is, a
     line: RegExp,
   ])[] = [
     ["the flag is missing", () => () => {}, [], /has lost its WAL.*start with --wal-dir=.*a-wal/],
-    ["the log's volume is missing", () => moveAside(wal), [flag], /has lost its WAL.*mount the WAL's volume/],
+    ["the WAL's volume is missing", () => moveAside(wal), [flag], /has lost its WAL.*mount the WAL's volume/],
     ["the flag names an empty folder", () => () => {}, [`--wal-dir=${join(folder, "new")}`], /has lost its WAL/],
     ["the store's volume is missing", () => moveAside(data), [flag], /its store is missing.*mount the store's volume/],
-    ["another member's log", () => () => {}, [other.flag], /belongs to member .*, but the WAL .* to member/],
+    ["another member's WAL", () => () => {}, [other.flag], /belongs to member .*, but the WAL .* to member/],
     [
-      "an older copy of the log",
+      "an older copy of the WAL",
       () => replaceWithCopy(wal, `${wal}.old`),
       [flag],
       /the WAL ends at entry .*the WAL is an older copy/,
@@ -95,14 +95,14 @@ test("what does not fit together in a data dir ends the start, stays as it is, a
   expect(await readKeys(data, flag)).toEqual(["after", "before"]);
 
   const undo = replaceWithCopy(data, `${data}.old`);
-  expect(await readKeys(data, flag), "an older copy of the store is filled from a log that goes back to it").toEqual([
-    "after",
-    "before",
-  ]);
+  expect(
+    await readKeys(data, flag),
+    "an older copy of the store catches up from a WAL that reaches back far enough",
+  ).toEqual(["after", "before"]);
   undo();
 });
 
-test("the only member of a cluster that has lost its log is restored from its store", async () => {
+test("a single-member cluster that has lost its WAL can be restored from its store", async () => {
   const folder = tempFolder();
   const [data, restored] = [join(folder, "data"), join(folder, "restored")];
   await put(data, "--snapshot-count=10", "key");
@@ -113,7 +113,7 @@ test("the only member of a cluster that has lost its log is restored from its st
   expect(await readKeys(restored)).toEqual(["key"]);
 });
 
-test("a data dir of a release that knew no marks goes on, and gets them", async () => {
+test("a data directory from a release without marker files starts, and gets the marker files", async () => {
   const folder = tempFolder();
   const { data, wal, flag } = await createDataAndWalDirs(folder, "a");
   const markerFiles = (): readonly string[] =>
@@ -129,7 +129,7 @@ test("a data dir of a release that knew no marks goes on, and gets them", async 
   expect(runUntilExit(data, ...ANY_PORTS).last).toMatch(/has lost its WAL/);
 });
 
-test("one of three that has lost its log waits for it, while the others go on", async () => {
+test("one of three members exits when its WAL is missing and rejoins once it is back, while the others keep serving", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   try {
     await cluster.start();

@@ -43,11 +43,11 @@ async function fetchStatus(
     if (status !== undefined) return status;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
-  throw new Error(`nobody answers ${path}`);
+  throw new Error(`no response for ${path}`);
 }
 
 describe("a member", () => {
-  test("without a quorum answers probes on its URL for metrics: alive, measured, not ready", async () => {
+  test("without a quorum serves /livez and /metrics on its metrics URL, and fails /readyz", async () => {
     const [client = 0, peer = 0, metrics = 0, absent = 0] = await freePorts(4);
     const peerUrl = `http://127.0.0.1:${String(peer)}`;
     start([
@@ -66,7 +66,7 @@ describe("a member", () => {
     expect(statuses).toEqual([200, 200, 503]);
   });
 
-  test("goes on when clients have taken all the connections that they can", async () => {
+  test("keeps serving when clients open more connections than its file limit allows", async () => {
     const [client = 0, peer = 0] = await freePorts(2);
     const peerUrl = `http://127.0.0.1:${String(peer)}`;
     const member = start(
@@ -99,7 +99,7 @@ describe("a member", () => {
     expect(await fetchStatus("/health", port)).toBe(200);
   });
 
-  test("tells systemd that it is ready when it serves", async () => {
+  test("notifies systemd that it is ready once it serves", async () => {
     const address = join(tempFolder(), "notify");
     const nextNotification = await serviceManager(address);
     const [client = 0, peer = 0] = await freePorts(2);
@@ -117,7 +117,7 @@ describe("a member", () => {
     expect(await fetchStatus("/health", { port: client })).toBe(200);
   });
 
-  test("takes over the socket in the file system that it had when it was killed, and lives on under nohup", async () => {
+  test("reuses its Unix socket after it was killed, and survives SIGHUP only under nohup", async () => {
     const folder = tempFolder();
     const [peer = 0] = await freePorts(1);
     const socketPath = join(folder, "etcd.sock");

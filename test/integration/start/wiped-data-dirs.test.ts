@@ -54,7 +54,7 @@ async function expectKeys(members: readonly ClusterMember[], keys: readonly stri
   for (const state of states) expect(state).toEqual(states[0]);
 }
 
-test("a founder with an empty disk never serves beside its cluster; if it comes back first, it finds out who remembers it", async () => {
+test("an initial member with an empty disk never serves alongside its cluster, and exits when its peers return if it started first", async () => {
   const cluster = await startCluster(1);
   const driver = new MembershipDriver(cluster);
   for (let i = 0; i < 2; i++) await driver.promote(await driver.addLearner());
@@ -76,7 +76,7 @@ test("a founder with an empty disk never serves beside its cluster; if it comes 
   await expect(initialMember.client.put("ghost", "", 2000)).rejects.toThrow();
 });
 
-test("a member with an empty disk does not help to outvote what was acknowledged", async () => {
+test("a member with an empty disk does not help elect a leader that lacks an acknowledged write", async () => {
   const cluster = await startCluster(3);
   const [wiped, holder, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await lagging.kill();
@@ -93,7 +93,7 @@ test("a member with an empty disk does not help to outvote what was acknowledged
   await expectKeys([holder, lagging], ["acknowledged", "old"]);
 });
 
-test("the last that holds the data keeps them, apart from the cluster that the others have founded anew", async () => {
+test("the last member with the data keeps it and stays out of the new cluster that its wiped peers bootstrap", async () => {
   const cluster = await startCluster(3);
   for (const member of cluster.members) await member.kill();
   const [first, second, last] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
@@ -113,7 +113,7 @@ test("the last that holds the data keeps them, apart from the cluster that the o
 });
 
 test.each([2, 3])(
-  "one of %d that lost its disk joins again, once the others can do without what it held",
+  "one of %d members rejoins after losing its disk, once the others do not depend on its lost data",
   async (size) => {
     const cluster = await startCluster(size);
     const [wiped, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];

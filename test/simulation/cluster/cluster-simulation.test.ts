@@ -8,19 +8,22 @@ async function runSeed(seed: number): Promise<SimulationStats> {
   try {
     return await new ClusterSimulation({ seed }).run();
   } catch (error) {
-    throw new Error(`again: npm run suite -- sim --seed ${String(seed)} --trace`, { cause: error });
+    throw new Error(`to reproduce: npm run suite -- sim --seed ${String(seed)} --trace`, { cause: error });
   }
 }
 
-describe("a simulated cluster with crashes, power cuts, partitions and changes of membership", () => {
+describe("a simulated cluster with crashes, power cuts, partitions and membership changes", () => {
   const runs: SimulationStats[] = [];
   const firstSeeds = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
 
-  test.each(firstSeeds)("loses nothing, invents nothing and recovers, seeds from %i", async (firstSeed) => {
-    for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) runs.push(await runSeed(seed));
-  });
+  test.each(firstSeeds)(
+    "passes all consistency checks and recovers, for the seeds starting at %i",
+    async (firstSeed) => {
+      for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) runs.push(await runSeed(seed));
+    },
+  );
 
-  test("does everything that it is meant to provoke", () => {
+  test("exercises enough operations, faults, restarts, snapshots and joint configurations", () => {
     const sum = (select: (stats: SimulationStats) => number): number =>
       runs.reduce((total, stats) => total + select(stats), 0);
     const seeds = runs.length;
@@ -39,7 +42,7 @@ describe("a simulated cluster with crashes, power cuts, partitions and changes o
     expect(totals.joint).toBeGreaterThan(seeds / 10);
   });
 
-  test("takes the same course with the same seed", async () => {
+  test("is deterministic for a given seed", async () => {
     expect(await runSeed(7)).toEqual(await runSeed(7));
   });
 });

@@ -152,7 +152,7 @@ export class ClusterSimulation {
         this.#onLog(member, message, fields);
       },
       onFatal: (member, error) => {
-        this.#violation ??= new Violation(`${member.name} ended by itself: ${String(error)}`, { cause: error });
+        this.#violation ??= new Violation(`${member.name} exited unexpectedly: ${String(error)}`, { cause: error });
       },
       onStarted: (member, node) => {
         this.#onStarted(member, node);
@@ -224,7 +224,7 @@ export class ClusterSimulation {
     const comparison = checkMembersEqual(getConvergenceStatus(this.#members).members);
     comparison.catch(() => undefined);
     await this.#advance(3000, driver);
-    const timeout = Promise.reject(new Violation("a hash is not finished after 3 s"));
+    const timeout = Promise.reject(new Violation("HashKV did not finish within 3 s"));
     await Promise.race([comparison, timeout]);
   }
 

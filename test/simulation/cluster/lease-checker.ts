@@ -40,7 +40,7 @@ export class LeaseChecker {
   /** Must be called for every observed deletion. A lease's key is only ever deleted together with the lease. */
   recordKeyDeletion(key: string, nowMs: number): void {
     const id = /^lease\/(\d+)$/.exec(key)?.[1];
-    if (id !== undefined) this.#checkNotExpiredEarly(BigInt(id), "went", nowMs);
+    if (id !== undefined) this.#checkNotExpiredEarly(BigInt(id), "was deleted", nowMs);
   }
 
   /** Records that a member reported the lease as not found. */
@@ -67,7 +67,9 @@ export class LeaseChecker {
       if (revision !== history.lastRevision) return;
       for (const [id, { ttlMs, renewedMs }] of this.#leases) {
         if (renewedMs + ttlMs + slackMs < nowMs && state.has(this.leaseKey(id))) {
-          throw new Violation(`${this.leaseKey(id)} is there ${String(nowMs - renewedMs)} ms after its last renewal`);
+          throw new Violation(
+            `${this.leaseKey(id)} still exists ${String(nowMs - renewedMs)} ms after its last renewal`,
+          );
         }
       }
     });

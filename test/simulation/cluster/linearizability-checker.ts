@@ -70,14 +70,15 @@ export class LinearizabilityChecker {
     if (call.changes.length > 0 && actualChanges) {
       const claimed = formatChanges(call.revision, call.changes);
       const actual = formatChanges(call.revision, actualChanges);
-      if (claimed !== actual) throw new Violation(`${call.caller}: acknowledged ${claimed}, but there is ${actual}`);
+      if (claimed !== actual)
+        throw new Violation(`${call.caller}: acknowledged ${claimed}, but the history has ${actual}`);
     }
     if (!isExact) return;
     for (const { key, value } of call.saw) {
       const actualValue = state.get(key)?.value;
       if (actualValue !== value) {
         throw new Violation(
-          `${call.caller}: saw ${key}=${String(value)} at ${String(call.revision)}, there was ${String(actualValue)}`,
+          `${call.caller}: saw ${key}=${String(value)} at ${String(call.revision)}, but the value was ${String(actualValue)}`,
         );
       }
     }

@@ -18,7 +18,7 @@ export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
     const member = allMembers.find((candidate) => candidate.id === id && candidate.isAlive);
     // Skip a member that was added but never got a machine, because it cannot have any data.
     if (!member && name === "" && !allMembers.some(({ peerUrl }) => peerUrls.includes(peerUrl))) continue;
-    if (!member?.node) return { isSettled: false, reason: `${name || String(id)} does not run`, members };
+    if (!member?.node) return { isSettled: false, reason: `${name || String(id)} is not running`, members };
     const { appliedIndex } = member.node.raftStatus;
     if (appliedIndex !== commitIndex) {
       const reason = `${member.name} has applied ${String(appliedIndex)} of ${String(commitIndex)}`;
@@ -33,7 +33,7 @@ export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
 export async function checkMembersEqual(members: readonly SimulatedMember[]): Promise<void> {
   const states = await Promise.all(
     members.map(async ({ name, node }) => {
-      if (!node) throw new Violation(`${name} has ended`);
+      if (!node) throw new Violation(`${name} has exited`);
       const { currentRevision, compactRevision } = node.machine.mvcc;
       const { hash } = await node.hashKv(currentRevision);
       return {

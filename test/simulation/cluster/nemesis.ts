@@ -59,7 +59,7 @@ export class Nemesis {
       this.#withMember("crash", (member) => member.scheduleCrash(random.below(MAX_CALLS_BEFORE_CRASH), false));
     else if (roll < 36)
       this.#withMember("power cut", (member) => member.scheduleCrash(random.below(MAX_CALLS_BEFORE_CRASH), true));
-    else if (roll < 42) this.#withMember("power cut at once", (member) => member.cutPower());
+    else if (roll < 42) this.#withMember("immediate power cut", (member) => member.cutPower());
     else if (roll < 46) this.#cutPowerEverywhere();
     else if (roll < 58) this.#isolateRandomMember();
     else if (roll < 68) this.#cutOneWay();
@@ -129,7 +129,7 @@ export class Nemesis {
   #pauseProcess(): void {
     const { random } = this.#options;
     const lengthMs = MIN_PAUSE_MS + random.below(MAX_PAUSE_MS - MIN_PAUSE_MS);
-    this.#withMember("standstill", ({ process }) => process?.pause(lengthMs), random.below(2) === 0);
+    this.#withMember("process pause", ({ process }) => process?.pause(lengthMs), random.below(2) === 0);
   }
 
   #transferLeadership(): void {

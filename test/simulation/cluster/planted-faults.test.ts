@@ -97,13 +97,13 @@ const skipLeaderConfirmation = (node: Node): Node => {
   return node;
 };
 
-describe("the checkers find", () => {
-  test("a write that is begun after its caller was told that it failed", async () => {
+describe("the checkers detect", () => {
+  test("a write that is proposed after it has failed for its caller", async () => {
     const expected = "was begun later";
     expect(await findViolation({ injectBug: proposeAfterFailure }, expected)).toContain(expected);
   });
 
-  test("a leader that revokes leases when it wakes, without asking whether it still leads", async () => {
+  test("a leader that revokes leases after a pause without confirming its leadership", async () => {
     const circumstances = { members: 3, pausePercent: 90, maxFaultIntervalMs: 6000 };
     const expected = "after its renewal";
     expect(await findViolation({ injectBug: skipLeaderConfirmation }, expected, circumstances)).toContain(expected);
@@ -113,25 +113,25 @@ describe("the checkers find", () => {
     expect(await findViolation({ doesDiskSyncLie: true })).toBeDefined();
   });
 
-  test("a store whose synced batches are lost in a power cut, with the log below them released", async () => {
+  test("a store that loses synced batches in a power cut after the log entries for them were released", async () => {
     expect(await findViolation({ doesStoreSyncLie: true })).toBeDefined();
   });
 
-  test("a read that does not ask whether this member is up to date", async () => {
+  test("a linearizable read that skips the read barrier", async () => {
     const expected = "not linearizable";
     expect(await findViolation({ injectBug: skipReadBarrier }, expected)).toContain(expected);
   });
 
-  test("a member whose list of members is an old one", async () => {
+  test("a member that returns a stale member list", async () => {
     const expected = "the list of members";
     expect(await findViolation({ injectBug: freezeMemberList }, expected)).toContain(expected);
   });
 
-  test("an apply that leaves out a put now and then", async () => {
+  test("a member that occasionally skips an entry instead of applying it", async () => {
     expect(await findViolation({ injectBug: skipSomeEntries })).toBeDefined();
   });
 
-  test("a watcher that swallows an event", async () => {
+  test("a watcher that drops an event", async () => {
     const expected = "was given";
     expect(await findViolation({ injectBug: dropWatchEvents }, expected)).toContain(expected);
   });

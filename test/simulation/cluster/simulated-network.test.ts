@@ -22,8 +22,8 @@ function join(
 }
 
 test.each([
-  ["a removed member is told so", N1, true],
-  ["who passes on the proposal of a removed member is not taken for it", N3, false],
+  ["notifies a removed member of its removal", N1, true],
+  ["does not treat a member as removed when it forwards a removed member's proposal", N3, false],
 ])("%s", async (_, author, isNotified) => {
   const time = new VirtualTime();
   const network = new SimulatedNetwork(time, random);

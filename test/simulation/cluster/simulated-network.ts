@@ -146,7 +146,7 @@ export class SimulatedNetwork {
     }
     const timeout = Promise.withResolvers<never>();
     const timer = this.#time.after(timeoutMs, () => {
-      timeout.reject(new PeerCallError(`${urls.join(",")}: no answer`));
+      timeout.reject(new PeerCallError(`${urls.join(",")}: no response`));
     });
     try {
       const pendingResponse = target.process.waitUntilRunning().then(() => request(target.handlers));

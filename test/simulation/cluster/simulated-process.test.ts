@@ -14,7 +14,7 @@ function setUp() {
   return { process, executed, submit, advanceTo: (untilMs: number) => time.run(untilMs, () => undefined) };
 }
 
-test("what comes during a standstill waits for its end, in its order, also if it is made longer", async () => {
+test("tasks that arrive during a pause run in order when it ends, even if the pause is extended", async () => {
   const { process, executed, submit, advanceTo } = setUp();
   process.pause(100);
   submit("a message");
@@ -27,7 +27,7 @@ test("what comes during a standstill waits for its end, in its order, also if it
   expect(executed).toEqual(["a message at 300", "a later one at 300"]);
 });
 
-test("a standstill that is ended early keeps nothing back, and nothing overtakes what waits", async () => {
+test("resuming early runs the queued tasks immediately, ahead of new ones", async () => {
   const { process, executed, submit, advanceTo } = setUp();
   process.pause(1000);
   submit("a message");

@@ -58,7 +58,7 @@ export class WatchChecker {
         if (formatChanges(revision, expected) !== formatChanges(revision, next?.changes)) {
           const delivered = formatChanges(revision, next?.changes);
           throw new Violation(
-            `${watcherName}: watching from ${String(from)}, was given ${delivered}; there was ${formatChanges(revision, expected)}`,
+            `${watcherName}: watching from ${String(from)}, was given ${delivered}; expected ${formatChanges(revision, expected)}`,
           );
         }
       }

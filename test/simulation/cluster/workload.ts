@@ -77,7 +77,7 @@ export class Workload {
   /** Writes one key. Resolves to true if the write was acknowledged in time, and to false otherwise. */
   async writeOnce(member: SimulatedMember): Promise<boolean> {
     const before = this.counts["put"] ?? 0;
-    await this.#call("the last writer", member, (call) => this.#put(call));
+    await this.#call("final writer", member, (call) => this.#put(call));
     return (this.counts["put"] ?? 0) > before;
   }
 
@@ -104,7 +104,7 @@ export class Workload {
       for (const id of this.#heldLeases) {
         const member = this.#randomMember();
         if (!member) continue;
-        this.#call("an owner", member, (call) => this.#renewLease(call, id)).catch((error: unknown) => {
+        this.#call("lease owner", member, (call) => this.#renewLease(call, id)).catch((error: unknown) => {
           this.unexpectedError ??= error;
         });
       }
@@ -283,7 +283,7 @@ export class Workload {
 
   async #resolveResponse(call: Call, { fault, response }: Outcome): Promise<unknown> {
     if (fault !== undefined) throw new DomainError(fault);
-    if (!response) throw new Error("a client's request has an answer");
+    if (!response) throw new Error("a client request must have a response");
     return call.node.resolve(response);
   }
 

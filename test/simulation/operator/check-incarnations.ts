@@ -12,9 +12,9 @@ export function checkIncarnations(world: World): void {
     incarnationView(world, incarnation).members.filter((member) => isAlive(world, member)),
   );
   const disks = voters.map(({ ordinal }) => ordinal);
-  mustHold(new Set(disks).size === disks.length, `one disk is that of members of two lives: ${disks.join()}`);
+  mustHold(new Set(disks).size === disks.length, `one disk backs members of two incarnations: ${disks.join()}`);
   const serving = incarnations.filter((incarnation) => isServing(incarnationView(world, incarnation)));
-  mustHold(serving.length <= 1, `lives ${serving.join(" and ")} serve at once`);
+  mustHold(serving.length <= 1, `incarnations ${serving.join(" and ")} serve at once`);
 }
 
 /** Checks that the data that an in-place restore replaces is kept until the restored cluster serves. */

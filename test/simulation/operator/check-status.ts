@@ -15,5 +15,8 @@ export function checkStatus(world: World, observation: Observation, decision: De
   const progressing = clusterConditions(observation, decision).find(({ type }) => type === "Progressing");
   mustHold(!isDifferent || progressing?.reason !== "AsWanted", "the status says AsWanted of a cluster that is not");
   const isRefusalReported = progressing?.status === "False" && progressing.reason === "ObjectRefused";
-  mustHold(backedOff.length === 0 || isRefusalReported, `the status does not say that ${backedOff.join()} is refused`);
+  mustHold(
+    backedOff.length === 0 || isRefusalReported,
+    `the status does not report that ${backedOff.join()} is refused`,
+  );
 }

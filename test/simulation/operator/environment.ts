@@ -97,17 +97,18 @@ interface SlotAction {
 
 function teardownAction(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAction | undefined {
   const isInUse = pod !== undefined || (ordinal === 0 && world.job !== undefined);
-  if (!isInUse && claim?.isTerminating) return { label: "claim goes", change: (_, slot) => (slot.claim = undefined) };
+  if (!isInUse && claim?.isTerminating)
+    return { label: "claim is removed", change: (_, slot) => (slot.claim = undefined) };
   const isCondemned = ordinal >= (world.replicas ?? 0);
-  if (pod && isCondemned && !pod.isTerminating) return { label: "pod is told to go", change: terminate };
+  if (pod && isCondemned && !pod.isTerminating) return { label: "pod starts terminating", change: terminate };
   if (!pod?.isTerminating || isDown) return undefined;
-  return { label: "pod goes", change: (_, slot) => (slot.pod = undefined) };
+  return { label: "pod is removed", change: (_, slot) => (slot.pod = undefined) };
 }
 
 function startupAction(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAction | undefined {
   if (!pod)
     return ordinal < (world.replicas ?? 0) && !world.arePodsRefused
-      ? { label: "pod is made", change: createPod }
+      ? { label: "pod is created", change: createPod }
       : undefined;
   if (isDown) return undefined;
   if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: start };
@@ -116,7 +117,7 @@ function startupAction(world: World, ordinal: number, { pod, claim, isDown }: Sl
     return { label: "permit is used", change: usePermit };
   const hasLeftovers = claim?.setAside !== undefined || claim?.prepared !== undefined;
   return hasLeftovers && isServingAt(world, ordinal)
-    ? { label: "what is left is removed", change: discardLeftovers }
+    ? { label: "leftover data is removed", change: discardLeftovers }
     : undefined;
 }
 

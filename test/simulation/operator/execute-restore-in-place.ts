@@ -39,7 +39,7 @@ function rollBack(world: World): void {
   );
   mustHold(
     replacedOrdinal < 0,
-    `the former data are given back, but those of another life have their place at ${replacedOrdinal}`,
+    `the restore is rolled back, but another incarnation has replaced the data at ordinal ${replacedOrdinal}`,
   );
   const former = world.otherIncarnations.find(({ incarnation }) => incarnation === formerIncarnation);
   world.otherIncarnations = formerIncarnations(world).filter(({ incarnation }) => incarnation !== formerIncarnation);

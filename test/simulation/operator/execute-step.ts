@@ -195,7 +195,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "Defragment":
     case "DisarmNoSpace":
       throw new Error(
-        `the model neither begins nor deletes clusters, nor asks who calls, but was told to do ${step.kind}`,
+        `the model does not cover cluster setup, deletion, authentication or maintenance, but got the step ${step.kind}`,
       );
   }
 }

@@ -7,19 +7,19 @@ const KINDS = [...new Set([...ALL_FAULTS, ...FORESEEABLE_FAULTS])];
 
 const HELP = `node test/simulation/operator/explore.ts [options]
 
-Explores everything that can happen to a cluster under the operator's plan: every order of what nature and the operator
-do, with so many faults anywhere. Ends with 1 and the way there if something happens that must not, or if the cluster
-does not get to what is wanted once the faults are over. Without options: the long form, all sizes from 1 to 7.
+Explores every state that a cluster can reach under the operator's planner: every order of environment events and operator
+steps, with the given number of faults at any point. Prints a trace and exits with 1 if an invariant is violated, or if the
+cluster does not reach its desired state after the faults stop. Without options, runs the long form with 1 to 7 members.
 
   --members N     size of the cluster, 1 to 7
-  --faults N      how many things go wrong in one course of events
-  --removed HOW   what processes of removed members do: tell (as ours) or crash; both if left out
+  --faults N      maximum number of faults in one sequence of events
+  --removed HOW   behavior of a removed member's process: tell (report it, as Kvorum does) or crash; default: both
   --kinds A,B     only these faults: ${KINDS.join(", ")}
-  --restored      the cluster is to get other data by a restore in place, of which more may go wrong
-  --adopted       the cluster begins with the volumes that a deleted one has left
-  --recovered     the cluster has lost its quorum, and spec.recovery names a survivor
-  --courses N     N random courses of events instead of all, for what is too large
-  --seed N        which; 1 if left out
+  --restored      start with a request for an in-place restore, and add the faults of a restore
+  --adopted       start with the volumes that a deleted cluster left behind
+  --recovered     start without a quorum, and with a survivor named in spec.recovery
+  --courses N     run N random walks, for state spaces that are too large to explore fully
+  --seed N        seed of the random walks; default: 1
   --help          this text
 `;
 
@@ -57,7 +57,7 @@ function runAll(): number {
   const sizes = values.members === undefined ? LONG_FORM : [[Number(values.members), Number(values.faults)] as const];
   const unknownKind = values.kinds?.split(",").find((kind) => !KINDS.some((knownKind) => knownKind === kind));
   if (unknownKind !== undefined) {
-    console.error(`--kinds: there is no fault "${unknownKind}"; there are: ${KINDS.join(", ")}`);
+    console.error(`--kinds: unknown fault "${unknownKind}"; valid faults: ${KINDS.join(", ")}`);
     return 2;
   }
   const behaviorsByFlag: Readonly<Record<string, readonly Run["removed"][]>> = { tell: ["Tell"], crash: ["Crash"] };

@@ -116,7 +116,7 @@ class Explorer {
       // A violation reports only the trace of the current walk, so discard the previous one.
       for (const list of [this.#parents, this.#labels, this.#depths]) list.length = 0;
       const start = starts[random.below(starts.length)];
-      if (start) this.#randomWalk({ world: start, node: this.#addNode(-1, `start of course ${walk}`) }, faults, random);
+      if (start) this.#randomWalk({ world: start, node: this.#addNode(-1, `start of walk ${walk}`) }, faults, random);
       depth = Math.max(depth, this.#depths.length);
     }
     return { states: this.#visited.size, transitions: this.#transitions, depth, perFaults: [this.#visited.size] };
@@ -140,7 +140,7 @@ class Explorer {
       state = { world: edge.world, node: this.#addNode(node, edge.label) };
       this.#transitions++;
       this.#visited.add(worldKey(edge.world));
-      this.#withTrace(state.node, "all faults end", () => {
+      this.#withTrace(state.node, "all faults stop", () => {
         checkWorld(edge.world);
         this.#liveness.check(edge.world);
       });
@@ -151,7 +151,7 @@ class Explorer {
   #expand(states: VisitedState[]): VisitedState[] {
     // The loop appends to the list that it iterates over.
     for (const { world, node } of states) {
-      this.#withTrace(node, "all faults end", () => {
+      this.#withTrace(node, "all faults stop", () => {
         this.#liveness.check(world);
       });
       this.#forEachStep(world, node, (edge) => {
@@ -188,14 +188,20 @@ class Explorer {
   #forEachFault(world: World, node: number, emit: (edge: Edge) => void): void {
     for (const fault of possibleFaults(world, this.#options)) emit(fault);
     this.#runOperator(world, world, node, "", ({ late, refused }, label) => {
-      if (late) emit({ label: `${label}, unheard`, world: late });
+      if (late) emit({ label: `${label}, response lost`, world: late });
       if (refused && this.#options.kinds.includes("write refused"))
         emit({ label: `${label}, refused`, world: refused });
     });
     this.#forEachStep(world, node, (edge) => {
-      this.#runOperator(edge.world, world, node, `${edge.label}, unseen; `, ({ done, crashes }, label) => {
-        for (const next of done === edge.world ? crashes : [done, ...crashes]) emit({ label, world: next });
-      });
+      this.#runOperator(
+        edge.world,
+        world,
+        node,
+        `${edge.label}, not yet in the cache; `,
+        ({ done, crashes }, label) => {
+          for (const next of done === edge.world ? crashes : [done, ...crashes]) emit({ label, world: next });
+        },
+      );
     });
   }
 
@@ -237,7 +243,7 @@ class Explorer {
       for (let current = node; current >= 0; current = this.#parents[current] ?? -1)
         trace.push(this.#labels[current] ?? "");
       const text = [...trace.toReversed(), lastLabel].map((label) => `  ${label}`).join("\n");
-      throw new Violation(`${error.message}\nThe way there, found after ${this.#visited.size} states:\n${text}`, {
+      throw new Violation(`${error.message}\nTrace, found after ${this.#visited.size} states:\n${text}`, {
         cause: error,
       });
     }

@@ -71,7 +71,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
       case "resize":
         return options.sizes
           .filter((size) => size !== world.desiredSize)
-          .map((size) => createEvent(world, `size ${String(size)} is wanted`, (next) => (next.desiredSize = size)));
+          .map((size) => createEvent(world, `size ${String(size)} is requested`, (next) => (next.desiredSize = size)));
       case "template":
         return Object.values(TEMPLATES)
           .filter((template) => template !== world.template)
@@ -83,7 +83,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
       case "object changed":
         return world.isDrifted
           ? []
-          : [createEvent(world, "somebody changes an object", (next) => (next.isDrifted = true))];
+          : [createEvent(world, "a third party changes an object", (next) => (next.isDrifted = true))];
       case "write refused":
         // The explorer injects this fault when the operator executes a step.
         return [];
@@ -94,7 +94,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
       case "recovery upset":
         return recoveryFaults(world);
       case "time":
-        return hasPendingTimeout(world) ? [createEvent(world, "10 minutes go by", passTime)] : [];
+        return hasPendingTimeout(world) ? [createEvent(world, "10 minutes pass", passTime)] : [];
       case "election":
         return elections(world);
       case "set shrunk":
@@ -121,10 +121,10 @@ export function possibleRecoveries(world: World): readonly ModelEvent[] {
   return [
     ...slots,
     ...(world.arePodsRefused ? [createEvent(world, "pods are admitted", (next) => (next.arePodsRefused = false))] : []),
-    ...(world.refused.length > 0 ? [createEvent(world, "writes are taken again", (next) => (next.refused = []))] : []),
-    ...(world.backedOff.length > 0
-      ? [createEvent(world, "it is time to try again", (next) => (next.backedOff = []))]
+    ...(world.refused.length > 0
+      ? [createEvent(world, "writes are accepted again", (next) => (next.refused = []))]
       : []),
+    ...(world.backedOff.length > 0 ? [createEvent(world, "the backoff expires", (next) => (next.backedOff = []))] : []),
   ];
 }
 
@@ -182,7 +182,7 @@ function restoreFault(
       return [
         createEvent(
           world,
-          `restore ${incarnation} is asked for`,
+          `restore ${incarnation} is requested`,
           (next) => (next.restore = { incarnation, isAbandoned: false }),
         ),
       ];
@@ -190,7 +190,7 @@ function restoreFault(
     case "restore given up":
       if (isOver) return [];
       return [
-        createEvent(world, `restore ${restore.incarnation} is given up`, (next) => {
+        createEvent(world, `restore ${restore.incarnation} is abandoned`, (next) => {
           next.restore = { incarnation: restore.incarnation, isAbandoned: true };
         }),
       ];
@@ -230,7 +230,7 @@ function removals(world: World): readonly ModelEvent[] {
   return world.members.flatMap(({ id, ordinal }) => {
     const next = copyWorld(world);
     const isDone = changeMembers(next, { kind: "RemoveMember", memberId: id, ordinal });
-    return isDone ? [{ label: `somebody removes member ${ordinal}`, world: next }] : [];
+    return isDone ? [{ label: `a third party removes member ${ordinal}`, world: next }] : [];
   });
 }
 

@@ -35,7 +35,7 @@ export class LivenessChecker {
     for (let steps = 0; steps < MAX_STEPS; steps++) {
       const key = worldKey(world) + (hasTimePassed ? " late" : "");
       if (this.#converging.has(key)) return this.#remember(path);
-      if (path.has(key)) throw livenessViolation("goes in circles", trace);
+      if (path.has(key)) throw livenessViolation("loops forever", trace);
       path.add(key);
       const event = nextEnvironmentEvent(world);
       if (event) {
@@ -58,7 +58,7 @@ export class LivenessChecker {
         hasTimePassed = true;
       }
     }
-    throw livenessViolation("finds no end", trace);
+    throw livenessViolation("does not converge", trace);
   }
 
   #remember(path: Iterable<string>): void {
@@ -67,7 +67,9 @@ export class LivenessChecker {
 }
 
 function livenessViolation(problem: string, trace: readonly string[]): Violation {
-  return new Violation(`with all faults over the cluster ${problem}:\n    ${trace.slice(-40).join("\n    ")}`);
+  return new Violation(
+    `after all faults have stopped, the cluster ${problem}:\n    ${trace.slice(-40).join("\n    ")}`,
+  );
 }
 
 /** Checks whether the cluster is in its desired state, or needs manual intervention and the operator reports that. */

@@ -28,32 +28,32 @@ const ADOPTIONS = [
 ] as const;
 
 test.each(RUNS)(
-  "$members members and $faults faults: whatever happens, the plan leads to what is wanted and harms nothing on the way",
+  "with $members members and $faults faults, the planner always reaches the desired state without violating an invariant",
   ({ statesMin, ...run }) => {
     expect(runAndReport(run).states).toBeGreaterThan(statesMin);
   },
 );
 
-test("five members and two faults are too much to visit whole: some courses at random", () => {
+test("random walks find no violation with five members and two faults, which are too many to explore fully", () => {
   const stats = runAndReport({ members: 5, faults: 2, removed: "Tell" }, ALL_FAULTS, { count: 300, seed: 1 });
   expect(stats.states).toBeGreaterThan(3000);
 });
 
 test.each(RESTORES)(
-  "a restore into $members members and $faults faults: it comes to an end, and until then nothing is lost",
+  "with $members members and $faults faults, an in-place restore terminates and loses no data before then",
   ({ statesMin, ...run }) => {
     expect(runAndReport({ ...run, restored: true }).states).toBeGreaterThan(statesMin);
   },
 );
 
 test.each(ADOPTIONS)(
-  "the volumes of $members members were left, and $faults faults: they go on, and nobody is founded beside them",
+  "with $members members and $faults faults, adoption resumes the former cluster and never bootstraps a second one",
   ({ statesMin, ...run }) => {
     expect(runAndReport({ ...run, adopted: true }).states).toBeGreaterThan(statesMin);
   },
 );
 
-test("three members are rebuilt from one, with one fault, whenever the others return", () => {
+test("with one fault, three members are rebuilt from one survivor no matter when the others return", () => {
   expect(runAndReport({ members: 3, faults: 1, removed: "Tell", recovered: true }).states).toBeGreaterThan(10_000);
 });
 
@@ -62,7 +62,7 @@ test.each([
   { members: 3, faults: 1, removed: "Tell", statesMin: 1000 },
   { members: 1, faults: 1, removed: "Tell", restored: true, statesMin: 500 },
 ] as const)(
-  "$members members and $faults faults: no member stops for a quota below its data, or for a pod that would be refused",
+  "with $members members and $faults faults, no member is stopped for a quota below its data or a pod that would be rejected",
   ({ statesMin, ...run }) => {
     expect(runAndReport(run, FORESEEABLE_FAULTS).states).toBeGreaterThan(statesMin);
   },
@@ -72,7 +72,7 @@ test.each([
   ["replacementRefusal", /the new pod would be refused/],
   ["desiredLimits", /the StatefulSet gets a quota below the data/],
   ["quotaBytes", /a member restarts with a quota below its data/],
-])("a planner that overlooks %s is found out", (field, violation) => {
+])("detects a planner that ignores %s", (field, violation) => {
   const withoutField = (object) => object && { ...object, [field]: undefined };
   const blindPlan = (observation) =>
     plan({

@@ -74,7 +74,7 @@ export class PlanRunner {
       checkWorld(this.world);
       if (isEnd(description) || (isUnchanged && ["None", "Wait"].includes(decision.step.kind))) return steps;
     }
-    throw new Error(`no end after ${steps.slice(-20).join(", ")}`);
+    throw new Error(`the run did not settle after ${steps.slice(-20).join(", ")}`);
   }
 }
 

@@ -7,19 +7,16 @@ import { healthyWorld } from "./world.ts";
 
 const BUGS = [...PLANTED_BUGS, ...RECOVERY_BUGS];
 
-test.each(BUGS)(
-  "a planner that $name is found out within $statesMax states",
-  ({ plan, violation, statesMax, ...run }) => {
-    const { members } = run;
-    const exploration = createExploration({ ...run, removed: "Tell" });
-    const shrinkingByTwo = healthyWorld(members, members, 0);
-    shrinkingByTwo.desiredSize = members - 2;
-    const starts = members > 7 ? [shrinkingByTwo] : exploration.starts;
-    const finding = exploreAndDescribe({ ...exploration, starts, plan });
-    expect(finding).toMatch(violation);
-    expect(Number(/found after (\d+) states/.exec(finding)?.[1])).toBeLessThanOrEqual(statesMax);
-  },
-);
+test.each(BUGS)("detects a planner that $name within $statesMax states", ({ plan, violation, statesMax, ...run }) => {
+  const { members } = run;
+  const exploration = createExploration({ ...run, removed: "Tell" });
+  const shrinkingByTwo = healthyWorld(members, members, 0);
+  shrinkingByTwo.desiredSize = members - 2;
+  const starts = members > 7 ? [shrinkingByTwo] : exploration.starts;
+  const finding = exploreAndDescribe({ ...exploration, starts, plan });
+  expect(finding).toMatch(violation);
+  expect(Number(/found after (\d+) states/.exec(finding)?.[1])).toBeLessThanOrEqual(statesMax);
+});
 
 function exploreAndDescribe(exploration: Exploration): string {
   try {
@@ -29,7 +26,7 @@ function exploreAndDescribe(exploration: Exploration): string {
   }
 }
 
-test("eleven members shrink to nine as they should", () => {
+test("the real planner scales eleven members down to nine without a violation", () => {
   const start = healthyWorld(11, 11, 10);
   start.desiredSize = 9;
   const exploration = createExploration({ members: 11, faults: 0, removed: "Tell" });

@@ -54,7 +54,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
-    name: "overlooks the learner in flight",
+    name: "ignores a learner that is still joining",
     plan: (observation) => {
       const members = observation.members?.filter(({ isLearner }) => !isLearner);
       return plan({ ...observation, members });
@@ -65,7 +65,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
-    name: "takes a voter that does not answer for one that lost its disk",
+    name: "treats an unresponsive voter as one that lost its disk",
     plan: (observation) => plan({ ...observation, pods: observation.pods.map(withoutDisk) }),
     violation: /StartReplace of \d, whose disk is intact/,
     members: 3,
@@ -73,7 +73,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 500,
   },
   {
-    name: "restarts the next pod before the last one is well",
+    name: "restarts the next pod before the previous one is healthy",
     plan: restartWithoutWaiting,
     violation: /DeletePod \d before \d is well/,
     members: 3,
@@ -81,7 +81,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 1000,
   },
   {
-    name: "founds the cluster again when the first pod comes up empty",
+    name: "bootstraps the cluster again when the first pod starts with an empty disk",
     plan: (observation) => {
       const isWaiting = podAt(observation, 0)?.process.kind === "Waiting" && observation.members === undefined;
       return plan(isWaiting ? { ...observation, recorded: {} } : observation);
@@ -92,7 +92,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 100,
   },
   {
-    name: "forgets to which pod it gave leave to join",
+    name: "forgets which pod received the permit to join",
     plan: (observation) => {
       const { operation, ...decision } = plan(observation);
       if (!operation) return decision;
@@ -116,13 +116,18 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
-    name: "deletes pods that do not answer while the quorum is lost",
+    name: "deletes unresponsive pods while the quorum is lost",
     plan: (observation) => {
       const decision = plan(observation);
       const pod = observation.pods.find(({ ready, terminating }) => !ready && !terminating);
       if (decision.reason !== "QuorumLost" || !pod) return decision;
       const repairing = operationFor(observation, "Replace", pod.name);
-      return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "QuorumLost", "perhaps that helps", repairing);
+      return act(
+        { kind: "DeletePod", name: pod.name, uid: pod.uid },
+        "QuorumLost",
+        "restarting an unready pod",
+        repairing,
+      );
     },
     violation: /DeletePod while the quorum is lost/,
     members: 2,
@@ -130,7 +135,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 200,
   },
   {
-    name: "does nothing more while a write is refused",
+    name: "stops all work while a write is rejected",
     plan: (observation) => {
       const decision = plan(observation);
       const isBlocked = observation.refusals.length > 0 && decision.step.kind !== "None";
@@ -142,7 +147,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 10_000,
   },
   {
-    name: "says that all is as wanted before it is",
+    name: "reports AsWanted too early",
     plan: (observation) => {
       const decision = plan(observation);
       return decision.reason === "ApplyingObjects" ? { ...decision, reason: "AsWanted" } : decision;
@@ -153,7 +158,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 200,
   },
   {
-    name: "writes again and again what is refused",
+    name: "retries a rejected write forever",
     plan: (observation) => {
       const refused = observation.objects.find(({ state }) => state !== "AsWanted");
       if (!refused) return plan(observation);
@@ -165,7 +170,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 2000,
   },
   {
-    name: "acts before it has written down on what",
+    name: "acts before it has recorded the operation",
     plan: (observation) => {
       const { operation: _, ...rest } = plan(observation);
       return rest;
@@ -176,7 +181,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
-    name: "does not ask whose data a pod was made for",
+    name: "ignores which incarnation a pod was created for",
     plan: (observation) => {
       const pods = observation.pods.map((pod) => ({ ...pod, isFormer: false }));
       return plan({ ...observation, pods });
@@ -188,14 +193,14 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     restored: true,
   },
   {
-    name: "deletes the former data as soon as the restored ones are there",
+    name: "deletes the former data as soon as the restored data is on the volume",
     plan: (observation) => {
       const decision = plan(observation);
       const last = observation.claims.findLast(({ ordinal, terminating }) => ordinal > 0 && !terminating);
       const isFilled = observation.claims.some((claim) => claim.isRestored);
       if (!observation.replacement?.begun || !isFilled || !last) return decision;
       const { ordinal, uid } = last;
-      return act({ kind: "DeleteClaim", ordinal, uid }, "RestoringVolume", "they take up room", decision.operation);
+      return act({ kind: "DeleteClaim", ordinal, uid }, "RestoringVolume", "freeing disk space", decision.operation);
     },
     violation: /DeleteClaim 2, which holds former data, before the restored ones serve/,
     members: 3,
@@ -204,7 +209,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     restored: true,
   },
   {
-    name: "believes that there is always a way back to the former data",
+    name: "assumes that a restore can always be rolled back",
     plan: (observation) => {
       const { replacement } = observation;
       if (!replacement?.begun) return plan(observation);
@@ -218,7 +223,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     restored: true,
   },
   {
-    name: "makes pods for the data of a restore that was given up",
+    name: "creates pods for the data of an abandoned restore",
     plan: (observation) => {
       const { isFormer: _, ...statefulSet } = observation.statefulSet ?? { replicas: 0, templateObserved: true };
       return plan(observation.statefulSet ? { ...observation, statefulSet } : observation);
@@ -230,7 +235,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     restored: true,
   },
   {
-    name: "takes what the Job of an earlier restore came to for that of this one",
+    name: "mistakes the result of an earlier restore's Job for the current one",
     plan: (observation) => {
       const { seedRestore } = observation;
       if (seedRestore?.job.kind !== "Succeeded") return plan(observation);
@@ -244,7 +249,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     restored: true,
   },
   {
-    name: "founds a cluster beside the volumes that were left, if the first of them is gone",
+    name: "bootstraps a new cluster next to the volumes to adopt if the first of them is missing",
     plan: (observation) => {
       const seed = podAt(observation, 0)?.process;
       const isGone =
@@ -285,5 +290,10 @@ function restartWithoutWaiting(observation: Observation): Decision {
   const pod = podAt(observation, next?.ordinal);
   if (!pod) return decision;
   const rolling = operationFor(observation, "Rollout", pod.name);
-  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", "on with the next one", rolling);
+  return act(
+    { kind: "DeletePod", name: pod.name, uid: pod.uid },
+    "RolloutInProgress",
+    "restarting the next pod",
+    rolling,
+  );
 }

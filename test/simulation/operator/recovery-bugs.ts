@@ -5,7 +5,7 @@ import type { PlantedBug } from "./planted-bugs.ts";
 /** Bugs that a recovery from a survivor could have. */
 export const RECOVERY_BUGS: readonly PlantedBug[] = [
   {
-    name: "obeys a request of an earlier outage",
+    name: "acts on a request from an earlier outage",
     plan: planWithWrongRecovery(() => ({ isCurrent: true })),
     violation: /a recovery begins that nobody asks for/,
     members: 3,
@@ -29,7 +29,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     statesMax: 50,
   },
   {
-    name: "restores a backup that the survivor has outgrown",
+    name: "restores a backup that is older than the survivor's data",
     plan: planWithWrongBackups({ revision: Infinity }),
     violation: /the backup of \d is Stale/,
     members: 2,
@@ -47,7 +47,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
-    name: "deletes the volume of a member that did not run without a backup",
+    name: "deletes the volume of a stopped member without backing it up",
     plan: planWithWrongRecovery(() => ({ volumes: [] })),
     violation: /the data of volume \d are to go without a backup/,
     members: 3,
@@ -55,7 +55,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     statesMax: 2000,
   },
   {
-    name: "takes a quorum that it cannot reach for lost",
+    name: "treats an unreachable quorum as lost",
     plan: (observation: Observation) => {
       const decision = plan(observation);
       if (decision.reason !== "QuorumLost") return decision;
@@ -68,7 +68,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     statesMax: 5000,
   },
   {
-    name: "takes a pod on a silent node for stopped",
+    name: "treats a pod on an unresponsive node as stopped",
     plan: (observation: Observation) => {
       const pods = observation.pods.filter(
         ({ isFormer, process }) => isFormer !== true || process.kind !== "Unreachable",
@@ -81,7 +81,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     statesMax: 1000,
   },
   {
-    name: "carries on with a recovery although the quorum has returned",
+    name: "continues a recovery although the quorum has returned",
     plan: (observation: Observation) => {
       const { replacement } = observation;
       if (!replacement?.begun) return plan(observation);

@@ -83,7 +83,7 @@ export function nextRecoveryEvent(world: World): ModelEvent | undefined {
     if (state === "Pending")
       return { label: `backup ${ordinal} is verified`, world: setBackup(copyWorld(world), ordinal, "Verified") };
     if (state === "Verified" && isServing(world))
-      return { label: `${ordinal} takes a write`, world: setBackup(copyWorld(world), ordinal, "Stale") };
+      return { label: `${ordinal} accepts a write`, world: setBackup(copyWorld(world), ordinal, "Stale") };
   }
   return undefined;
 }

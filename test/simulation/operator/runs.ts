@@ -87,7 +87,7 @@ export function runAndReport(run: Run, kinds = ALL_FAULTS, randomWalks?: RandomW
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const variant = run.restored ? ", restored in place" : run.adopted ? ", adopted" : run.recovered ? ", recovered" : "";
   const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}`;
-  const walkSummary = randomWalks ? `, ${randomWalks.count} random courses from seed ${randomWalks.seed}` : "";
+  const walkSummary = randomWalks ? `, ${randomWalks.count} random walks from seed ${randomWalks.seed}` : "";
   process.stdout.write(
     `operator plan, ${summary}${walkSummary}: ${states} states (${perFaults.join(" + ")}), ${transitions} transitions, ` +
       `depth ${depth}, ${seconds} s\n`,

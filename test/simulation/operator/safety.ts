@@ -25,7 +25,7 @@ const ADOPTION_STEPS: readonly Step["kind"][] = ["GrantAdopt", "TakeClaim"];
  * cache.
  */
 export function checkDecision(world: World, { step, reason, message, operation }: Decision, isFresh: boolean): void {
-  mustHold(reason.length > 0 && message.length > 10, `${step.kind} without a reason in words`);
+  mustHold(reason.length > 0 && message.length > 10, `${step.kind} has no readable reason`);
   const isHarmless = ["None", "Wait", "ScaleStatefulSet", "ApplyObject", "BackUpSurvivor", ...ADOPTION_STEPS].includes(
     step.kind,
   );
@@ -174,7 +174,7 @@ function checkLeaderLast(world: World, uid: string): void {
 function checkRemoval(world: World, id: string): void {
   const removed = world.members.find((member) => member.id === id);
   if (!removed || removed.isLearner) return;
-  mustHold(removed.ordinal >= world.desiredSize, `RemoveMember ${removed.ordinal}, which is wanted`);
+  mustHold(removed.ordinal >= world.desiredSize, `RemoveMember ${removed.ordinal}, which is within the desired size`);
   if (!isAlive(world, removed) || world.slots[removed.ordinal]?.isHidden) return;
   mustHold(world.leader !== id, `RemoveMember ${removed.ordinal}, which leads`);
   const higher = world.members.find((member) => {
@@ -198,7 +198,7 @@ export function checkQuorumKept(before: World, step: Step, after: World): void {
 /** Checks, when a bootstrap permit is accepted, that no other disk holds data of an existing cluster. */
 export function checkBootstrap({ members, slots, recorded }: World, seed: Slot): void {
   const other = slots.find((slot) => slot !== seed && diskIncarnation(slot.claim) === recorded.incarnation);
-  mustHold(members.length === 0 || !other, "a second cluster is founded while disks of the first are there");
+  mustHold(members.length === 0 || !other, "a second cluster is bootstrapped while disks of the first still exist");
 }
 
 /** Checks, when a join permit is accepted, that it is for a learner that has never run. */

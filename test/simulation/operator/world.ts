@@ -251,7 +251,7 @@ export function newId(world: World, kind: "m" | "p" | "c"): string {
 
 export function slotAt(world: World, ordinal: number): Slot {
   const slot = world.slots[ordinal];
-  if (!slot) throw new Error(`the model has no place for ordinal ${String(ordinal)}`);
+  if (!slot) throw new Error(`the model has no slot for ordinal ${String(ordinal)}`);
   return slot;
 }
 

@@ -179,7 +179,7 @@ export class SimulatedCluster {
       for (let i = this.#messages.length; i > 0; i--) this.#deliver();
       if (round % 10 === 0 && this.#hasRecovered()) return;
     }
-    assert(!this.#mustRecover, "a healthy cluster comes back to work");
+    assert(!this.#mustRecover, "a healthy cluster must recover");
   }
 
   #settle(member: SimulatedMember): void {

@@ -56,7 +56,7 @@ export class SimulatedMember {
 
   /** The Raft node. It exists only while the member is running. */
   get node(): RawNode {
-    assert(this.#node !== undefined, "the member runs");
+    assert(this.#node !== undefined, "the member must be running");
     return this.#node;
   }
 

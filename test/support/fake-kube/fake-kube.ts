@@ -234,7 +234,7 @@ export class FakeKube {
       case "delete":
         return { code: 200, body: store.delete(target, (call.body["preconditions"] ?? {}) as JsonObject) };
       case "watch":
-        throw new Error("a watch is not answered at once");
+        throw new Error("a watch has no immediate response");
     }
   }
 

@@ -102,14 +102,14 @@ function loginAs(name: string, password: string, tokens?: TokenScheme, onMatch: 
   return login(options, { $typeName: "etcdserverpb.AuthenticateRequest", name, password }, callWith({}));
 }
 
-describe("who calls", () => {
-  test("is told by the first of several tokens, which arrive joined", async () => {
+describe("the caller", () => {
+  test("is identified by the first token when several arrive comma-separated", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();
     expect(await access.caller(callWith({ token: "abc.1, abc.1" }))).toEqual(currentCaller("alice"));
   });
 
-  test("is told by a simple token, in either place, at the present revision", async () => {
+  test("is identified by a simple token in either header, at the current auth revision", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();
     expect(await access.caller(callWith({ token: "abc.1" }))).toEqual(currentCaller("alice"));
@@ -120,13 +120,13 @@ describe("who calls", () => {
     });
   });
 
-  test("is told by a signed token, at the revision that it says", async () => {
+  test("is identified by a signed token, at the auth revision in its claims", async () => {
     const access = accessWith(signer({ username: "alice", revision: 3 }));
     expect(await access.caller(callWith({ token: "signed" }))).toEqual({ username: "alice", revision: 3 });
     await expect(access.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({ fault: "invalid-auth-token" });
   });
 
-  test("is told by a certificate where those are trusted, unless a proxy shows it or there is a token", async () => {
+  test("is identified by a trusted certificate, unless the call comes through the gateway or has a token", async () => {
     const certified = callWith({}, "certificate");
     expect(await accessWith(undefined, true).caller(certified)).toEqual(currentCaller("certificate"));
     expect(await accessWith(undefined, false).caller(certified)).toBe(ANONYMOUS_CALLER);
@@ -139,14 +139,14 @@ describe("who calls", () => {
     );
   });
 
-  test("no token is good where none are given out", async () => {
+  test("cannot use a token when tokens are disabled", async () => {
     const withoutTokens = accessWith({ kind: "none" });
     await expect(withoutTokens.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({
       fault: "invalid-auth-token",
     });
   });
 
-  test("does not matter while auth is off", async () => {
+  test("is anonymous while auth is disabled", async () => {
     member.machine.auth.disable();
     const access = accessWith();
     expect(await access.caller(callWith({ token: "nonsense" }))).toBe(ANONYMOUS_CALLER);
@@ -155,8 +155,8 @@ describe("who calls", () => {
   });
 });
 
-describe("what is asked for", () => {
-  test("needs somebody, or root", async () => {
+describe("authorization", () => {
+  test("requireCaller needs an authenticated user, and requireAdmin needs root", async () => {
     const access = accessWith();
     logins.add("alice", "a.1");
     logins.add("root", "r.1");
@@ -167,7 +167,7 @@ describe("what is asked for", () => {
     await expect(access.requireAdmin(callWith({ token: "r.1" }))).resolves.toBe(undefined);
   });
 
-  test("is read for who may, and is of no use once users or roles have changed meanwhile", async () => {
+  test("a read needs permission, and fails if users or roles change while it runs", async () => {
     const access = accessWith();
     logins.add("alice", "a.1");
     const call = callWith({ token: "a.1" });
@@ -188,14 +188,14 @@ describe("what is asked for", () => {
     ["a.1", "", "rpc error: code = PermissionDenied desc = etcdserver: permission denied"],
     ["x.1", "a", "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token"],
     [undefined, "a", "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"],
-  ])("a watch with token %s of %j is refused with %j", async (token, key, reason) => {
+  ])("a watch with token %s on key %j has the denial reason %j", async (token, key, reason) => {
     logins.add("alice", "a.1");
     const request = create(WatchCreateRequestSchema, { key: bytes(key) });
     const call = callWith(token === undefined ? {} : { token });
     expect(await watchDenialReason(node, accessWith(), call, request)).toBe(reason);
   });
 
-  test("a watch with a signed token from before a change is told that it is too old", async () => {
+  test("a watch with a signed token from an earlier auth revision is denied", async () => {
     const access = accessWith(signer({ username: "alice", revision: 1 }));
     const request = create(WatchCreateRequestSchema, { key: bytes("a") });
     const reason = "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old";
@@ -204,14 +204,14 @@ describe("what is asked for", () => {
 });
 
 describe("a login", () => {
-  test("gives a simple token that is known from then on", async () => {
+  test("returns a simple token that authenticates later calls", async () => {
     const { token, header } = await loginAs("alice", "right");
     expect(token).toBe(`prefix.${member.machine.consistentIndex}`);
     expect(header?.memberId).toBe(2n);
     expect(await accessWith().caller(callWith({ token }))).toEqual(currentCaller("alice"));
   });
 
-  test("gives a signed token for the revision at which the password was right", async () => {
+  test("returns a signed token for the auth revision at which the password was verified", async () => {
     const { token } = await loginAs("alice", "right", signer({ username: "", revision: 0 }));
     expect(token).toBe(`signed alice ${member.machine.auth.revision}`);
   });
@@ -220,11 +220,11 @@ describe("a login", () => {
     ["alice", "wrong", "auth-failed"],
     ["nobody", "right", "auth-failed"],
     ["certificate", "right", "no-password-user"],
-  ])("of %s with a %s password fails: %s", async (name, password, fault) => {
+  ])("as %s with the %s password fails with %s", async (name, password, fault) => {
     await expect(loginAs(name, password)).rejects.toMatchObject({ fault });
   });
 
-  test("fails while auth is off, and where no tokens are given out", async () => {
+  test("fails if tokens are disabled, the key cannot sign, or auth is disabled", async () => {
     await expect(loginAs("alice", "right", { kind: "none" })).rejects.toMatchObject({ fault: "auth-failed" });
     const verifyOnly = signer({ username: "", revision: 0 }, false);
     await expect(loginAs("alice", "right", verifyOnly)).rejects.toThrow("token signing attempted with verify-only key");
@@ -232,7 +232,7 @@ describe("a login", () => {
     await expect(loginAs("alice", "right")).rejects.toMatchObject({ fault: "auth-not-enabled" });
   });
 
-  test("looks at the password again if users or roles change meanwhile, and gives up some time", async () => {
+  test("rechecks the password if users or roles change during the check, at most 10 times in total", async () => {
     let checks = 0;
     const changeOnce = (): void => {
       if (checks++ === 0) member.machine.auth.addRole("new");
@@ -246,7 +246,7 @@ describe("a login", () => {
     expect(checks).toBe(12);
   });
 
-  test("brings no password into the log", async () => {
+  test("does not write the password to the Raft log", async () => {
     await loginAs("alice", "right");
     expect(proposed).toEqual([{ authenticate: { name: "alice", simpleToken: "prefix" } }]);
   });

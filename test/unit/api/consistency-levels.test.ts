@@ -95,14 +95,14 @@ async function observedLevel(method: BoundMethod): Promise<ConsistencyLevel | un
   }
 }
 
-describe("the table of gates", () => {
-  test("names every RPC that is served, and no other", () => {
+describe("the table of consistency levels", () => {
+  test("lists exactly the RPCs that are served", () => {
     expect(Object.keys(consistencyLevels).toSorted()).toEqual(methods.map(({ path }) => path).toSorted());
   });
 
   const unary = methods.filter(({ kind, path }) => kind === "unary" && !/Lock|Election/.test(path));
   test.each(unary.map((method) => [method.path, method] as const))(
-    "%s waits for what it says",
+    "%s waits for the level that the table declares",
     async (path, method) => {
       const level = consistencyLevels[path as keyof typeof consistencyLevels];
       const request = create(method.input, requests[path] ?? {});

@@ -28,12 +28,12 @@ function openStream(handle: (call: StreamCall<unknown, unknown>) => Promise<void
     send: () => true,
     drained: () => neverSettles,
   } as unknown as StreamCall<unknown, unknown>;
-  if (method?.kind !== "bidi_streaming") throw new Error("a stream stays one");
+  if (method?.kind !== "bidi_streaming") throw new Error("expected a streaming method");
   const loseLeader = (): void => leadership.update(0n, false, clock.nowMs);
   return { clock, leadership, loseLeader, ended: method.handle(call) };
 }
 
-test("a stream that asked for a leader ends three elections after it was lost, and its handler with it", async () => {
+test("a stream that requires a leader is canceled, with its handler, after three election timeouts without one", async () => {
   const observed: unknown[] = [];
   let isCancelled = false;
   const { clock, loseLeader, ended } = openStream(async (call) => {
@@ -61,7 +61,7 @@ test("a stream that asked for a leader ends three elections after it was lost, a
   expect(observed).toEqual(["first", "end", true, true]);
 });
 
-test("a leader that comes back in time saves the stream", async () => {
+test("the stream stays open if a leader is elected in time", async () => {
   const { clock, leadership, loseLeader, ended } = openStream(async (call) => {
     for await (const request of call.requests) void request;
   });
@@ -77,7 +77,7 @@ test("a leader that comes back in time saves the stream", async () => {
   expect(hasEnded).toBe(false);
 });
 
-test("a stream that has ended looks for no leader any more", async () => {
+test("a finished stream is not canceled when the leader is lost", async () => {
   let isCancelled = false;
   const { clock, loseLeader, ended } = openStream(async (call) => {
     call.onCancelled(() => {

@@ -14,7 +14,7 @@ test.each([
   [[7n]],
   [[1n, -1n, 2n ** 62n, 300n]],
   [Array.from({ length: 12_000 }, (_, index) => BigInt(index + 1))],
-])("all leases go out as the generated codec writes them", (ids) => {
+])("encodes a lease list to the same bytes as the generated codec", (ids) => {
   const leases = ids.map((ID) => ({ ID }));
   const expected = toBinary(LeaseLeasesResponseSchema, create(LeaseLeasesResponseSchema, { header, leases }));
   const response = new LeaseListWireResponse(header, ids);
@@ -25,7 +25,7 @@ test.each([
 test.each([
   [[], 0n],
   [["a", "", "long".repeat(100)], -1n],
-])("so does a lease with its keys", (names, TTL) => {
+])("encodes a lease with its keys to the same bytes as the generated codec", (names, TTL) => {
   const keys = names.map((name) => Buffer.from(name));
   const fields = { ID: 77n, TTL, grantedTTL: 60n };
   const message = create(LeaseTimeToLiveResponseSchema, { header, ...fields, keys });

@@ -24,13 +24,13 @@ test.each<[bigint, string | undefined, readonly string[]]>([
   [1n, "true", ["unary", "stream"]],
   [0n, undefined, ["unary", "stream"]],
   [0n, "false", ["unary", "stream"]],
-])("with leader %s and hasleader %s calls are handled", async (leader, hasleader, expected) => {
+])("handles calls with leader %s and hasleader %s", async (leader, hasleader, expected) => {
   const { handled, methods } = methodsWith(leader);
   for (const method of methods) await call(method, hasleader);
   expect(handled).toEqual(expected);
 });
 
-test("without a leader, calls that want one are refused", async () => {
+test("rejects calls that require a leader when there is none", async () => {
   const { handled, methods } = methodsWith(0n);
   for (const method of methods) await expect(call(method, "true")).rejects.toMatchObject({ fault: "no-leader" });
   expect(handled).toEqual([]);

@@ -60,70 +60,74 @@ const deleteOp = (name: string, extra: object = {}) => ({
   request: { case: "requestDeleteRange" as const, value: { ...key(name), ...extra } },
 });
 
-describe("keys", () => {
+describe("key permissions", () => {
   test.each<[what: string, request: Command, fault: Fault | undefined]>([
-    ["putting what may be written", { put: { key: bytes("a1") } }, undefined],
-    ["putting what may only be read", { put: { key: bytes("r") } }, "permission-denied"],
+    ["a put to a writable key", { put: { key: bytes("a1") } }, undefined],
+    ["a put to a read-only key", { put: { key: bytes("r") } }, "permission-denied"],
+    ["a put with prevKv to a write-only key", { put: { key: bytes("w"), prevKv: true } }, "permission-denied"],
+    ["a put to a write-only key", { put: { key: bytes("w") } }, undefined],
+    ["a put with a lease whose keys are writable", { put: { key: bytes("a3"), lease: 1n } }, undefined],
+    ["a put with a lease whose keys are not writable", { put: { key: bytes("a3"), lease: 2n } }, "permission-denied"],
+    ["a put with a lease that does not exist", { put: { key: bytes("a3"), lease: 9n } }, "lease-not-found"],
+    ["a range over readable keys", { range: key("a1", "b") }, undefined],
+    ["a range that extends beyond the readable keys", { range: key("a1", "c") }, "permission-denied"],
+    ["a range over a write-only key", { range: key("w") }, "permission-denied"],
+    ["a deletion of writable keys", { deleteRange: key("a", "b") }, undefined],
+    ["a deletion that extends beyond the writable keys", { deleteRange: key("a", "\0") }, "permission-denied"],
+    ["a deletion with prevKv of a write-only key", { deleteRange: { ...key("w"), prevKv: true } }, "permission-denied"],
+    ["revoking a lease whose keys are writable", { leaseRevoke: { ID: 1n } }, undefined],
+    ["revoking a lease whose keys are not writable", { leaseRevoke: { ID: 2n } }, "permission-denied"],
+    ["revoking a lease that does not exist", { leaseRevoke: { ID: 9n } }, "lease-not-found"],
     [
-      "putting with the former value of what may not be read",
-      { put: { key: bytes("w"), prevKv: true } },
-      "permission-denied",
-    ],
-    ["putting what may only be written", { put: { key: bytes("w") } }, undefined],
-    ["putting under a lease whose keys may be written", { put: { key: bytes("a3"), lease: 1n } }, undefined],
-    ["putting under a lease of somebody else", { put: { key: bytes("a3"), lease: 2n } }, "permission-denied"],
-    ["putting under a lease that is not there", { put: { key: bytes("a3"), lease: 9n } }, "lease-not-found"],
-    ["ranging over what may be read", { range: key("a1", "b") }, undefined],
-    ["ranging over more", { range: key("a1", "c") }, "permission-denied"],
-    ["ranging over what may only be written", { range: key("w") }, "permission-denied"],
-    ["deleting what may be written", { deleteRange: key("a", "b") }, undefined],
-    ["deleting more", { deleteRange: key("a", "\0") }, "permission-denied"],
-    [
-      "deleting with the former values of what may not be read",
-      { deleteRange: { ...key("w"), prevKv: true } },
-      "permission-denied",
-    ],
-    ["revoking a lease whose keys may be written", { leaseRevoke: { ID: 1n } }, undefined],
-    ["revoking a lease of somebody else", { leaseRevoke: { ID: 2n } }, "permission-denied"],
-    ["revoking a lease that is not there", { leaseRevoke: { ID: 9n } }, "lease-not-found"],
-    [
-      "a txn that is allowed",
+      "a txn whose operations are all permitted",
       { txn: { compare: [key("r")], success: [putOp("w")], failure: [rangeOp("a1")] } },
       undefined,
     ],
-    ["a compare of what may not be read", { txn: { compare: [key("w")] } }, "permission-denied"],
-    ["a compare of a range that may not be read", { txn: { compare: [key("a", "z")] } }, "permission-denied"],
-    ["a success that is not allowed", { txn: { success: [putOp("r")] } }, "permission-denied"],
-    ["a failure that is not allowed and not run", { txn: { failure: [rangeOp("w")] } }, "permission-denied"],
-    ["a deletion in a txn", { txn: { success: [deleteOp("r")] } }, "permission-denied"],
-    ["a former value in a txn", { txn: { success: [deleteOp("w", { prevKv: true })] } }, "permission-denied"],
-    ["a lease in a txn", { txn: { success: [putOp("a1", { lease: 2n })] } }, "permission-denied"],
+    ["a compare of a write-only key", { txn: { compare: [key("w")] } }, "permission-denied"],
+    ["a compare of a range with unreadable keys", { txn: { compare: [key("a", "z")] } }, "permission-denied"],
+    ["a forbidden operation in the success branch", { txn: { success: [putOp("r")] } }, "permission-denied"],
     [
-      "a txn within a txn",
+      "a forbidden operation in a failure branch that does not run",
+      { txn: { failure: [rangeOp("w")] } },
+      "permission-denied",
+    ],
+    ["a deletion of a read-only key in a txn", { txn: { success: [deleteOp("r")] } }, "permission-denied"],
+    [
+      "a deletion with prevKv of a write-only key in a txn",
+      { txn: { success: [deleteOp("w", { prevKv: true })] } },
+      "permission-denied",
+    ],
+    [
+      "a put in a txn with a lease whose keys are not writable",
+      { txn: { success: [putOp("a1", { lease: 2n })] } },
+      "permission-denied",
+    ],
+    [
+      "a forbidden operation in a nested txn",
       { txn: { failure: [{ request: { case: "requestTxn", value: { success: [rangeOp("x")] } } }] } },
       "permission-denied",
     ],
-  ])("%s", (_, request, fault) => {
+  ])("are checked for %s", (_, request, fault) => {
     const { currentRevision } = member.machine.mvcc;
     expect(faultFor("alice", request)).toBe(fault);
     if (fault === "permission-denied") expect(member.machine.mvcc.currentRevision).toBe(currentRevision);
     if (fault === "permission-denied") expect(faultFor("root", request)).toBe(undefined);
   });
 
-  test("who has not said who it is, is told so", () => {
+  test("unauthenticated requests fail with user-empty", () => {
     expect(faultFor("", { put: { key: bytes("a1") } })).toBe("user-empty");
     expect(faultFor("", { range: key("a1") })).toBe("user-empty");
     expect(faultFor("", { txn: { compare: [key("a1")] } })).toBe("user-empty");
     expect(faultFor("", { leaseRevoke: { ID: 1n } })).toBe("user-empty");
   });
 
-  test("a request from before a change of users and roles is refused, whoever asks", () => {
+  test("a request from an earlier auth revision is rejected, even for root", () => {
     const staleRequest = asUser("root", { put: { key: bytes("a1") } });
     member.apply(asUser("root", { authRoleAdd: { name: "new" } }));
     expect(member.apply(staleRequest).fault).toBe("auth-old-revision");
   });
 
-  test("what members do for themselves needs nobody", () => {
+  test("requests that members issue themselves need no user", () => {
     expect(member.apply({ leaseGrant: { ID: 5n, TTL: 60n } }).fault).toBe(undefined);
     expect(member.apply({ compaction: { revision: 2n } }).fault).toBe(undefined);
     expect(member.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } }).fault).toBe(undefined);
@@ -133,29 +137,29 @@ describe("keys", () => {
 
 describe("users and roles", () => {
   test.each<[what: string, request: Command]>([
-    ["switching auth on", { authEnable: {} }],
-    ["switching auth off", { authDisable: {} }],
-    ["asking for the state", { authStatus: {} }],
+    ["enabling auth", { authEnable: {} }],
+    ["disabling auth", { authDisable: {} }],
+    ["reading the auth status", { authStatus: {} }],
     ["adding a user", { authUserAdd: { name: "new" } }],
     ["deleting a user", { authUserDelete: { name: "alice" } }],
-    ["a new password, also for oneself", { authUserChangePassword: { name: "alice" } }],
+    ["changing a password, even one's own,", { authUserChangePassword: { name: "alice" } }],
     ["granting a role", { authUserGrantRole: { user: "alice", role: "root" } }],
     ["revoking a role", { authUserRevokeRole: { name: "alice", role: "reader" } }],
-    ["looking at somebody else", { authUserGet: { name: "root" } }],
+    ["reading another user", { authUserGet: { name: "root" } }],
     ["listing users", { authUserList: {} }],
     ["adding a role", { authRoleAdd: { name: "new" } }],
     ["deleting a role", { authRoleDelete: { role: "reader" } }],
     ["granting a permission", { authRoleGrantPermission: { name: "reader", perm: key("z") } }],
     ["revoking a permission", { authRoleRevokePermission: { role: "reader", ...key("r") } }],
     ["listing roles", { authRoleList: {} }],
-  ])("%s is for root alone", (_, request) => {
+  ])("%s requires root", (_, request) => {
     expect(faultFor("alice", request)).toBe("permission-denied");
     expect(faultFor("", request)).toBe("user-empty");
     expect(faultFor("nobody", request)).toBe("user-not-found");
     expect(faultFor("root", request)).toBe(undefined);
   });
 
-  test("everybody sees themselves and their own roles", () => {
+  test("a user can read their own account and roles, but no other role", () => {
     const own = member.answer(AuthUserGetResponseSchema, asUser("alice", { authUserGet: { name: "alice" } }));
     expect(own.roles).toEqual(["reader"]);
     const role = member.answer(AuthRoleGetResponseSchema, asUser("alice", { authRoleGet: { role: "reader" } }));
@@ -164,7 +168,7 @@ describe("users and roles", () => {
     expect(faultFor("alice", { authRoleGet: { role: "other" } })).toBe("permission-denied");
   });
 
-  test("root sees everything", () => {
+  test("root can list users and roles and read the auth status", () => {
     expect(member.answer(AuthUserListResponseSchema, asUser("root", { authUserList: {} })).users).toEqual([
       "alice",
       "root",
@@ -180,20 +184,20 @@ describe("users and roles", () => {
 });
 
 describe("logins", () => {
-  test("the token is the prefix with the entry's index, and every member learns it", () => {
+  test("a simple token is the prefix plus the entry's index, and applying the entry reports it", () => {
     const { facts, response } = member.apply({ authenticate: { name: "alice", simpleToken: "abcdefghijklmnop" } });
     const token = `abcdefghijklmnop.${member.machine.consistentIndex}`;
     expect(facts).toEqual([{ kind: "logged-in", username: "alice", token }]);
     expect(member.resolve(response!)).toMatchObject({ token });
   });
 
-  test("a signed token is made elsewhere: nothing is to be learned", () => {
+  test("applying a login for a signed token produces no token and no facts", () => {
     const request = { authenticate: { name: "alice" } };
     expect(member.apply(request).facts).toEqual([]);
     expect(member.answer(AuthenticateResponseSchema, request).token).toBe("");
   });
 
-  test("nobody logs in who cannot", () => {
+  test("fail for a user without a password, for an unknown user, and while auth is disabled", () => {
     member.apply(asUser("root", { authUserAdd: { name: "certificate", options: { noPassword: true } } }));
     expect(member.apply({ authenticate: { name: "certificate", simpleToken: "x" } }).fault).toBe("auth-failed");
     expect(member.apply({ authenticate: { name: "x", simpleToken: "x" } }).fault).toBe("auth-failed");
@@ -201,7 +205,7 @@ describe("logins", () => {
     expect(member.apply({ authenticate: { name: "alice", simpleToken: "x" } }).fault).toBe("auth-not-enabled");
   });
 
-  test("a new password and a deletion end what was logged in; switching auth off ends it for all", () => {
+  test("changing a password or deleting a user invalidates that user's tokens, and disabling auth invalidates all", () => {
     expect(factsFor({ authUserChangePassword: { name: "alice" } })).toEqual([
       { kind: "tokens-invalidated", username: "alice" },
     ]);
@@ -213,7 +217,7 @@ describe("logins", () => {
   });
 });
 
-test("a restarted member knows users, roles and that auth is on", () => {
+test("users, roles and the enabled state of auth survive a restart", () => {
   const restarted = member.restarted();
   expect([restarted.machine.auth.isEnabled, restarted.machine.auth.revision]).toEqual([
     true,

@@ -77,7 +77,7 @@ function attachedKeys({ machine }: TestMachine, id: bigint): readonly string[] {
   return machine.lessor.attachedKeys(id).toSorted();
 }
 
-test("members that apply the same entries have the same state, whatever else happens to each of them", () => {
+test("members that apply the same entries have the same state despite local flushes, restarts and compactions", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50 }), (steps) => {
       let leader = new TestMachine();

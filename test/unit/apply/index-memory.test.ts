@@ -43,7 +43,7 @@ test.each([
   });
 });
 
-test("deleting and compacting give all memory back, and writes work again", () => {
+test("deleting and compacting free all memory, and writes succeed again", () => {
   const member = filledMachine(5000);
   member.apply({ leaseGrant: { ID: 1n, TTL: 9n } });
   expect(member.put("leased", "", 1n).fault).toBe("no-space");
@@ -103,7 +103,7 @@ function deletion(from: number, to: number) {
   return { request: { case: "requestDeleteRange" as const, value } };
 }
 
-test("deletions are refused if those of one branch do not fit in memory together", () => {
+test("deletions are rejected if those of one branch together exceed the memory limit", () => {
   const member = filledMachine(8000);
   const [first, second] = [deletion(0, 4000), deletion(4000, 8000)];
   runToCompletion(checkDeletionSize(member.machine, create(TxnRequestSchema, { success: [first], failure: [second] })));
@@ -116,7 +116,7 @@ test("deletions are refused if those of one branch do not fit in memory together
   expect(() => runToCompletion(checkDeletionSize(member.machine, both))).not.toThrow();
 });
 
-test("applying waits for the flush of a large revision only if memory is short", () => {
+test("applying waits for the flush of a large revision only if memory is low", () => {
   expect(
     [filledMachine(8000), filledMachine(100), filledMachine(8000, 2 ** 28)].map(
       ({ machine }) => machine.indexMemory.needsFlush,
@@ -127,7 +127,7 @@ test("applying waits for the flush of a large revision only if memory is short",
 test.each([
   [100, 1],
   [1000, 1 / 8],
-])("beside %i keys, the value cache may use %d of its limit", (keys, share) => {
+])("with %i keys in the index, the value cache may use %d of its limit", (keys, share) => {
   const { indexMemory } = filledMachine(keys).machine;
   const cache = new ValueCache(80_000, () => indexMemory.cacheShare);
   for (let main = 1; main < 1000; main++) if (!cache.get(main, 0)) cache.setFetched(main, 0, new Uint8Array(100));
@@ -135,7 +135,7 @@ test.each([
   expect(cache.bytes).toBeGreaterThan(39_000 * share);
 });
 
-test("a store that is over the limit loads, and one that cannot fit is refused with the remedy", async () => {
+test("a store over the limit still loads, and one that cannot fit fails with advice to raise the limit", async () => {
   const store = new MemoryStore();
   await store.write(
     filledMachine(2000)

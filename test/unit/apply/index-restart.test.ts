@@ -96,7 +96,7 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
 }
 
 test.each(Array.from({ length: 25 }, (_, seed) => seed))(
-  "neither a restart nor a snapshot makes the index count for more (seed %i)",
+  "neither a restart nor a snapshot increases the index's accounted memory (seed %i)",
   async (seed) => {
     const { member, store } = await randomMember(seededRandom(seed));
     const restarted = new StateMachine(MACHINE_OPTIONS);
@@ -113,7 +113,7 @@ test.each(Array.from({ length: 25 }, (_, seed) => seed))(
 );
 
 test.each(["long random", "short random", "ascending"] as const)(
-  "after a restart, further %s keys count as they would have without it, or for less",
+  "%s keys added after a restart use at most 2 percent more memory than without the restart",
   (name) => {
     const random = seededRandom(1);
     const keys = Array.from({ length: 12_000 }, (_, n) => KEY_PATTERNS[name](random, n));
@@ -127,7 +127,7 @@ test.each(["long random", "short random", "ascending"] as const)(
   },
 );
 
-test("short random keys count for so little that 800,000 fit in 64 MiB", () => {
+test("800,000 short random keys fit in 64 MiB of accounted memory", () => {
   const random = seededRandom(1);
   const keys = Array.from({ length: 5000 }, () => `/j/${hex(random, 16)}`);
   const member = new TestMachine();

@@ -46,7 +46,7 @@ function laggingMember(limit: keyof typeof LIMITS, catchUp: CatchUp = () => Prom
 }
 
 test.each(["quota", "memory"] as const)(
-  "compactions defer the alarm only until half over the %s limit",
+  "a compaction defers the alarm only until usage is 1.5 times the %s limit",
   async (limit) => {
     const { machine, secondsToAlarm } = laggingMember(limit);
     expect(await secondsToAlarm(4)).toBeLessThan(30);
@@ -56,10 +56,10 @@ test.each(["quota", "memory"] as const)(
 );
 
 test.each<[string, CatchUp]>([
-  ["a compaction that never ends", () => Promise.resolve()],
-  ["catching up that never ends", () => new Promise(() => undefined)],
+  ["a compaction that never finishes", () => Promise.resolve()],
+  ["a catch-up that never finishes", () => new Promise(() => undefined)],
   [
-    "catching up that keeps failing",
+    "a catch-up that keeps failing",
     (clock) => pause(clock, 7000).then(() => Promise.reject(new DomainError("timeout"))),
   ],
 ])("%s defers the alarm for 60 seconds", async (_, catchUp) => {

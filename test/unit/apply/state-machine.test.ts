@@ -93,33 +93,61 @@ describe("range", () => {
     ["one key", { key: bytes("b") }, ["b"]],
     ["a missing key", { key: bytes("x") }, []],
     ["a half-open range", { key: bytes("a"), rangeEnd: bytes("c") }, ["a", "b"]],
-    ["from a key on", { key: bytes("b"), rangeEnd: bytes("\0") }, ["b", "c", "d"]],
+    ["all keys from a given key", { key: bytes("b"), rangeEnd: bytes("\0") }, ["b", "c", "d"]],
     ["everything", { key: bytes("\0"), rangeEnd: bytes("\0") }, ["a", "b", "c", "d"]],
-    ["an end before the key", { key: bytes("c"), rangeEnd: bytes("a") }, []],
-    ["the past", { key: bytes("a"), rangeEnd: bytes("\0"), revision: 3n }, ["a", "b"]],
-    ["descending keys", { key: bytes("a"), rangeEnd: bytes("\0"), sortOrder: Order.DESCEND }, ["d", "c", "b", "a"]],
-    ["by value", { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.VALUE }, ["a", "d", "b", "c"]],
+    ["nothing if the range end is before the key", { key: bytes("c"), rangeEnd: bytes("a") }, []],
+    ["a past revision", { key: bytes("a"), rangeEnd: bytes("\0"), revision: 3n }, ["a", "b"]],
     [
-      "by value, descending and cut",
+      "keys in descending order",
+      { key: bytes("a"), rangeEnd: bytes("\0"), sortOrder: Order.DESCEND },
+      ["d", "c", "b", "a"],
+    ],
+    [
+      "keys sorted by value",
+      { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.VALUE },
+      ["a", "d", "b", "c"],
+    ],
+    [
+      "keys sorted by descending value, with a limit",
       { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.VALUE, sortOrder: Order.DESCEND, limit: 2n },
       ["c", "b"],
     ],
-    ["by modification", { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.MOD }, ["b", "c", "a", "d"]],
-    ["by creation", { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.CREATE }, ["a", "b", "c", "d"]],
     [
-      "by version",
+      "keys sorted by mod revision",
+      { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.MOD },
+      ["b", "c", "a", "d"],
+    ],
+    [
+      "keys sorted by create revision",
+      { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.CREATE },
+      ["a", "b", "c", "d"],
+    ],
+    [
+      "keys sorted by descending version",
       { key: bytes("a"), rangeEnd: bytes("\0"), sortTarget: SortTarget.VERSION, sortOrder: Order.DESCEND },
       ["a", "b", "c", "d"],
     ],
-    ["modified not before", { key: bytes("a"), rangeEnd: bytes("\0"), minModRevision: 4n }, ["a", "c", "d"]],
-    ["modified not after", { key: bytes("a"), rangeEnd: bytes("\0"), maxModRevision: 4n }, ["b", "c"]],
-    ["created not before", { key: bytes("a"), rangeEnd: bytes("\0"), minCreateRevision: 4n }, ["c", "d"]],
-    ["created not after", { key: bytes("a"), rangeEnd: bytes("\0"), maxCreateRevision: 3n }, ["a", "b"]],
+    [
+      "keys with a minimum mod revision",
+      { key: bytes("a"), rangeEnd: bytes("\0"), minModRevision: 4n },
+      ["a", "c", "d"],
+    ],
+    ["keys with a maximum mod revision", { key: bytes("a"), rangeEnd: bytes("\0"), maxModRevision: 4n }, ["b", "c"]],
+    [
+      "keys with a minimum create revision",
+      { key: bytes("a"), rangeEnd: bytes("\0"), minCreateRevision: 4n },
+      ["c", "d"],
+    ],
+    [
+      "keys with a maximum create revision",
+      { key: bytes("a"), rangeEnd: bytes("\0"), maxCreateRevision: 3n },
+      ["a", "b"],
+    ],
   ])("reads %s", (_what, request, expected) => {
     expect(keys(member.range(request))).toEqual(expected);
   });
 
-  test("the count is of all keys in the range, before limit and filters", () => {
+  test("counts all keys in the range, regardless of limit and filters", () => {
     const limited = rangeAll({ limit: 2n });
     expect([keys(limited), limited.more, limited.count]).toEqual([["a", "b"], true, 4n]);
     const filtered = rangeAll({ minModRevision: 4n, limit: 2n });
@@ -131,20 +159,20 @@ describe("range", () => {
     expect(rangeAll({ limit: -1n }).kvs).toHaveLength(4);
   });
 
-  test("keys only leaves everything but the value", () => {
+  test("keysOnly omits only the value", () => {
     const [kv] = member.range({ key: bytes("a"), keysOnly: true }).kvs;
     expect(kv).toMatchObject({ createRevision: 2n, modRevision: 5n, version: 2n });
     expect(text(kv?.value)).toBe("");
     expect(text(member.range({ key: bytes("a") }).kvs[0]?.value)).toBe("1");
   });
 
-  test("the header is at the current revision, also of a read in the past", () => {
+  test("the header has the current revision, even for a read of a past revision", () => {
     expect(member.range({ key: bytes("a"), revision: 2n }).header?.revision).toBe(6n);
     expect(() => member.range({ key: bytes("a"), revision: 7n })).toThrow("future-revision");
     expect(keys(member.range({ key: bytes("a"), revision: -1n }))).toEqual(["a"]);
   });
 
-  test("a plan in slices gives the same as one at once, and sees nothing that is written meanwhile", () => {
+  test("a read that runs in slices does not see concurrent writes", () => {
     for (let i = 0; i < 25_000; i++) member.put(`n/${String(i).padStart(6, "0")}`, "x");
     const request = create(RangeRequestSchema, { key: bytes("n/"), rangeEnd: bytes("n0") });
     let pauses = 0;
@@ -157,7 +185,7 @@ describe("range", () => {
     expect(pauses).toBeGreaterThan(4);
   });
 
-  test("a plan that a compaction overtakes fails", () => {
+  test("a read fails if its revision is compacted between slices", () => {
     for (let i = 0; i < 11_000; i++) member.put(`n/${i}`, "x");
     const request = create(RangeRequestSchema, { key: bytes("\0"), rangeEnd: bytes("\0"), revision: 5n });
     const plan = planRange(member.machine.mvcc, request);
@@ -168,7 +196,7 @@ describe("range", () => {
 });
 
 describe("put", () => {
-  test("counts revision and version up, and creation stays", () => {
+  test("increments the revision and the version, and keeps the create revision", () => {
     member.put("a", "1");
     const { revision, changes } = member.put("a", "2");
     expect(revision).toBe(3);
@@ -178,7 +206,7 @@ describe("put", () => {
     expect(member.range({ key: bytes("a") }).kvs[0]).toMatchObject({ createRevision: 5n, version: 1n });
   });
 
-  test("answers with the revision it made and, if asked, the value it replaced", () => {
+  test("returns the new revision and, if requested, the previous value", () => {
     member.put("a", "1");
     const response = member.answer(PutResponseSchema, { put: { key: bytes("a"), value: bytes("2"), prevKv: true } });
     expect(response.header?.revision).toBe(3n);
@@ -188,15 +216,15 @@ describe("put", () => {
 
   test.each<[string, object, string]>([
     ["an unknown lease", { lease: 7n }, "lease-not-found"],
-    ["a value to keep where there is none", { ignoreValue: true }, "key-not-found"],
-    ["a lease to keep where there is no key", { ignoreLease: true }, "key-not-found"],
-  ])("is refused with %s and changes nothing", (_what, extra, fault) => {
+    ["ignoreValue on a missing key", { ignoreValue: true }, "key-not-found"],
+    ["ignoreLease on a missing key", { ignoreLease: true }, "key-not-found"],
+  ])("is rejected with %s and changes nothing", (_what, extra, fault) => {
     const outcome = member.apply({ put: { key: bytes("a"), ...extra } });
     expect(outcome).toMatchObject({ fault, response: undefined, changes: [], revision: 1, index: 1 });
     expect(member.machine.consistentIndex).toBe(1);
   });
 
-  test("keeps value or lease if told so, also when memory does not hold the record any more", () => {
+  test("honors ignoreValue and ignoreLease, even if the record is not cached", () => {
     member = new TestMachine({ valueCacheBytes: 0 });
     member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
     member.put("a", "kept", 7n);
@@ -210,7 +238,7 @@ describe("put", () => {
 });
 
 describe("delete", () => {
-  test("deletes a range in one revision, in key order, and counts", () => {
+  test("deletes a range in one revision, in key order, and returns the count", () => {
     for (const key of ["b", "a", "c"]) member.put(key, key);
     const outcome = member.apply({ deleteRange: { key: bytes("a"), rangeEnd: bytes("c"), prevKv: true } });
     const response = member.resolve(outcome.response!) as DeleteRangeResponse;
@@ -222,7 +250,7 @@ describe("delete", () => {
     ]);
   });
 
-  test("deleting nothing makes no revision", () => {
+  test("creates no revision if no key matches", () => {
     member.put("a", "1");
     const response = member.answer(DeleteRangeResponseSchema, {
       deleteRange: { key: bytes("x"), rangeEnd: bytes("\0") },
@@ -264,15 +292,15 @@ describe("compares", () => {
     ["a missing key's version", { key: bytes("x"), target: Target.VERSION }, true],
     ["a missing key's value", { key: bytes("x"), target: Target.VALUE }, false],
     ["a missing key's value, unequal", { key: bytes("x"), target: Target.VALUE, result: Result.NOT_EQUAL }, false],
-    ["nothing given, which is zero", { key: a, target: Target.VERSION }, false],
-    ["an unknown result, which holds", { key: a, target: Target.VERSION, result: 9 as Result }, true],
+    ["an unset operand, which counts as zero", { key: a, target: Target.VERSION }, false],
+    ["an unknown operator, which succeeds", { key: a, target: Target.VERSION, result: 9 as Result }, true],
     [
-      "a range of which all hold",
+      "a range in which all keys match",
       { key: a, rangeEnd: bytes("c"), target: Target.VALUE, targetUnion: { case: "value", value: bytes("val") } },
       true,
     ],
     [
-      "a range of which one does not hold",
+      "a range in which one key does not match",
       { key: a, rangeEnd: bytes("\0"), target: Target.VERSION, targetUnion: { case: "version", value: 2n } },
       false,
     ],
@@ -284,11 +312,11 @@ describe("compares", () => {
 });
 
 describe("txn", () => {
-  test("no compare succeeds, and an empty branch makes no revision", () => {
+  test("succeeds without compares, and creates no revision for an empty branch", () => {
     expect(txn({})).toMatchObject({ succeeded: true, responses: [], header: { revision: 1n } });
   });
 
-  test("reads see the writes before them, sub-answers carry the revision, all changes share one", () => {
+  test("reads see earlier writes, each response carries its revision, and all changes share one revision", () => {
     const outcome = member.apply({
       txn: {
         success: [rangeOp("a"), putOp("a", "1"), rangeOp("a"), putOp("b", "2"), deleteOp("a"), rangeOp("a")],
@@ -320,7 +348,7 @@ describe("txn", () => {
     ]);
   });
 
-  test("puts and deletions of single keys say their revision and what they deleted, on the wire too", () => {
+  test("single-key puts and deletions report their revision and deleted count, also when encoded", () => {
     const nested = txnOp({ success: [deleteOp("a"), deleteOp("a"), putOp("b", "2")] });
     const outcome = member.apply({ txn: { success: [deleteOp("a"), putOp("a", "1"), nested, deleteOp("b")] } });
     const wireResponse = member.resolve(outcome.response!) as TxnWireResponse;
@@ -344,7 +372,7 @@ describe("txn", () => {
     expect(summarize(fromBinary(TxnResponseSchema, wireResponse.takeEncoded()))).toEqual(expected);
   });
 
-  test("nested compares are judged before anything is written", () => {
+  test("nested compares are evaluated before anything is written", () => {
     const inner = txnOp({
       compare: [{ key: bytes("a"), target: Target.VERSION, result: Result.GREATER }],
       success: [putOp("inner", "yes")],
@@ -359,16 +387,16 @@ describe("txn", () => {
   });
 
   test.each<[string, Txn["success"], string]>([
-    ["a future read", [putOp("a", "1"), rangeOp("a", { revision: 99n })], "future-revision"],
-    ["a compacted read", [putOp("a", "1"), rangeOp("a", { revision: 1n })], "compacted"],
+    ["a read of a future revision", [putOp("a", "1"), rangeOp("a", { revision: 99n })], "future-revision"],
+    ["a read of a compacted revision", [putOp("a", "1"), rangeOp("a", { revision: 1n })], "compacted"],
     ["an unknown lease", [putOp("a", "1"), putOp("b", "1", { lease: 9n })], "lease-not-found"],
-    ["a value to keep where there is none", [putOp("x", "1"), putOp("y", "", { ignoreValue: true })], "key-not-found"],
+    ["ignoreValue on a missing key", [putOp("x", "1"), putOp("y", "", { ignoreValue: true })], "key-not-found"],
     [
-      "any of these in a nested txn",
+      "an error in a nested txn",
       [putOp("a", "1"), txnOp({ success: [rangeOp("a", { revision: 99n })] })],
       "future-revision",
     ],
-  ])("%s fails the whole", (_what, success, fault) => {
+  ])("%s fails the whole txn", (_what, success, fault) => {
     member.put("k", "1");
     member.put("k", "2");
     member.compact(3);
@@ -376,16 +404,16 @@ describe("txn", () => {
     expect(keys(rangeAll())).toEqual(["k"]);
   });
 
-  test("a key to keep must be there before the txn, not come with it", () => {
+  test("ignoreValue requires the key to exist before the txn", () => {
     const success = [putOp("a", "1"), putOp("a", "", { ignoreValue: true })];
     expect(member.apply({ txn: { success } }).fault).toBe("key-not-found");
   });
 
-  test("an operation that is none has an empty answer", () => {
+  test("an empty operation gets an empty response", () => {
     expect(txn({ success: [{ request: { case: undefined } }] }).responses[0]?.response.case).toBeUndefined();
   });
 
-  test("ranges are left out where nobody waits, and the state is the same", () => {
+  test("skips ranges if no client is waiting, and reaches the same state", () => {
     const nested = { request: { case: "requestTxn" as const, value: { success: [rangeOp("a")] } } };
     const request: RequestInit = { txn: { success: [putOp("a", "1"), rangeOp("a"), nested] } };
     const other = new TestMachine();
@@ -398,7 +426,7 @@ describe("txn", () => {
     expect(other.hashAll("everything")).toBe(member.hashAll("everything"));
   });
 
-  test("their revisions are checked there too, so that a txn fails on all members or on none", () => {
+  test("checks the revisions of skipped ranges, so that a txn fails on all members or on none", () => {
     const future = { request: { case: "requestRange" as const, value: { key: bytes("a"), revision: 99n } } };
     const request: RequestInit = { txn: { success: [putOp("a", "1"), future] } };
     expect([member.apply(request, true).fault, member.apply(request, false).fault]).toEqual([
@@ -407,7 +435,7 @@ describe("txn", () => {
     ]);
   });
 
-  test("a txn of ranges reads without the log", () => {
+  test("a read-only txn runs without a log entry", () => {
     member.put("a", "1");
     const request = create(TxnRequestSchema, {
       compare: [{ key: bytes("a"), target: Target.VALUE, targetUnion: { case: "value", value: bytes("1") } }],
@@ -417,7 +445,7 @@ describe("txn", () => {
     expect([response.succeeded, response.header?.revision, response.responses.length]).toEqual([true, 2n, 2]);
   });
 
-  test("ranges that bring the same again and again end the answer of their txn, not the member", () => {
+  test("repeated large ranges fail the response with response-too-large, and the writes still apply", () => {
     member.put("large", "x".repeat(8 * 1024 * 1024));
     const success = Array.from({ length: 200 }, () => rangeOp("large"));
     expect(() => member.run(member.machine.readTxn(create(TxnRequestSchema, { success })))).toThrow(
@@ -449,7 +477,7 @@ describe("a large entry", () => {
     for (let index = 0; index < KEY_COUNT; index++) member.put(nthKey(index), String(index));
   });
 
-  test("is seen by nobody before it is whole: reads, rows, sizes and hashes stay as they were", () => {
+  test("is invisible until it is fully applied: reads, revision, size and hash stay unchanged", () => {
     const before = {
       revision: member.machine.mvcc.currentRevision,
       hash: member.hashKv().hash,
@@ -481,7 +509,7 @@ describe("a large entry", () => {
     expect(member.machine.consistentIndex).toBe(KEY_COUNT + 1);
   });
 
-  test("fails as a whole: what cannot be read changes nothing", () => {
+  test("fails atomically if one of its operations cannot be read", () => {
     const before = member.hashAll("everything");
     const request = toRaftRequest({ txn: { success: [deleteOp("n/", "n0"), putOp("x", "1")] } });
     const second = request.txn?.success[1];
@@ -497,7 +525,7 @@ describe("a large entry", () => {
     expect(rangeAll({ countOnly: true }).count).toBe(BigInt(KEY_COUNT));
   });
 
-  test("compares as many values as there are, and stops at the first that does not hold", () => {
+  test("compares every value in a range, and the compare fails if one does not match", () => {
     member.flush();
     const compare = { key: bytes("n/"), rangeEnd: bytes("n0"), target: Target.VALUE, result: Result.NOT_EQUAL };
     const matchesNoValue = { ...compare, targetUnion: { case: "value" as const, value: bytes("none") } };
@@ -507,7 +535,7 @@ describe("a large entry", () => {
     expect(keys(member.range({ key: bytes("x") }))).toEqual(["x"]);
   });
 
-  test("a txn of ranges reads one revision, whatever is written while it pauses", () => {
+  test("a read-only txn sees one revision despite writes between its slices", () => {
     const range = rangeOp("n/", { rangeEnd: bytes("n0"), countOnly: true });
     const wide = rangeOp("n/", { rangeEnd: bytes("n0") });
     let pauses = 0;
@@ -524,8 +552,8 @@ describe("a large entry", () => {
   });
 });
 
-describe("a transaction sees what it has done", () => {
-  test("in ranges, also between keys that were there", () => {
+describe("a transaction sees its own writes", () => {
+  test("in ranges, merged with existing keys", () => {
     for (const key of ["a", "c", "e"]) member.put(key, "1");
     const range = rangeOp("a", { rangeEnd: bytes("z") });
     const success = [putOp("b", "2"), range, deleteOp("c", "d"), putOp("f", "2"), range, deleteOp("a"), range];
@@ -536,7 +564,7 @@ describe("a transaction sees what it has done", () => {
     expect(keys(rangeAll())).toEqual(["b", "e", "f"]);
   });
 
-  test("a later nested txn may delete what an earlier one has put", () => {
+  test("in a later nested txn, which may delete keys that an earlier one put", () => {
     member.put("a", "0");
     const nested = [txnOp({ success: [putOp("a", "1"), putOp("b", "1")] }), txnOp({ success: [deleteOp("a", "c")] })];
     const { responses } = txn({ success: nested });
@@ -556,7 +584,7 @@ describe("compaction", () => {
     member.delete("b"); // revision 6
   });
 
-  test("reads below fail, reads at the revision work, tombstones at it stay on disk until the next", () => {
+  test("rejects reads below its revision, allows reads at it, and keeps tombstones at it until the next compaction", () => {
     expect(member.compact(6)).toMatchObject({
       fault: undefined,
       facts: [{ kind: "compaction-scheduled", revision: 6, previousRevision: -1, isPhysical: true }],
@@ -579,12 +607,12 @@ describe("compaction", () => {
     [3, "compacted"],
     [0, "compacted"],
     [7, "future-revision"],
-  ])("to %i after 4 is refused as %s", (revision, fault) => {
+  ])("to revision %i after a compaction to 4 is rejected with %s", (revision, fault) => {
     member.compact(4);
     expect(member.compact(revision)).toMatchObject({ fault, facts: [] });
   });
 
-  test("an interrupted one is resumed after a restart", () => {
+  test("resumes after a restart if it was interrupted", () => {
     member.apply({ compaction: { revision: 6n } });
     const restarted = member.restarted();
     const { mvcc } = restarted.machine;
@@ -595,7 +623,7 @@ describe("compaction", () => {
     expect(restarted.rows().filter(([key]) => key[0] === 0x15)).toHaveLength(2);
   });
 
-  test("a store whose rows are all gone has the revision of its last compaction", () => {
+  test("a store without records starts at the revision of its last compaction", () => {
     const empty = new TestMachine();
     const revision = Buffer.from("00000000000000095f0000000000000000", "hex");
     for (const name of ["scheduledCompactRev", "finishedCompactRev"]) {
@@ -605,7 +633,7 @@ describe("compaction", () => {
     expect([mvcc.currentRevision, mvcc.compactRevision, mvcc.compactionJobs]).toEqual([9, 9, []]);
   });
 
-  test("the empty row that bumping revisions leaves behind is taken over", () => {
+  test("accepts the empty row that a revision bump leaves behind", () => {
     member.flush();
     const bumped = Buffer.from("1500000000000003e85f0000000000000000", "hex");
     member.write([
@@ -634,7 +662,7 @@ describe("leases", () => {
     expect(member.apply({ leaseRevoke: { ID: 5n } })).toMatchObject({ fault: "lease-not-found", revision: 6 });
   });
 
-  test("attachments survive a restart, deletes detach", () => {
+  test("attachments survive a restart, and deleting a key detaches it", () => {
     member.apply({ leaseGrant: { ID: -5n, TTL: 100n } });
     member.put("a", "x", -5n);
     member.put("b", "x", -5n);
@@ -644,7 +672,7 @@ describe("leases", () => {
     expect(restarted.machine.lessor.lookup(-5n)?.ttlSeconds).toBe(100);
   });
 
-  test("checkpoints are noted", () => {
+  test("checkpoints record the remaining TTL", () => {
     member.apply({ leaseGrant: { ID: 5n, TTL: 600n } });
     member.apply({ leaseCheckpoint: { checkpoints: [{ ID: 5n, remainingTTL: 10n }] } });
     expect(member.machine.lessor.lookup(5n)?.remainingTtlSeconds).toBe(10);
@@ -658,7 +686,7 @@ describe("leases", () => {
 describe("alarms and quota", () => {
   const nospace = { memberID: 1n, alarm: AlarmType.NOSPACE };
 
-  test("an alarm is raised, listed, kept over a restart and cleared", () => {
+  test("an alarm is raised, listed, kept across a restart and cleared", () => {
     const raised = member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } });
     expect(raised.facts).toMatchObject([{ kind: "alarm-raised", alarm: nospace }]);
     expect(member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } }).facts).toEqual([]);
@@ -679,23 +707,26 @@ describe("alarms and quota", () => {
     ["range", { range: { key: bytes("a") } }, undefined, "corrupt"],
     ["compaction", { compaction: { revision: 2n } }, undefined, "corrupt"],
     ["lease revoke", { leaseRevoke: { ID: 5n } }, undefined, "corrupt"],
-    ["a cluster version", { clusterVersionSet: { ver: "3.6.0" } }, undefined, undefined],
-  ])("%s under the alarms", (_what, request, underNoSpace, underCorrupt) => {
-    for (const [alarm, fault] of [
-      [AlarmType.NOSPACE, underNoSpace],
-      [AlarmType.CORRUPT, underCorrupt],
-    ] as const) {
-      const machine = new TestMachine();
-      machine.apply({ leaseGrant: { ID: 5n, TTL: 5n } });
-      machine.put("k", "1");
-      machine.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 2n, alarm } });
-      const outcome = machine.apply(request);
-      expect(outcome.fault).toBe(fault);
-      expect(outcome.facts.some(({ kind }) => kind === "quota-exceeded")).toBe(false);
-    }
-  });
+    ["setting the cluster version", { clusterVersionSet: { ver: "3.6.0" } }, undefined, undefined],
+  ])(
+    "%s has the expected result under the NOSPACE and CORRUPT alarms",
+    (_what, request, underNoSpace, underCorrupt) => {
+      for (const [alarm, fault] of [
+        [AlarmType.NOSPACE, underNoSpace],
+        [AlarmType.CORRUPT, underCorrupt],
+      ] as const) {
+        const machine = new TestMachine();
+        machine.apply({ leaseGrant: { ID: 5n, TTL: 5n } });
+        machine.put("k", "1");
+        machine.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 2n, alarm } });
+        const outcome = machine.apply(request);
+        expect(outcome.fault).toBe(fault);
+        expect(outcome.facts.some(({ kind }) => kind === "quota-exceeded")).toBe(false);
+      }
+    },
+  );
 
-  test("a small quota fills up as etcd's does, and compaction with defragmentation makes room again", () => {
+  test("a small quota fills up as in etcd, and compaction with defragmentation frees space", () => {
     member = new TestMachine({ quotaBytes: 53_248 });
     expect(member.machine.sizes.dbSize).toBe(20_480);
     expect(member.put("1st", "a".repeat(64)).fault).toBeUndefined();
@@ -721,7 +752,7 @@ describe("alarms and quota", () => {
     expect(member.restarted().machine.sizes.dbSize).toBe(member.machine.sizes.dbSize);
   });
 
-  test("a store that only grows is written nothing that sorts before its records", () => {
+  test("flushing a store that only grows writes no row that sorts before the key records", () => {
     member.flush();
     for (const key of ["a", "b", "c"]) {
       member.put(key, "v".repeat(10_000));
@@ -753,7 +784,7 @@ describe("alarms and quota", () => {
 });
 
 describe("entries", () => {
-  test("an empty entry and one of no known kind only move the index", () => {
+  test("an empty entry and an entry of an unknown kind only advance the index", () => {
     member.run(member.machine.apply({ index: 5, term: 3 }, undefined, { nowMs: 0, isWaiting: false }));
     expect([member.machine.consistentIndex, member.machine.term]).toEqual([5, 3]);
     expect(member.apply({ downgradeVersionTest: { ver: "3.5.0" } })).toMatchObject({
@@ -770,7 +801,7 @@ describe("entries", () => {
     expect(applyAgain).toThrow("no entry is applied twice");
   });
 
-  test("membership facts come out, also from the forms of old logs", () => {
+  test("reports membership facts, including for the v2 requests of old logs", () => {
     const context = bytes('{"id":1,"peerURLs":["http://p:1"]}');
     member.machine.applyConfChange({ index: 1, term: 1 }, { id: 0n, type: 0, nodeId: 1n, context });
     const attributes = { memberID: 1n, memberAttributes: { name: "n1", clientUrls: ["http://c:1"] } };
@@ -790,7 +821,7 @@ describe("entries", () => {
     expect([restarted.consistentIndex, restarted.term]).toEqual([5, 2]);
   });
 
-  test("a change that is refused is told to raft with its node zeroed, and its index counts", () => {
+  test("a rejected membership change is passed to Raft with node ID zero, and advances the index", () => {
     const change = { id: 7n, type: 1 as const, nodeId: 9n, context: undefined };
     expect(member.machine.applyConfChange({ index: 4, term: 1 }, change)).toEqual({
       index: 4,
@@ -801,7 +832,7 @@ describe("entries", () => {
     expect(member.machine.consistentIndex).toBe(4);
   });
 
-  test("records in the store are the bytes of etcd's format", () => {
+  test("stores records in etcd's byte format", () => {
     member.put("a", "1");
     const [row] = member.rows().filter(([key]) => key[0] === 0x15);
     expect(Buffer.from(row![1]).toString("hex")).toBe("0a01611002180220012a0131");

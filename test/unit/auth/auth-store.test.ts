@@ -92,13 +92,13 @@ function faultOf(run: () => unknown): Fault | undefined {
 const keys = (key: string, rangeEnd = "") => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
 const callerFor = (username: string): Caller => ({ username, revision: store.revision });
 
-test("a store that never had auth is off and at revision 1, which is written", () => {
+test("a new store has auth disabled and persists revision 1", () => {
   expect([store.isEnabled, store.revision]).toEqual([false, 1]);
   expect(row("auth", "authRevision")).toBe("0000000000000001");
   expect(row("auth", "authEnabled")).toBe(undefined);
 });
 
-test("auth needs a root user that has the root role; switching it on makes no revision, switching it off does", () => {
+test("enabling auth requires a root user with the root role, and only disabling it increments the revision", () => {
   expect(faultOf(() => store.enable())).toBe("root-user-not-exist");
   addUser("root");
   expect(faultOf(() => store.enable())).toBe("root-role-not-exist");
@@ -111,43 +111,43 @@ test("auth needs a root user that has the root role; switching it on makes no re
 });
 
 test.each<[name: string, fault: Fault, run: () => void]>([
-  ["a user without a name", "user-empty", () => addUser("")],
-  ["a user that is there", "user-already-exist", () => addUser("root")],
+  ["adding a user without a name", "user-empty", () => addUser("")],
+  ["adding an existing user", "user-already-exist", () => addUser("root")],
   [
-    "a hash that is not base64",
+    "adding a user whose hash is not base64",
     "no-password-user",
     () => store.addUser(create(AuthUserAddRequestSchema, { name: "x", hashedPassword: "!" })),
   ],
   ["deleting an unknown user", "user-not-found", () => store.deleteUser("x")],
-  ["deleting root while auth is on", "invalid-auth-management", () => store.deleteUser("root")],
+  ["deleting root while auth is enabled", "invalid-auth-management", () => store.deleteUser("root")],
   [
-    "a password of an unknown user",
+    "changing the password of an unknown user",
     "user-not-found",
     () => store.changePassword(create(AuthUserChangePasswordRequestSchema, { name: "x" })),
   ],
-  ["a role to an unknown user", "user-not-found", () => store.grantRole("x", "root")],
-  ["an unknown role", "role-not-found", () => store.grantRole("root", "x")],
-  ["root's role from root", "invalid-auth-management", () => store.revokeRole("root", "root")],
-  ["a role from an unknown user", "user-not-found", () => store.revokeRole("x", "r")],
-  ["a role that was not granted", "role-not-granted", () => store.revokeRole("u", "r2")],
-  ["a role without a name", "role-empty", () => store.addRole("")],
-  ["a role that is there", "role-already-exist", () => store.addRole("r")],
+  ["granting a role to an unknown user", "user-not-found", () => store.grantRole("x", "root")],
+  ["granting an unknown role", "role-not-found", () => store.grantRole("root", "x")],
+  ["revoking the root role from root", "invalid-auth-management", () => store.revokeRole("root", "root")],
+  ["revoking a role from an unknown user", "user-not-found", () => store.revokeRole("x", "r")],
+  ["revoking a role that was not granted", "role-not-granted", () => store.revokeRole("u", "r2")],
+  ["adding a role without a name", "role-empty", () => store.addRole("")],
+  ["adding an existing role", "role-already-exist", () => store.addRole("r")],
   ["deleting an unknown role", "role-not-found", () => store.deleteRole("x")],
-  ["deleting the root role while auth is on", "invalid-auth-management", () => store.deleteRole("root")],
+  ["deleting the root role while auth is enabled", "invalid-auth-management", () => store.deleteRole("root")],
   [
-    "no permission",
+    "a grant without a permission",
     "permission-not-given",
     () => store.grantPermission(create(AuthRoleGrantPermissionRequestSchema, { name: "r" })),
   ],
-  ["a permission for no key", "invalid-auth-management", () => grant("r", Type.READ, "")],
-  ["a permission for an empty range", "invalid-auth-management", () => grant("r", Type.READ, "b", "a")],
-  ["a permission to an unknown role", "role-not-found", () => grant("x", Type.READ, "a")],
-  ["revoking from an unknown role", "role-not-found", () => revoke("x", "a")],
-  ["revoking what was not granted", "permission-not-granted", () => revoke("r", "a", "c")],
-  ["looking at an unknown user", "user-not-found", () => store.user("x")],
-  ["looking at an unknown role", "role-not-found", () => store.permissionsOf("x")],
-  ["looking at a root role that does not exist", "role-not-found", () => store.permissionsOf("root")],
-])("%s is refused: %s, and changes nothing", (_, fault, run) => {
+  ["granting a permission with an empty key", "invalid-auth-management", () => grant("r", Type.READ, "")],
+  ["granting a permission for an empty range", "invalid-auth-management", () => grant("r", Type.READ, "b", "a")],
+  ["granting a permission to an unknown role", "role-not-found", () => grant("x", Type.READ, "a")],
+  ["revoking a permission from an unknown role", "role-not-found", () => revoke("x", "a")],
+  ["revoking a permission that was not granted", "permission-not-granted", () => revoke("r", "a", "c")],
+  ["reading an unknown user", "user-not-found", () => store.user("x")],
+  ["reading an unknown role", "role-not-found", () => store.permissionsOf("x")],
+  ["reading a root role that does not exist", "role-not-found", () => store.permissionsOf("root")],
+])("%s fails with %s and changes nothing", (_, fault, run) => {
   enableWithRoot();
   addUser("u");
   store.addRole("r");
@@ -161,7 +161,7 @@ test.each<[name: string, fault: Fault, run: () => void]>([
   expect([...rows]).toEqual(before);
 });
 
-test("root and its role may go while auth is off", () => {
+test("the root user and role can be deleted while auth is disabled", () => {
   addUser("root");
   store.addRole("root");
   store.grantRole("root", "root");
@@ -171,7 +171,7 @@ test("root and its role may go while auth is off", () => {
   expect([store.userNames, store.roleNames]).toEqual([[], []]);
 });
 
-test("a role that a user has already makes no revision; roles are kept in order", () => {
+test("granting a role again does not increment the revision, and a user's roles are sorted", () => {
   addUser("u");
   for (const role of ["b", "a"]) store.addRole(role);
   for (const role of ["b", "a", "root"]) store.grantRole("u", role);
@@ -181,7 +181,7 @@ test("a role that a user has already makes no revision; roles are kept in order"
   expect(store.user("u").roles).toEqual(["a", "b", "root"]);
 });
 
-test("a role that is deleted is taken from its users", () => {
+test("deleting a role revokes it from its users", () => {
   for (const user of ["u", "v"]) addUser(user);
   for (const role of ["a", "b"]) store.addRole(role);
   store.grantRole("u", "a");
@@ -192,7 +192,7 @@ test("a role that is deleted is taken from its users", () => {
   expect(store.revision).toBe(revision + 1);
 });
 
-test("permissions are kept in the order of their keys; the same keys take the new type", () => {
+test("permissions are sorted by key, and granting the same range again replaces its type", () => {
   store.addRole("r");
   grant("r", Type.READ, "b");
   grant("r", Type.READ, "a", "c");
@@ -207,7 +207,7 @@ test("permissions are kept in the order of their keys; the same keys take the ne
   expect(listed()).toEqual([[Type.WRITE, "b", ""]]);
 });
 
-test("the root role shows all keys, whatever its row says", () => {
+test("the root role reports access to all keys, regardless of its stored permissions", () => {
   store.addRole("root");
   grant("root", Type.READ, "a");
   expect(store.permissionsOf("root")).toMatchObject([
@@ -215,13 +215,13 @@ test("the root role shows all keys, whatever its row says", () => {
   ]);
 });
 
-test("names are listed in the order of their bytes", () => {
+test("names are listed in byte order", () => {
   // The first two names sort differently in UTF-16 than in UTF-8.
   for (const name of ["\u{10000}", "\uffee", "b", "a"]) addUser(name);
   expect(store.userNames).toEqual(["a", "b", "\uffee", "\u{10000}"]);
 });
 
-test("only a user with a password can log in, and only while auth is on", () => {
+test("only a user with a password can log in, and only while auth is enabled", () => {
   addUser("u", "its hash");
   addUser("certificate", "", true);
   expect(faultOf(() => store.passwordHashOf("u"))).toBe("auth-not-enabled");
@@ -235,7 +235,7 @@ test("only a user with a password can log in, and only while auth is on", () => 
   expect(faultOf(() => store.checkLogin("x"))).toBe("auth-failed");
 });
 
-test("a password that is changed keeps the roles; one that is cleared matches nothing", () => {
+test("changing a password keeps the roles, and clearing it leaves an empty hash", () => {
   addUser("u", "old");
   store.addRole("r");
   store.grantRole("u", "r");
@@ -247,14 +247,14 @@ test("a password that is changed keeps the roles; one that is cleared matches no
   expect(store.user("u").password.length).toBe(0);
 });
 
-test("while auth is off nobody is asked", () => {
+test("all permission checks pass while auth is disabled", () => {
   expect(faultOf(() => store.rights.checkWrite(ANONYMOUS_CALLER, keys("a")))).toBe(undefined);
   expect(faultOf(() => store.rights.checkRead(ANONYMOUS_CALLER, keys("a")))).toBe(undefined);
   expect(faultOf(() => store.rights.checkAdmin(ANONYMOUS_CALLER))).toBe(undefined);
   expect(store.rights.isAdmin(ANONYMOUS_CALLER)).toBe(true);
 });
 
-test("reading and writing are granted apart, over all roles of a user together, and at once", () => {
+test("read and write permissions are separate, combine across a user's roles, and take effect immediately", () => {
   enableWithRoot();
   addUser("u");
   for (const role of ["r", "w"]) {
@@ -275,7 +275,7 @@ test("reading and writing are granted apart, over all roles of a user together, 
   expect(faultOf(() => rights.checkRead(callerFor("u"), keys("\0", "\0")))).toBe(undefined);
 });
 
-test("who has proven nothing, who is not there any more, and who proved it too long ago is refused, each in its way", () => {
+test("anonymous callers, unknown users and stale auth revisions are rejected with their own errors", () => {
   enableWithRoot();
   const staleRoot = callerFor("root");
   addUser("u");
@@ -297,7 +297,7 @@ interface GoldenBucket {
   readonly entries: readonly { readonly keyHex: string; readonly valueHex: string }[];
 }
 
-test("etcd's rows are read, and written again byte for byte", () => {
+test("loads etcd's rows and writes them back byte for byte", () => {
   const golden = JSON.parse(text(goldenFile("snapshots/auth.json"))) as {
     readonly buckets: Readonly<Record<string, GoldenBucket>>;
   };
@@ -331,7 +331,7 @@ test("etcd's rows are read, and written again byte for byte", () => {
   }
 });
 
-test("after a restart everything is as before, whatever was done", () => {
+test("the state survives a restart after any sequence of operations", () => {
   const name = fc.constantFrom("root", "u", "v");
   const role = fc.constantFrom("root", "r", "s");
   const step = fc.oneof(

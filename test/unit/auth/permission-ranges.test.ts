@@ -75,7 +75,7 @@ function contains({ key, end }: StringRange, name: string): boolean {
   return name >= key && (end === "\0" || name < end);
 }
 
-test("a request is covered exactly if each of its keys is granted by some permission", () => {
+test("a request is covered if and only if some permission grants each of its keys", () => {
   const key = fc.string({ unit: fc.constantFrom(...LETTERS), minLength: 1, maxLength: 2 });
   const range = fc.record({ key, end: fc.oneof(key, fc.constantFrom("", "\0")) });
   const universe = allKeys();

@@ -3,7 +3,7 @@ import { simpleToken, SimpleTokens, tokenIndex, tokenPrefix } from "../../../ser
 
 const TTL_MS = 300_000;
 
-test("a token is valid for its time after each use", () => {
+test("each use of a token renews its TTL", () => {
   const tokens = new SimpleTokens(TTL_MS);
   tokens.assign("t", "u", 0);
   expect(tokens.use("t", TTL_MS)).toBe("u");
@@ -12,7 +12,7 @@ test("a token is valid for its time after each use", () => {
   expect(tokens.use("t", 3 * TTL_MS)).toBe(undefined);
 });
 
-test("tokens that nobody uses any more are forgotten when others come", () => {
+test("expired tokens are removed when a new token is assigned", () => {
   const tokens = new SimpleTokens(TTL_MS);
   tokens.assign("old", "u", 0);
   tokens.assign("used", "u", 1);
@@ -22,7 +22,7 @@ test("tokens that nobody uses any more are forgotten when others come", () => {
   expect(tokens.use("used", TTL_MS + 1)).toBe("u");
 });
 
-test("the tokens of a user, or all of them, end at once", () => {
+test("the tokens of one user, or all tokens, can be invalidated at once", () => {
   const tokens = new SimpleTokens(TTL_MS);
   for (const [token, user] of [
     ["a", "u"],
@@ -36,7 +36,7 @@ test("the tokens of a user, or all of them, end at once", () => {
   expect(tokens.use("b", 0)).toBe(undefined);
 });
 
-test("of too many tokens the one that was unused for longest ends", () => {
+test("the least recently used token is evicted when there are too many", () => {
   const tokens = new SimpleTokens(TTL_MS);
   for (let i = 0; i <= 100_000; i++) tokens.assign(String(i), "u", 0);
   expect(tokens.count).toBe(100_000);
@@ -44,7 +44,7 @@ test("of too many tokens the one that was unused for longest ends", () => {
   expect(tokens.use("1", 0)).toBe("u");
 });
 
-test("a token is sixteen letters and the index of its log entry", () => {
+test("a token consists of sixteen letters and the index of its log entry", () => {
   let randomCalls = 0;
   const prefix = tokenPrefix((bound) => randomCalls++ % bound);
   expect(simpleToken(prefix, 12)).toBe("abcdefghijklmnop.12");

@@ -6,7 +6,7 @@ function operation(key: string, value: string | undefined): StoreOperation {
   return { key: Buffer.from(key), value: value === undefined ? undefined : Buffer.from(value) };
 }
 
-test("a scan shows the store as it was when the scan was opened, in slices", async () => {
+test("a scan returns the store's contents at the time it was opened, in slices", async () => {
   const store = new MemoryStore();
   await store.write([operation("b", "2"), operation("a", "1"), operation("c", "3")], { sync: false });
   const scan = store.scan({ from: Buffer.from("a"), to: Buffer.from("c") });

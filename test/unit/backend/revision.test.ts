@@ -5,7 +5,7 @@ import { decodeRevision, encodeRevision, rowKey } from "../../../server/backend/
 
 const revision = fc.record({ main: fc.maxSafeNat(), sub: fc.maxSafeNat(), isTombstone: fc.boolean() });
 
-test("revisions survive their row key, which sorts as they do", () => {
+test("revisions round-trip through their row keys, which sort in revision order", () => {
   fc.assert(
     fc.property(revision, revision, (a, b) => {
       const [rowA, rowB] = [a, b].map((r) => encodeRevision(r.main, r.sub, r.isTombstone));
@@ -17,12 +17,12 @@ test("revisions survive their row key, which sorts as they do", () => {
   );
 });
 
-test("the row keys are etcd's", () => {
+test("row keys match etcd's format", () => {
   expect(Buffer.from(encodeRevision(5, 0, false)).toString("hex")).toBe("00000000000000055f0000000000000000");
   expect(Buffer.from(encodeRevision(8, 1, true)).toString("hex")).toBe("00000000000000085f000000000000000174");
 });
 
-test("other bytes are no revision", () => {
+test("malformed bytes do not decode to a revision", () => {
   expect(decodeRevision(new Uint8Array(17))).toBeUndefined();
   expect(decodeRevision(encodeRevision(1, 1, true).subarray(0, 16))).toBeUndefined();
 });

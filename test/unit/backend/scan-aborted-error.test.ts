@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { retryAbortedScan, MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../server/backend/scan-aborted-error.ts";
 
 test.each([
-  [MAX_SCAN_ATTEMPTS - 1, "ends well"],
-  [MAX_SCAN_ATTEMPTS, "is given up"],
-])("a read that is cut %i times %s", async (aborts) => {
+  [MAX_SCAN_ATTEMPTS - 1, "succeeds"],
+  [MAX_SCAN_ATTEMPTS, "fails"],
+])("a read that is aborted %i times %s", async (aborts) => {
   let reads = 0;
   const read = (): Promise<number> =>
     ++reads <= aborts ? Promise.reject(new ScanAbortedError()) : Promise.resolve(reads);

@@ -14,7 +14,7 @@ function putRevision(buffer: WriteBuffer, main: number, sub = 0): void {
   buffer.putRevision({ main, sub, isTombstone: false }, text(`${main}/${sub}`));
 }
 
-test("a scan of the store meets the buckets in the order of their names, our own rows before them", () => {
+test("store keys sort by bucket name, with the private rows first", () => {
   const keys = BUCKETS.map((bucket) => bucketKey(bucket, text("k")));
   expect(keys.toSorted(compareBytes)).toEqual(keys);
   expect([...BUCKETS].toSorted()).toEqual(BUCKETS);
@@ -27,7 +27,7 @@ test("a scan of the store meets the buckets in the order of their names, our own
   }
 });
 
-test("what is sealed is still read until it is flushed, and what comes later wins", () => {
+test("sealed writes stay readable until they are flushed, and later writes override them", () => {
   const buffer = new WriteBuffer();
   buffer.put("members", text("a"), text("1"));
   buffer.put("members", text("b"), text("1"));
@@ -46,7 +46,7 @@ test("what is sealed is still read until it is flushed, and what comes later win
   expect(buffer.get("members", text("c"))).toBeUndefined();
 });
 
-test("a batch holds the rows, the deletions and the position they lead to", () => {
+test("a batch contains the rows, the deletions and the resulting log position", () => {
   const buffer = new WriteBuffer();
   putRevision(buffer, 2);
   putRevision(buffer, 3);
@@ -68,7 +68,7 @@ test("a batch holds the rows, the deletions and the position they lead to", () =
   expect(() => runToCompletion(buffer.seal(POSITION))).toThrow("one batch is written at a time");
 });
 
-test("rows from a revision on come in order, from both generations, without the deleted ones", () => {
+test("revisionRowsFrom returns sealed and unsealed rows in order, without the deleted ones", () => {
   const buffer = new WriteBuffer();
   for (const main of [2, 3, 4]) putRevision(buffer, main);
   runToCompletion(buffer.seal(POSITION));
@@ -83,7 +83,7 @@ test("rows from a revision on come in order, from both generations, without the 
   expect(values(7)).toEqual([]);
 });
 
-test("the configuration is written as etcd writes it, ids beyond 2^53 included", () => {
+test("the Raft configuration is written in etcd's format, including IDs above 2^53", () => {
   const state = {
     voters: [11447984690041019007n],
     learners: [],
@@ -103,7 +103,7 @@ test.each([
   [3, 10_000],
   [10_000, 3],
 ])(
-  "behind %d records, %d that were gathered elsewhere make the same batch as one by one, with pauses",
+  "after %d records, adding %d in bulk gives the same batch as adding them one by one, and sealing yields",
   (before, count) => {
     const [single, bulk, rows] = [new WriteBuffer(), new WriteBuffer(), new RevisionRows()];
     for (const buffer of [single, bulk]) for (let sub = 0; sub < before; sub++) putRevision(buffer, 2, sub);

@@ -7,7 +7,7 @@ import {
   narrowBorrowedBuffer,
 } from "../../../server/base/buffer-pool.ts";
 
-test("a buffer that is given back is lent again, once, for about the same length", () => {
+test("a released buffer is reused once for a request of about the same length", () => {
   const first = borrowBuffer(1_000_000);
   expect(borrowBuffer(1_000_000).buffer).not.toBe(first.buffer);
   releaseBuffer(first);
@@ -20,25 +20,28 @@ test("a buffer that is given back is lent again, once, for about the same length
   expect(borrowBuffer(1_000_000).buffer === first.buffer).toBe(false);
 });
 
-test("a view on it and an array of somebody else are not taken back", () => {
+test("ignores the release of a view or of an array that is not from the pool", () => {
   const [bytes, other] = [borrowBuffer(200_000), new Uint8Array(212_992)];
   releaseBuffer(bytes.subarray(0));
   releaseBuffer(other);
   expect([bytes.buffer, other.buffer].includes(borrowBuffer(200_000).buffer)).toBe(false);
 });
 
-test.each([65_536, 65_537, 131_071, 3_000_001, 16 << 20])("%d bytes take at most an eighth more", (length) => {
-  expect(borrowBuffer(length).buffer.byteLength).toBeLessThanOrEqual(length * 1.125);
-});
+test.each([65_536, 65_537, 131_071, 3_000_001, 16 << 20])(
+  "a buffer for %d bytes is at most an eighth larger",
+  (length) => {
+    expect(borrowBuffer(length).buffer.byteLength).toBeLessThanOrEqual(length * 1.125);
+  },
+);
 
-test("a buffer that is too large for the pool is freed when it is given back", () => {
+test("a buffer that is too large for the pool is freed when it is released", () => {
   const bytes = borrowBuffer(MAX_POOLED_BYTES + 1);
   expect(bytes.buffer.byteLength).toBe(MAX_POOLED_BYTES + 1);
   releaseBuffer(bytes);
   expect(bytes.buffer.byteLength).toBe(0);
 });
 
-test("after narrowing, only the view gives the buffer back", () => {
+test("after narrowing, only the narrowed view releases the buffer", () => {
   const bytes = borrowBuffer(MAX_POOLED_BYTES + 100);
   const part = narrowBorrowedBuffer(bytes, 50, MAX_POOLED_BYTES + 60);
   releaseBuffer(bytes);

@@ -5,7 +5,7 @@ import { compareBytes } from "../../../server/base/bytes.ts";
 
 const array = fc.uint8Array({ maxLength: 40 });
 
-test("bytes survive the way through a byte string, also long ones", () => {
+test("short and long byte arrays round-trip through a byte string", () => {
   fc.assert(
     fc.property(array, (bytes) => {
       expect(bytesOf(byteString(bytes))).toEqual(bytes);
@@ -15,7 +15,7 @@ test("bytes survive the way through a byte string, also long ones", () => {
   expect(bytesOf(byteString(long))).toEqual(long);
 });
 
-test("byte strings have the order of their bytes", () => {
+test("byte strings sort in byte order", () => {
   fc.assert(
     fc.property(array, array, (a, b) => {
       expect(byteString(a) < byteString(b)).toBe(compareBytes(a, b) < 0);

@@ -4,7 +4,7 @@ import { compareBytes, concatBytes, equalBytes, isZero } from "../../../server/b
 
 const shortBytes = fc.uint8Array({ maxLength: 4, max: 3 });
 
-test("the order of byte strings is that of Buffer.compare", () => {
+test("compareBytes and equalBytes agree with Buffer.compare", () => {
   fc.assert(
     fc.property(shortBytes, shortBytes, (a, b) => {
       expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b));
@@ -13,7 +13,7 @@ test("the order of byte strings is that of Buffer.compare", () => {
   );
 });
 
-test("joined parts are all the parts in order", () => {
+test("concatBytes joins all parts in order", () => {
   fc.assert(
     fc.property(fc.array(shortBytes), (parts) => {
       expect(concatBytes(parts)).toEqual(new Uint8Array(Buffer.concat(parts)));
@@ -21,7 +21,7 @@ test("joined parts are all the parts in order", () => {
   );
 });
 
-test("a stretch is zero only if every byte of it is", () => {
+test("isZero is true only if every byte in the range is zero", () => {
   expect(isZero(Uint8Array.of(1, 0, 0, 1), 1, 3)).toBe(true);
   expect(isZero(Uint8Array.of(1, 0, 0, 1), 1, 4)).toBe(false);
 });

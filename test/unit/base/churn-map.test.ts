@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ChurnMap } from "../../../server/base/churn-map.ts";
 
-test("entries and their order outlive every renewal", () => {
+test("keeps its entries and their order when the underlying map is re-created", () => {
   const [churning, plain] = [new ChurnMap<number, number>(), new Map<number, number>()];
   for (const map of [churning, plain]) {
     for (let key = 0; key < 30_000; key++) {

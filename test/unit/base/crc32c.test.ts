@@ -9,11 +9,11 @@ test.each([
   ["123456789", 0xe3069283],
   ["key", 0x40a4756d],
   ["\0".repeat(32), 0x8a9136aa],
-])("the checksum of %j is the published one", (input, expected) => {
+])("the checksum of %j matches the reference value", (input, expected) => {
   expect(crc32c(text(input))).toBe(expected);
 });
 
-test("any cut of the input into parts gives the same checksum as the bitwise definition", () => {
+test("any split of the input gives the same checksum as the bitwise definition", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(100), (bytes, a, b) => {
       const [from, to] = [Math.min(a, b, bytes.length), Math.min(Math.max(a, b), bytes.length)];

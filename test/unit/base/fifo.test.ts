@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Fifo } from "../../../server/base/fifo.ts";
 
-test("what came first leaves first, also after others have left or were taken out", () => {
+test("returns items in insertion order, including after others were taken or filtered out", () => {
   const queue = new Fifo<{ readonly index: number }>();
   expect(queue.take()).toBeUndefined();
   for (let index = 0; index < 5000; index++) queue.push({ index });

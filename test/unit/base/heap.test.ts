@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Heap } from "../../../server/base/heap.ts";
 
-test("a heap gives back what was put into it in order", () => {
+test("pops items in sorted order", () => {
   fc.assert(
     fc.property(fc.array(fc.integer()), (pushed) => {
       const heap = new Heap<number>((a, b) => a < b);

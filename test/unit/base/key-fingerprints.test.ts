@@ -2,7 +2,7 @@ import { array, assert, property, uint8Array } from "fast-check";
 import { expect, test } from "vitest";
 import { KeyFingerprints } from "../../../server/base/key-fingerprints.ts";
 
-test("a key that was added is never denied", () => {
+test("has no false negatives", () => {
   assert(
     property(array(uint8Array({ maxLength: 3 }), { maxLength: 500 }), (keys) => {
       const fingerprints = new KeyFingerprints();
@@ -19,14 +19,14 @@ test("a key that was added is never denied", () => {
   );
 });
 
-test("keys that differ are told apart, nearly all of them", () => {
+test("has few false positives for distinct keys", () => {
   const fingerprints = new KeyFingerprints();
   const keys = Array.from({ length: 100_000 }, (_, index) => Buffer.from(`registry/pods/${String(index)}`));
   const falsePositives = keys.filter((key) => fingerprints.add(key));
   expect(falsePositives.length).toBeLessThan(20);
 });
 
-test("keys that are made to collide cost no more than others", () => {
+test("still finds keys that were crafted to collide", () => {
   // Finds keys whose fingerprints differ only in their high bits by brute force, as an attacker would.
   const colliding: Buffer[] = [];
   const fingerprints = new KeyFingerprints();

@@ -9,7 +9,7 @@ function sorted(entries: Iterable<readonly [string, number]>) {
   return [...entries].toSorted(([, a], [, b]) => a - b);
 }
 
-test("a map in parts holds what a plain one holds", () => {
+test("a LargeMap behaves like a plain Map", () => {
   const step = tuple(constantFrom("set", "set", "delete"), constantFrom(...KEYS));
   assert(
     property(array(step, { maxLength: 200, size: "max" }), (steps) => {

@@ -14,13 +14,13 @@ test.each([
   ["3.4.0", "3.6.0", 'version "3.5.0" is not supported'],
   ["4.5.0", "4.6.0", 'version "4.6.0" is not supported'],
   ["3.6.0", "4.0.0", "changing major storage version is not supported"],
-])("a store of %s that is to be %s: %s", (from, to, expectedError) => {
+])("validating a migration from %s to %s returns %s", (from, to, expectedError) => {
   expect(
     validateMigrationPlan(must(parseStoredVersion(from)), must(parseStoredVersion(to)), { major: 3, minor: 6 }),
   ).toBe(expectedError);
 });
 
-test("a store says its version since 3.6", () => {
+test("the storage version row exists only from 3.6 on", () => {
   expect(storageVersionRow({ major: 3, minor: 5 })).toBeUndefined();
   expect(storageVersionRow({ major: 3, minor: 6 })).toBe("3.6.0");
 });

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { sortInSlices } from "../../../server/base/sort-in-slices.ts";
 
-test("sorts as toSorted does, equal items in their order", () => {
+test("sorts like toSorted, and is stable", () => {
   const item = fc.record({ rank: fc.integer({ min: 0, max: 50 }), id: fc.integer() });
   fc.assert(
     fc.property(fc.array(item, { maxLength: 9000, size: "max" }), (items) => {
@@ -13,7 +13,7 @@ test("sorts as toSorted does, equal items in their order", () => {
   );
 });
 
-test("pauses at least once for every ten thousand comparisons", () => {
+test("yields after fewer than 30,000 comparisons", () => {
   const items = Array.from({ length: 100_000 }, (_, n) => (n * 7919) % 100_003);
   let comparisons = 0;
   let maxComparisons = 0;
@@ -34,7 +34,7 @@ function byRank(a: { readonly rank: number }, b: { readonly rank: number }): num
   return a.rank - b.rank;
 }
 
-test("pauses more often between items that take long to compare", () => {
+test("yields more often if items are expensive to compare", () => {
   const items = Array.from({ length: 100 }, (_, n) => (n * 37) % 101);
   const sorting = () =>
     sortInSlices(

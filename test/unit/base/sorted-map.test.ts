@@ -18,7 +18,7 @@ function entries(map: SortedMap<number>, from: string, to: string | undefined, l
   return found;
 }
 
-test("a sorted map behaves as a plain map whose entries are sorted", () => {
+test("a sorted map behaves like a plain map whose entries are sorted", () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 1200 }),

@@ -10,6 +10,6 @@ test.each([
   ["61c3", undefined],
   ["c080", undefined],
   ["eda080", undefined],
-])("the bytes %j are the text %j", (hex, text) => {
+])("decodes the bytes %j to %j", (hex, text) => {
   expect(utf8Text(Buffer.from(hex, "hex"))).toBe(text);
 });

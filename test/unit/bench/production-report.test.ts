@@ -18,7 +18,7 @@ test("a ratio is the median of each round's ratio, not the ratio of the medians"
   expect(summarizeFigure(samples, "p99Ms", "Kvorum", "etcd")).toEqual({ value: 30, ratio: 2 });
 });
 
-test("a baseline of zero gives no ratio", () => {
+test("there is no ratio if the baseline is zero", () => {
   const samples = rounds(GET, "cpuMicros", { etcd: [0], Kvorum: [5] });
   expect(summarizeFigure(samples, "cpuMicros", "Kvorum", "etcd")).toEqual({ value: 5, ratio: undefined });
 });
@@ -41,7 +41,7 @@ test.each([
   [1_000_000, 1024, [1.2, 1.5, 1.3, 1.6, 2]],
   [1_000_000, 10_240, [1, 1, 1, 1, 1]],
   [2000, 1024, []],
-])("the steps have their targets for %i keys of %i bytes", (keys, valueBytes, expected) => {
+])("the steps have the expected targets for %i keys of %i bytes", (keys, valueBytes, expected) => {
   const ratios = STEPS.flatMap(({ name }) => findTarget(name, "warmPerSecond", { keys, valueBytes })?.ratio ?? []);
   expect(ratios).toEqual(expected);
 });

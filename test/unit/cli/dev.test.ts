@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { expectDevToWork } from "../../support/installed-kvorum.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
 
-test("kvorum dev starts three members, its lines work as typed, and Ctrl-C removes the data", async () => {
+test("kvorum dev starts three members, the commands that it prints work, and Ctrl-C removes the data", async () => {
   const { child, exited, folder } = await expectDevToWork([process.execPath, resolve("server/cli/kvorum-main.ts")]);
   expect(existsSync(folder)).toBe(true);
   child.kill("SIGINT");

@@ -17,7 +17,7 @@ const POD_SETTINGS: PodSettings = {
 const urlStrings = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map(({ text }) => text);
 
 describe("a member's configuration", () => {
-  test("follows from its pod", () => {
+  test("is derived from its pod's settings", () => {
     const { config } = memberConfig(POD_SETTINGS, []);
     expect(config.name).toBe("x-0");
     expect(config.dataDir).toBe("/var/lib/kvorum");
@@ -30,7 +30,7 @@ describe("a member's configuration", () => {
     expect(podPeerUrl(POD_SETTINGS)).toBe("http://x-0.x-peers.ns.svc:2380");
   });
 
-  test("takes clients and peers with TLS beside others, or only them", () => {
+  test("accepts both plaintext and TLS when TLS is optional, and only TLS when it is required", () => {
     const files = { certFile: "/tls/tls.crt", keyFile: "/tls/tls.key", trustedCaFile: "/tls/ca.crt" };
     const optional = memberConfig({ ...POD_SETTINGS, tls: "optional" }, []).config;
     expect(urlStrings(optional.listenClientUrls)).toEqual(["http://0.0.0.0:2379", "https://0.0.0.0:2379"]);
@@ -60,12 +60,12 @@ describe("a member's configuration", () => {
     expect(config.listenMetricsUrls).toEqual([]);
   });
 
-  test("listens everywhere if it is not told where", () => {
+  test("listens on all addresses if no listen host is set", () => {
     const { config } = memberConfig({ ...POD_SETTINGS, listenHost: undefined }, []);
     expect(["http://[::]:2380", "http://0.0.0.0:2380"]).toContain(urlStrings(config.listenPeerUrls)[0]);
   });
 
-  test("takes the user's flags, and warns as etcd does", () => {
+  test("accepts the user's flags, and returns their warnings", () => {
     const { config, warnings } = memberConfig(POD_SETTINGS, ["--quota-backend-bytes=123", "--max-wals", "7"]);
     expect(config.quotaBackendBytes).toBe(123);
     expect(warnings.some(({ message }) => message.includes("max-wals"))).toBe(true);
@@ -111,8 +111,8 @@ describe("a member's configuration", () => {
   test.each([
     ["an unknown flag", ["--no-such-flag"], "flag provided but not defined: -no-such-flag"],
     ["a bad value", ["--heartbeat-interval=often"], "invalid value"],
-    ["settings that cannot be", ["--heartbeat-interval=1000"], "should be at least as 5 times"],
-    ["a word", ["serve"], `"serve" is not a valid flag`],
+    ["inconsistent settings", ["--heartbeat-interval=1000"], "should be at least as 5 times"],
+    ["a positional argument", ["serve"], `"serve" is not a valid flag`],
     ["--help", ["--help"], "etcd --help"],
   ])("refuses %s", (_label, flags, expectedMessage) => {
     expect(() => memberConfig(POD_SETTINGS, flags)).toThrow(expectedMessage);

@@ -10,7 +10,7 @@ import { ScriptedStream } from "../../support/scripted-stream.ts";
 
 const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "away");
 
-test("pauses double up to the limit, and begin anew after a success", () => {
+test("the backoff doubles up to its limit, and starts over after a reset", () => {
   const backoff = new Backoff(50, 300);
   expect([1, 2, 3, 4, 5].map(() => backoff.next())).toEqual([50, 100, 200, 300, 300]);
   backoff.reset();
@@ -45,7 +45,7 @@ function setUp() {
   return { timing, log, grantErrors, controller, acquire };
 }
 
-test("when the connection breaks while it waits, it asks again with another lease, and gives the old one back", async () => {
+test("if the connection breaks during the wait, revokes the lease and retries with a new one", async () => {
   const { timing, log, acquire } = setUp();
   const acquiring = acquire(async (leaseId, { timeoutMs }) => {
     log.push(`ask with ${String(leaseId)} for ${String(timeoutMs)}`);
@@ -66,7 +66,7 @@ test("when the connection breaks while it waits, it asks again with another leas
   lease.stop();
 });
 
-test("a grant that is never answered is asked for again", async () => {
+test("retries a lease grant that times out", async () => {
   const { timing, log, acquire, grantErrors } = setUp();
   grantErrors.push(new RpcError(Code.DEADLINE_EXCEEDED, "Deadline exceeded"));
   const acquiring = acquire(async () => "mine");
@@ -76,14 +76,14 @@ test("a grant that is never answered is asked for again", async () => {
   (await acquiring).lease.stop();
 });
 
-test("a refusal ends it, and nothing is left behind", async () => {
+test("fails on a permanent error and revokes the lease", async () => {
   const { log, acquire } = setUp();
   const denied = new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");
   await expect(acquire(() => Promise.reject(denied))).rejects.toBe(denied);
   expect(log).toEqual(["revoke 1"]);
 });
 
-test("the signal ends the call that waits, with its reason, and gives the lease back", async () => {
+test("aborting the signal rejects the waiting call with the abort reason and revokes the lease", async () => {
   const { log, acquire, controller } = setUp();
   const acquiring = acquire(
     (_leaseId, { signal }) =>
@@ -98,7 +98,7 @@ test("the signal ends the call that waits, with its reason, and gives the lease 
   expect(log).toEqual(["revoke 1"]);
 });
 
-test("a lease that ends while it waits is replaced", async () => {
+test("replaces a lease that expires during the wait", async () => {
   const { timing, acquire } = setUp();
   const leaseIds: bigint[] = [];
   const acquiring = acquire((leaseId, { signal }) => {

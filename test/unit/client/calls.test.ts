@@ -6,7 +6,7 @@ import { KV, ResponseOpSchema, TxnResponseSchema } from "../../../server/proto/g
 /** etcd's limit on the operations in one txn, which also bounds the nesting depth. */
 const LEVELS = 128;
 
-test("the answer to a txn within txns is read as deep as servers let them be", () => {
+test("decodes a txn response that is nested as deeply as servers allow", () => {
   let response = create(TxnResponseSchema, { succeeded: true });
   for (let level = 0; level < LEVELS; level++) {
     const inner = create(ResponseOpSchema, { response: { case: "responseTxn", value: response } });

@@ -8,7 +8,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 const range = { kv: { range: () => ({ count: 1n }) } };
 
-test("files are read again: a new authority is trusted without another client", async () => {
+test("reloads the CA file, so that an existing client trusts a new CA", async () => {
   const folder = tempFolder();
   const oldCA = await TestCA.make(folder, "old");
   const newCA = await TestCA.make(folder, "renewed");
@@ -28,7 +28,7 @@ test("files are read again: a new authority is trusted without another client", 
   await expect.poll(tryRange).toBe(1n);
 });
 
-test("a certificate without its key is refused at once", () => {
+test("rejects a certificate without its key immediately", () => {
   const tls = { caFile: "ca.pem", certFile: "client.pem" };
   expect(() => new Client({ endpoints: ["https://127.0.0.1:1"], tls })).toThrow("needs both certFile and keyFile");
 });

@@ -50,8 +50,8 @@ const unavailable = (): never => {
 
 test.each([
   ["refuses connections", refusingEndpoint],
-  ["takes connections and says nothing", silentEndpoint],
-])("a read goes on at the next endpoint when the first %s", async (_what, createEndpoint) => {
+  ["accepts connections and never responds", silentEndpoint],
+])("a read fails over to the next endpoint when the first %s", async (_what, createEndpoint) => {
   const good = await fakeEtcd(range);
   const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
   expect((await client.kv.range({}, { timeoutMs: LONG_MS })).count).toBe(1n);
@@ -60,29 +60,32 @@ test.each([
 
 test.each([
   ["refuses connections", refusingEndpoint],
-  ["takes connections and says nothing", silentEndpoint],
-])("a change goes on at the next endpoint when the first %s, for it was never sent", async (_what, createEndpoint) => {
-  const good = await fakeEtcd({ kv: { put: () => ({}) } });
-  const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
-  await client.kv.put({}, { timeoutMs: LONG_MS });
-  expect(good.calls).toEqual(["Put"]);
-});
+  ["accepts connections and never responds", silentEndpoint],
+])(
+  "a write fails over to the next endpoint when the first %s, because it was never sent",
+  async (_what, createEndpoint) => {
+    const good = await fakeEtcd({ kv: { put: () => ({}) } });
+    const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
+    await client.kv.put({}, { timeoutMs: LONG_MS });
+    expect(good.calls).toEqual(["Put"]);
+  },
+);
 
-test("a read goes on at the next endpoint when the first member cannot answer", async () => {
+test("a read fails over to the next endpoint when the first member returns UNAVAILABLE", async () => {
   const bad = await fakeEtcd({ kv: { range: unavailable } });
   const good = await fakeEtcd(range);
   await createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
   expect([bad.calls, good.calls]).toEqual([["Range"], ["Range"]]);
 });
 
-test("a read goes on at the next endpoint when the first member takes the call and never answers", async () => {
+test("a read fails over to the next endpoint when the first member accepts the call and never responds", async () => {
   const bad = await fakeEtcd({ kv: { range: () => new Promise(() => {}) } });
   const good = await fakeEtcd(range);
   await createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({}, { timeoutMs: 6000 });
   expect([bad.calls, good.calls]).toEqual([["Range"], ["Range"]]);
 });
 
-test("a change that was sent is never sent again, for it may have happened", async () => {
+test("a write that was sent is never retried, because it may have been applied", async () => {
   const bad = await fakeEtcd({ kv: { put: unavailable } });
   const good = await fakeEtcd({ kv: { put: () => ({}) } });
   const put = createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.put({});
@@ -90,7 +93,7 @@ test("a change that was sent is never sent again, for it may have happened", asy
   expect([bad.calls, good.calls]).toEqual([["Put"], []]);
 });
 
-test("what a learner refuses is asked of each other member once", async () => {
+test("a request that a learner rejects is tried once on each other member", async () => {
   const learners = [await fakeEtcd({ kv: { put: rejectAsLearner } }), await fakeEtcd({ kv: { put: rejectAsLearner } })];
   const voter = await fakeEtcd({ kv: { put: () => ({}) } });
   const endpoints = learners.map(({ endpoint }) => endpoint);
@@ -100,7 +103,7 @@ test("what a learner refuses is asked of each other member once", async () => {
   expect(learners.map(({ calls }) => calls.length)).toEqual([2, 2]);
 });
 
-test("a refusal is the answer: no other member is asked", async () => {
+test("a permanent error is returned without trying another member", async () => {
   const bad = await fakeEtcd({
     kv: {
       range: () => {
@@ -114,7 +117,7 @@ test("a refusal is the answer: no other member is asked", async () => {
   expect(good.calls).toEqual([]);
 });
 
-test("the endpoint that answered is kept", async () => {
+test("keeps using the endpoint that responded", async () => {
   const good = await fakeEtcd(range);
   const other = await fakeEtcd(range);
   const client = createClient({ endpoints: [await refusingEndpoint(), good.endpoint, other.endpoint] });
@@ -122,7 +125,7 @@ test("the endpoint that answered is kept", async () => {
   expect([good.calls.length, other.calls.length]).toEqual([3, 0]);
 });
 
-test("when nobody answers, the call ends at its deadline and says so", async () => {
+test("a call fails with UNAVAILABLE at its deadline if no endpoint is reachable", async () => {
   const client = createClient({ endpoints: [await refusingEndpoint(), await refusingEndpoint()] });
   vi.mocked(pause).mockClear();
   const startMs = performance.now();
@@ -135,7 +138,7 @@ test("when nobody answers, the call ends at its deadline and says so", async () 
   expect(pausedMs).toBeLessThanOrEqual(400);
 });
 
-test("so it does when a pause between two attempts ends late, after the deadline", async () => {
+test("a call also fails with UNAVAILABLE if a pause between attempts overruns the deadline", async () => {
   const client = createClient({ endpoints: [await refusingEndpoint()] });
   onTestFinished(() => void vi.useRealTimers());
   vi.mocked(pause).mockImplementationOnce(() => {
@@ -145,7 +148,7 @@ test("so it does when a pause between two attempts ends late, after the deadline
   await expect(client.kv.range({}, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: Code.UNAVAILABLE });
 });
 
-test("a stream that a member ends for want of a leader leaves it; one that the caller leaves does not", async () => {
+test("switches endpoints after a stream fails with UNAVAILABLE, but not after the caller closes one", async () => {
   const first = await fakeEtcd({
     maintenance: {
       async *snapshot() {
@@ -181,22 +184,33 @@ interface TlsCase {
 }
 
 const tlsCases: readonly TlsCase[] = [
-  { what: "an address that the certificate has", hosts: ["127.0.0.1"], host: "127.0.0.1", isGood: true },
-  { what: "an address that it has not", hosts: ["10.1.1.1"], host: "127.0.0.1", isGood: false },
-  { what: "an address, with a certificate for names alone", hosts: ["localhost"], host: "127.0.0.1", isGood: false },
-  { what: "a name that the certificate has", hosts: ["localhost"], host: "localhost", isGood: true },
-  { what: "a name that it has not", hosts: ["example.org"], host: "localhost", isGood: false },
+  { what: "an IP address in the certificate", hosts: ["127.0.0.1"], host: "127.0.0.1", isGood: true },
+  { what: "an IP address that is not in the certificate", hosts: ["10.1.1.1"], host: "127.0.0.1", isGood: false },
   {
-    what: "an address whose member is known by name",
+    what: "an IP address, with a certificate that has only DNS names",
+    hosts: ["localhost"],
+    host: "127.0.0.1",
+    isGood: false,
+  },
+  { what: "a DNS name in the certificate", hosts: ["localhost"], host: "localhost", isGood: true },
+  { what: "a DNS name that is not in the certificate", hosts: ["example.org"], host: "localhost", isGood: false },
+  {
+    what: "an IP address with a matching serverName",
     hosts: ["x-0.x-peers.ns.svc"],
     host: "127.0.0.1",
     serverName: "x-0.x-peers.ns.svc",
     isGood: true,
   },
-  { what: "the wrong name of a member", hosts: ["x-0.x"], host: "127.0.0.1", serverName: "x-1.x", isGood: false },
+  {
+    what: "an IP address with the wrong serverName",
+    hosts: ["x-0.x"],
+    host: "127.0.0.1",
+    serverName: "x-1.x",
+    isGood: false,
+  },
 ];
 
-test.each(tlsCases)("TLS to $what: connected $isGood", async ({ hosts, host, serverName, isGood }) => {
+test.each(tlsCases)("TLS to $what succeeds: $isGood", async ({ hosts, host, serverName, isGood }) => {
   const ca = await TestCA.make(tempFolder(), "test");
   const { certFile, keyFile } = await ca.issue("server", hosts, "member");
   const member = await fakeEtcd(range, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
@@ -216,6 +230,6 @@ test.each(tlsCases)("TLS to $what: connected $isGood", async ({ hosts, host, ser
   await expect(readSnapshot()).rejects.toThrow(/does not match certificate.s altnames/);
 });
 
-test("a client without endpoints is refused", () => {
+test("rejects an empty list of endpoints", () => {
   expect(() => new Client({ endpoints: [] })).toThrow("a client needs at least one endpoint");
 });

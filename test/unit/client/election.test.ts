@@ -37,7 +37,7 @@ const leaderResponse = (value: string, revision: number): LeaderResponse =>
 
 const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "the member is away");
 
-test("each leader is told once, though every connection begins with the present one", async () => {
+test("reports each leader once, although every new stream starts with the current leader", async () => {
   const { timing, streams, leaders } = startObserver();
   await settled();
   streams[0]?.answer(leaderResponse("a", 5));
@@ -57,7 +57,7 @@ test("each leader is told once, though every connection begins with the present 
   ]);
 });
 
-test("connections that tell nothing new are made ever more seldom, and at once again after one that does", async () => {
+test("backs off between streams that report nothing new, and resets the backoff after a new leader", async () => {
   const { timing, streams } = startObserver();
   const breakAfter = async (response: LeaderResponse, waitMs: number): Promise<void> => {
     const count = streams.length;
@@ -76,7 +76,7 @@ test("connections that tell nothing new are made ever more seldom, and at once a
   await breakAfter(leaderResponse("b", 6), 50);
 });
 
-test("a refusal ends it, and so does the signal, which cancels the stream", async () => {
+test("fails on a permanent error, and stops and cancels the stream when the signal aborts", async () => {
   const denied = startObserver();
   await settled();
   const permissionError = new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");

@@ -49,7 +49,7 @@ function keepAliveResponse(ttl: number): LeaseKeepAliveResponse {
   return create(LeaseKeepAliveResponseSchema, { ID: 5n, TTL: BigInt(ttl) });
 }
 
-test("it is kept alive three times in its time to live", async () => {
+test("renews the lease three times per TTL", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   for (let renewal = 0; renewal < 10; renewal++) {
     await timing.advance(3000);
@@ -61,7 +61,7 @@ test("it is kept alive three times in its time to live", async () => {
   expect(streams[0]?.sent).toHaveLength(10);
 });
 
-test("a broken connection is replaced and the lease lives on", async () => {
+test("replaces a broken stream without losing the lease", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.finish(new RpcError(Code.UNAVAILABLE, "away"));
@@ -72,7 +72,7 @@ test("a broken connection is replaced and the lease lives on", async () => {
   expect(lease.lost.aborted).toBe(false);
 });
 
-test("a member that does not answer is left for the next one", async () => {
+test("switches to the next member if one does not respond", async () => {
   const { timing, streams, calls } = await grantKeptLease();
   await timing.advance(3000);
   expect(streams).toHaveLength(1);
@@ -82,7 +82,7 @@ test("a member that does not answer is left for the next one", async () => {
   expect(streams[0]?.isCancelled).toBe(true);
 });
 
-test("it is lost when no answer has come for as long as it lives after the last question that was answered", async () => {
+test("reports the lease as lost one TTL after sending the last acknowledged renewal", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.answer(keepAliveResponse(9));
@@ -94,7 +94,7 @@ test("it is lost when no answer has come for as long as it lives after the last 
   expect(String(lease.lost.reason)).toContain("no server responded to a renewal in time");
 });
 
-test("it is lost at once when the server says that it has ended", async () => {
+test("reports the lease as lost immediately if the server returns a TTL of zero", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.answer(keepAliveResponse(0));
@@ -102,7 +102,7 @@ test("it is lost at once when the server says that it has ended", async () => {
   expect(String(lease.lost.reason)).toContain("expired or was revoked");
 });
 
-test("it is lost when the server refuses to keep it alive", async () => {
+test("reports the lease as lost if the server rejects a renewal", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.finish(new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied"));
@@ -110,7 +110,7 @@ test("it is lost when the server refuses to keep it alive", async () => {
   expect(String(lease.lost.reason)).toContain("permission denied");
 });
 
-test("revoking ends it; that it had ended before is no failure, anything else is", async () => {
+test("revoke marks the lease as lost, ignores NOT_FOUND, and throws other errors", async () => {
   const { lease, calls, failRevoke } = await grantKeptLease();
   failRevoke(new RpcError(Code.NOT_FOUND, "etcdserver: requested lease not found"));
   await lease.revoke();
@@ -121,7 +121,7 @@ test("revoking ends it; that it had ended before is no failure, anything else is
   await expect(other.lease.revoke()).rejects.toThrow("away");
 });
 
-test("stopped, it asks no more", async () => {
+test("sends no renewals after it is stopped", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.answer(keepAliveResponse(9));

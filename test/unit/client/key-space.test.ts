@@ -15,7 +15,7 @@ async function createKeySpace(methods: Parameters<typeof fakeEtcd>[0], prefix = 
 const bytes = (text: string) => Buffer.from(text);
 const text = (value: Uint8Array) => Buffer.from(value).toString();
 
-test("names go in and come out without the prefix", async () => {
+test("adds the prefix to keys in requests and strips it from results", async () => {
   const requests: RangeRequest[] = [];
   const keys = await createKeySpace({
     kv: {
@@ -38,7 +38,7 @@ test("names go in and come out without the prefix", async () => {
   expect(entries[0]?.json()).toEqual({ age: 41 });
 });
 
-test("without a prefix the space is all keys", async () => {
+test("covers all keys if the prefix is empty", async () => {
   const requests: RangeRequest[] = [];
   const handleRange = (request: RangeRequest) => {
     requests.push(request);
@@ -49,7 +49,7 @@ test("without a prefix the space is all keys", async () => {
   expect(requests.map(({ key, rangeEnd }) => [text(key), text(rangeEnd)])).toEqual([["\0", "\0"]]);
 });
 
-test("a transaction's conditions and operations are those of the space", async () => {
+test("translates a transaction's conditions and operations, using the prefix", async () => {
   const requests: TxnRequest[] = [];
   const keys = await createKeySpace({
     kv: {
@@ -84,7 +84,7 @@ test("a transaction's conditions and operations are those of the space", async (
   ]);
 });
 
-test("a read at a revision that was compacted away ends with a CompactedError", async () => {
+test("a read at a compacted revision fails with a CompactedError", async () => {
   const keys = await createKeySpace({
     kv: {
       range: () => {
@@ -97,7 +97,7 @@ test("a read at a revision that was compacted away ends with a CompactedError", 
   await expect(read).rejects.toMatchObject({ compactRevision: undefined });
 });
 
-test("a future revision is the server's refusal", async () => {
+test("a read at a future revision fails with the server's RpcError", async () => {
   const keys = await createKeySpace({
     kv: {
       range: () => {

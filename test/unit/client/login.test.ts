@@ -10,7 +10,7 @@ function countingLogin() {
   return { login: new Login(async () => `token ${String(++logins)}`), logins: () => logins };
 }
 
-test("calls that begin together share one login, and later ones use its token", async () => {
+test("concurrent calls share one login, and later calls reuse its token", async () => {
   const { login, logins } = countingLogin();
   const tokens = await Promise.all([1, 2, 3].map(() => login.call(async (metadata) => metadata["token"])));
   expect(tokens).toEqual(["token 1", "token 1", "token 1"]);
@@ -20,7 +20,7 @@ test("calls that begin together share one login, and later ones use its token", 
 });
 
 test.each([EXPIRED, OLD_AUTH_REVISION])(
-  "a call whose token is refused (%s) is made once more with a new one",
+  "a call whose token is rejected (%s) is retried once with a new token",
   async (error) => {
     const { login } = countingLogin();
     const tokens: string[] = [];
@@ -33,7 +33,7 @@ test.each([EXPIRED, OLD_AUTH_REVISION])(
   },
 );
 
-test("calls that are refused together log in once", async () => {
+test("concurrent calls whose token is rejected share one new login", async () => {
   const { login, logins } = countingLogin();
   const call = () =>
     login.call(async ({ token = "" }) => {
@@ -45,14 +45,14 @@ test("calls that are refused together log in once", async () => {
   expect(logins()).toBe(2);
 });
 
-test("a second refusal, and every other failure, is the caller's", async () => {
+test("a second token rejection and any other error are passed to the caller", async () => {
   const { login } = countingLogin();
   await expect(login.call(() => Promise.reject(EXPIRED))).rejects.toBe(EXPIRED);
   const denied = new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");
   await expect(login.call(() => Promise.reject(denied))).rejects.toBe(denied);
 });
 
-test("a login that fails is tried again by the next call", async () => {
+test("the next call retries a failed login", async () => {
   let attempts = 0;
   const login = new Login(async () => {
     if (++attempts === 1) throw new RpcError(Code.UNAVAILABLE, "away");
@@ -62,7 +62,7 @@ test("a login that fails is tried again by the next call", async () => {
   expect(await login.call(async (metadata) => metadata)).toEqual({ token: "token" });
 });
 
-test("without a user there is no token, and a refusal is an answer", async () => {
+test("without a user, sends no token and does not retry an invalid-token error", async () => {
   const login = new Login(undefined);
   expect(await login.call(async (metadata) => metadata)).toEqual({});
   let calls = 0;
@@ -74,7 +74,7 @@ test("without a user there is no token, and a refusal is an answer", async () =>
   expect(calls).toBe(1);
 });
 
-test("who is known by a certificate asks once more when users have changed meanwhile", async () => {
+test("a client that authenticates by certificate retries once if the auth revision is stale", async () => {
   let calls = 0;
   const result = new Login(undefined).call(async () => {
     if (++calls === 1) throw OLD_AUTH_REVISION;
@@ -83,7 +83,7 @@ test("who is known by a certificate asks once more when users have changed meanw
   expect(await result).toBe("done");
 });
 
-test("a user's calls go on when authentication is switched off, and when it is switched on again", async () => {
+test("a user's calls succeed while authentication is disabled, and after it is enabled", async () => {
   let isEnabled = false;
   const login = new Login(async () => {
     if (isEnabled) return "token";

@@ -7,13 +7,13 @@ test.each([
   ["a\xff", "b"],
   ["\xff\xff", "\0"],
   ["", "\0"],
-])("the range of %j ends before %j", (prefix, end) => {
+])("the range end for prefix %j is %j", (prefix, end) => {
   const bytes = Buffer.from(prefix, "latin1");
   expect(Buffer.from(prefixEnd(bytes)).toString("latin1")).toBe(end);
   expect(bytes.toString("latin1")).toBe(prefix);
 });
 
-test("a key lies in the range exactly if it begins with the prefix", () => {
+test("a key is in the range if and only if it starts with the prefix", () => {
   const bytes = fc.uint8Array({ maxLength: 4 });
   fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {

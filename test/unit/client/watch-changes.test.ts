@@ -60,7 +60,7 @@ function put(revision: number) {
 
 const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "the member is away");
 
-test("a watch from now on is resumed after the revision at which it was made, though nothing has happened", async () => {
+test("a watch without a start revision resumes after its creation revision, even if it saw no events", async () => {
   const { streams, timing, startRevisionOf } = startWatch();
   await settled();
   streams[0]?.answer(watchResponse(7, { created: true }));
@@ -71,7 +71,7 @@ test("a watch from now on is resumed after the revision at which it was made, th
   expect([startRevisionOf(0), startRevisionOf(1)]).toEqual([0n, 8n]);
 });
 
-test("it is resumed after the last revision that was seen, and no event is told twice", async () => {
+test("resumes after the last revision it saw, and yields no event twice", async () => {
   const { streams, timing, startRevisionOf, batches } = startWatch({ startRevision: 3 });
   await settled();
   streams[0]?.answer(watchResponse(9, { created: true }));
@@ -86,7 +86,7 @@ test("it is resumed after the last revision that was seen, and no event is told 
   expect(batches.flatMap(({ events }) => events.map(({ kv }) => kv?.modRevision))).toEqual([3n, 5n, 6n]);
 });
 
-test("progress moves the place where it is resumed, and is told only to who asked for it", async () => {
+test("progress notifications advance the resume revision, and are yielded only if requested", async () => {
   for (const progressNotify of [true, false]) {
     const { streams, timing, startRevisionOf, batches } = startWatch({ startRevision: 3, progressNotify });
     await settled();
@@ -100,7 +100,7 @@ test("progress moves the place where it is resumed, and is told only to who aske
   }
 });
 
-test("a revision that comes in pieces is told as a whole, and asked for again if a piece is missing", async () => {
+test("yields a fragmented revision as one batch, and requests it again if a fragment is missing", async () => {
   const { streams, timing, startRevisionOf, batches } = startWatch({ startRevision: 4 });
   await settled();
   streams[0]?.answer(watchResponse(4, { created: true }));
@@ -116,7 +116,7 @@ test("a revision that comes in pieces is told as a whole, and asked for again if
   expect(batches.map(({ revision, events }) => [revision, events.length])).toEqual([[4, 2]]);
 });
 
-test("compacted history ends it with an error that says from where on there is history", async () => {
+test("fails with a CompactedError that carries the compact revision", async () => {
   const { streams, outcome } = startWatch({ startRevision: 3 });
   await settled();
   streams[0]?.answer(watchResponse(90, { canceled: true, compactRevision: 40n }));
@@ -125,7 +125,7 @@ test("compacted history ends it with an error that says from where on there is h
   expect(error).toMatchObject({ compactRevision: 40 });
 });
 
-test("a refused watch ends with the server's reason; a refused token is only a reason to log in again", async () => {
+test("fails with the server's reason if the watch is denied, but logs in again if the token is invalid", async () => {
   const denied = startWatch();
   await settled();
   denied.streams[0]?.answer(watchResponse(1, { canceled: true, cancelReason: "etcdserver: permission denied" }));
@@ -139,7 +139,7 @@ test("a refused watch ends with the server's reason; a refused token is only a r
   expect(expired.logins()).toBe(1);
 });
 
-test("a refused login ends it", async () => {
+test("fails if the login is rejected", async () => {
   const { timing, failures, streams, outcome } = startWatch();
   await settled();
   failures.push(new RpcError(Code.INVALID_ARGUMENT, "etcdserver: authentication failed, invalid user ID or password"));
@@ -148,7 +148,7 @@ test("a refused login ends it", async () => {
   expect(await outcome).toMatchObject({ code: Code.INVALID_ARGUMENT });
 });
 
-test("while no endpoint can be reached it tries again, ever more seldom, but never gives up", async () => {
+test("keeps retrying with backoff while no endpoint is reachable", async () => {
   const { timing, failures, streams } = startWatch();
   await settled();
   failures.push(...Array.from({ length: 20 }, () => UNAVAILABLE));
@@ -161,7 +161,7 @@ test("while no endpoint can be reached it tries again, ever more seldom, but nev
   expect(streams).toHaveLength(2);
 });
 
-test("the signal ends it without an error and cancels the stream", async () => {
+test("aborting the signal stops the watch without an error and cancels the stream", async () => {
   const { streams, outcome, controller } = startWatch();
   await settled();
   controller.abort();

@@ -22,15 +22,19 @@ test.each([
   ["a put", entry({ put: { key: tag, value: tag } }), undefined],
   ["a downgrade", entry({ downgradeInfoSet: { enabled: true, ver: "3.5.0" } }), undefined],
   ["an empty entry", { ...entry({}), data: undefined }, undefined],
-  ["a configuration change with such bytes", { ...entry({}, EntryType.ConfChange), data: tag }, undefined],
-  ["a request of 3.6", entry({ downgradeVersionTest: { ver: "3.6.0" } }), { major: 3, minor: 6 }],
-  ["a request of 3.6 that says less", entry({ downgradeVersionTest: { ver: "3.5.0" } }), { major: 3, minor: 6 }],
-  ["a request that says more", entry({ downgradeVersionTest: { ver: "3.7.0" } }), { major: 3, minor: 7 }],
-])("%s needs %o", (_, logEntry, version) => {
+  ["a configuration change that contains the tag bytes", { ...entry({}, EntryType.ConfChange), data: tag }, undefined],
+  ["a 3.6 request", entry({ downgradeVersionTest: { ver: "3.6.0" } }), { major: 3, minor: 6 }],
+  [
+    "a 3.6 request that names an older version",
+    entry({ downgradeVersionTest: { ver: "3.5.0" } }),
+    { major: 3, minor: 6 },
+  ],
+  ["a request that names a newer version", entry({ downgradeVersionTest: { ver: "3.7.0" } }), { major: 3, minor: 7 }],
+])("%s requires the version %o", (_, logEntry, version) => {
   expect(versionNeeded(logEntry)).toEqual(version);
 });
 
-test("the newest of all counts", () => {
+test("newestVersionIn returns the newest version that any entry requires", () => {
   const entries = ["3.6.0", "3.8.0", "3.7.0"].map((ver) => entry({ downgradeVersionTest: { ver } }));
   expect(newestVersionIn([entry({}), ...entries])).toEqual({ major: 3, minor: 8 });
   expect(newestVersionIn([entry({})])).toBeUndefined();

@@ -59,10 +59,10 @@ beforeEach(() => {
   for (const id of [1n, 2n, 3n]) membership.apply(v1(AddNode, id, memberJson(member(id, Number(id)))));
 });
 
-describe("the JSON of members", () => {
+describe("member JSON", () => {
   const golden = '{"id":7613951092972809482,"peerURLs":["http://127.0.0.1:41103"],"name":"n3"}';
 
-  test("is etcd's to the byte", () => {
+  test("matches etcd's byte for byte", () => {
     const n3 = member(7613951092972809482n, 41103, { name: "n3" });
     expect(memberJson(n3)).toBe(golden);
     expect(parseMemberContext(golden)).toEqual({ member: n3, isPromote: false });
@@ -82,24 +82,24 @@ describe("the JSON of members", () => {
     expect(parseMemberContext(text).member).toEqual(full);
   });
 
-  test("says promote as etcd says it", () => {
+  test("encodes a promotion as etcd does", () => {
     expect(promoteJson(5n)).toBe('{"id":5,"peerURLs":null,"isPromote":true}');
     expect(parseMemberContext(promoteJson(5n))).toMatchObject({ isPromote: true, member: { id: 5n, peerUrls: [] } });
   });
 
-  test("text that looks like a number stays text", () => {
+  test("keeps a numeric string as a string, and escapes quotes and newlines", () => {
     expect(parseMemberContext('{"id":1,"peerURLs":[],"name":"12"}').member.name).toBe("12");
     expect(goJsonString('"\n')).toBe('"\\"\\n"');
   });
 });
 
-describe("changes in etcd's form", () => {
+describe("simple changes", () => {
   test.each<[string, ConfChange, string]>([
-    ["an id that is there", v1(AddNode, 1n, memberJson(member(1n, 9))), "member-exist"],
-    ["a peer URL that is taken", v1(AddNode, 9n, memberJson(member(9n, 2))), "peer-url-exist"],
+    ["adding an existing ID", v1(AddNode, 1n, memberJson(member(1n, 9))), "member-exist"],
+    ["adding a peer URL that is in use", v1(AddNode, 9n, memberJson(member(9n, 2))), "peer-url-exist"],
     ["removing an unknown member", v1(RemoveNode, 9n), "member-not-found"],
     ["updating an unknown member", v1(UpdateNode, 9n, memberJson(member(9n, 9))), "member-not-found"],
-    ["updating to a peer URL that is taken", v1(UpdateNode, 1n, memberJson(member(1n, 2))), "peer-url-exist"],
+    ["updating to a peer URL that is in use", v1(UpdateNode, 1n, memberJson(member(1n, 2))), "peer-url-exist"],
     ["promoting an unknown member", v1(AddNode, 9n, promoteJson(9n)), "member-not-found"],
     ["promoting a voter", v1(AddNode, 1n, promoteJson(1n)), "member-not-learner"],
   ])("%s has no effect", (_what, change, fault) => {
@@ -109,14 +109,14 @@ describe("changes in etcd's form", () => {
     expect(() => membership.check(change)).toThrow(fault);
   });
 
-  test("a removed id never returns", () => {
+  test("a removed ID cannot be added again", () => {
     expect(membership.apply(v1(RemoveNode, 3n)).facts).toMatchObject([{ kind: "member-removed", id: 3n }]);
     expect(membership.isRemoved(3n)).toBe(true);
     expect(membership.apply(v1(AddNode, 3n, memberJson(member(3n, 9)))).fault).toBe("member-not-found");
     expect(ids()).toEqual([1n, 2n]);
   });
 
-  test("a learner is added, only one, and promoted", () => {
+  test("a learner can be added and promoted, and a second learner is rejected", () => {
     const learner = member(4n, 4, { isLearner: true });
     expect(membership.apply(v1(AddLearnerNode, 4n, memberJson(learner))).facts).toEqual([
       { kind: "member-added", member: learner },
@@ -133,7 +133,7 @@ describe("changes in etcd's form", () => {
     expect(membership.member(1n)).toEqual(member(1n, 77, { name: "one", clientUrls: ["http://c"] }));
   });
 
-  test("attributes of a member that is gone are ignored", () => {
+  test("attributes of an unknown member are ignored", () => {
     expect(membership.setAttributes(9n, "x", [])).toEqual([]);
   });
 });
@@ -145,13 +145,13 @@ describe("joint changes", () => {
     { type: RemoveNode, nodeId: 3n },
   ];
 
-  test("a learner may wait under the peer URLs of the voter that it replaces, and of no other", () => {
+  test("a learner may share the peer URLs only of the voter that it replaces", () => {
     expect(membership.apply(addLearner({ ...successor, replaces: 2n })).fault).toBe("peer-url-exist");
     expect(membership.apply(addLearner({ ...successor, replaces: undefined })).fault).toBe("peer-url-exist");
     expect(membership.apply(addLearner(successor)).fault).toBeUndefined();
   });
 
-  test("one change swaps them: the voter that goes stays a member until the joint configuration is left", () => {
+  test("a swap promotes the learner, and the outgoing voter stays a member until the joint configuration is left", () => {
     membership.apply(v2([{ type: AddLearnerNode, nodeId: 4n }], memberJson(successor)));
     const { facts, fault } = membership.apply(v2(swap));
     expect(fault).toBeUndefined();
@@ -172,12 +172,12 @@ describe("joint changes", () => {
     expect(membership.apply(v2([])).facts).toEqual([]);
   });
 
-  test("a member that is leaving is still so after a restart", () => {
+  test("the leaving flag round-trips through the member's JSON", () => {
     const leaving = { ...member(3n, 3), isLeaving: true as const };
     expect(parseMemberContext(memberJson(leaving)).member).toEqual(leaving);
   });
 
-  test("a successor under shared URLs becomes a voter only as its predecessor goes", () => {
+  test("a successor with shared URLs cannot be promoted without removing its predecessor", () => {
     membership.apply(v2([{ type: AddLearnerNode, nodeId: 4n }], memberJson(successor)));
     const alone = v2([{ type: AddNode, nodeId: 4n }]);
     expect(membership.apply(alone)).toEqual({
@@ -187,7 +187,7 @@ describe("joint changes", () => {
     });
   });
 
-  test("all of a change takes effect or nothing", () => {
+  test("a change is applied atomically", () => {
     const change = v2([
       { type: RemoveNode, nodeId: 1n },
       { type: RemoveNode, nodeId: 9n },
@@ -196,13 +196,13 @@ describe("joint changes", () => {
     expect(ids()).toEqual([1n, 2n, 3n]);
   });
 
-  test("a single voter is added by its member in the context", () => {
+  test("a single voter is added from the member JSON in the context", () => {
     const { facts } = membership.apply(v2([{ type: AddNode, nodeId: 5n }], memberJson(member(5n, 5))));
     expect(facts).toEqual([{ kind: "member-added", member: member(5n, 5) }]);
   });
 });
 
-describe("what is stored", () => {
+describe("the stored state", () => {
   test("loads back into the same membership", () => {
     membership.setAttributes(1n, "one", ["http://c"]);
     membership.apply(v1(RemoveNode, 2n));
@@ -221,7 +221,7 @@ describe("what is stored", () => {
     ]);
   });
 
-  test("has etcd's form", () => {
+  test("uses etcd's format", () => {
     membership.apply(v1(AddNode, 0x156230edda68d6cn, memberJson(member(0x156230edda68d6cn, 9))));
     expect(row("members", "156230edda68d6c")).toBe('{"id":96302988790238572,"peerURLs":["http://127.0.0.1:9"]}');
     membership.setDowngrade({ isEnabled: false, targetVersion: "" });
@@ -240,15 +240,15 @@ function removal(id: bigint, voters: readonly bigint[]): ConfChangeV2 {
   return v2([{ type: RemoveNode, nodeId: id }], `{"changeId":5,"among":[${voters.join(",")}]}`);
 }
 
-describe("changes that are judged by who votes", () => {
-  test("have no effect when others have changed the voters before", () => {
+describe("changes that depend on the set of voters", () => {
+  test("have no effect if another change has altered the voters first", () => {
     expect(membership.apply(removal(1n, [3n, 2n, 1n])).fault).toBeUndefined();
     expect(membership.apply(v2([])).fault).toBeUndefined();
     expect(membership.apply(removal(2n, [1n, 2n, 3n])).fault).toBe("members-changed");
     expect(ids()).toEqual([2n, 3n]);
   });
 
-  test("never remove the last voter, in either form", () => {
+  test("never remove the last voter, whether simple or joint", () => {
     for (const id of [1n, 2n]) expect(membership.apply(v1(RemoveNode, id)).fault).toBeUndefined();
     expect(membership.apply(v1(RemoveNode, 3n)).fault).toBe("not-enough-started");
     expect(membership.apply(removal(3n, [3n])).fault).toBe("not-enough-started");

@@ -13,22 +13,22 @@ function storeWith(row: string | undefined, term = 2) {
 
 const noLogVersion = (): undefined => undefined;
 
-describe("the version of a store", () => {
+describe("the storage version", () => {
   test.each([
-    ["is what its row says", "3.6.0", 2, "3.6.0"],
+    ["is read from its row", "3.6.0", 2, "3.6.0"],
     ["is 3.5 without a row", undefined, 2, "3.5.0"],
-    ["is 3.5 with a row that is no version", "six", 2, "3.5.0"],
-    ["cannot be told before there is a term", undefined, 0, undefined],
+    ["is 3.5 if the row is not a valid version", "six", 2, "3.5.0"],
+    ["is unknown until there is a term", undefined, 0, undefined],
   ])("%s", (_, row, term, expected) => {
     expect(storeWith(row, term).version.detected).toBe(expected);
   });
 
-  test("is said by a snapshot only if there is a row", () => {
+  test("is reported for a snapshot only if there is a row", () => {
     expect(storeWith(undefined).version.row).toBeUndefined();
     expect(storeWith("3.6.0").version.row).toBe("3.6.0");
   });
 
-  test("is refused if it is of a later release", () => {
+  test("is rejected if it belongs to a later release", () => {
     expect(storeWith("3.7.0").version.refusal).toBe('version "3.7.0" is not supported');
     expect(
       [storeWith("3.6.0"), storeWith(undefined), storeWith(undefined, 0)].map((store) => store.version.refusal),
@@ -36,8 +36,8 @@ describe("the version of a store", () => {
   });
 });
 
-describe("the cluster's version", () => {
-  test("brings back the row that etcdutl migrate took", () => {
+describe("updating to the cluster version", () => {
+  test("restores the row that etcdutl migrate removed", () => {
     const { version, written } = storeWith(undefined);
     expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({
       kind: "updated",
@@ -49,7 +49,7 @@ describe("the cluster's version", () => {
     expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({ kind: "same" });
   });
 
-  test("takes the row away when the cluster goes back to 3.5", () => {
+  test("deletes the row when the cluster is downgraded to 3.5", () => {
     const { version, written } = storeWith("3.6.0");
     expect(version.updateToClusterVersion("3.5.0", noLogVersion)).toEqual({
       kind: "updated",
@@ -59,7 +59,7 @@ describe("the cluster's version", () => {
     expect([version.row, version.detected, written()]).toEqual([undefined, "3.5.0", "deleted"]);
   });
 
-  test("does not take the row away while the log needs a newer release", () => {
+  test("keeps the row while the log requires a newer release", () => {
     const { version, written } = storeWith("3.6.0");
     expect(version.updateToClusterVersion("3.5.0", () => ({ major: 3, minor: 6 }))).toEqual({
       kind: "refused",
@@ -71,23 +71,23 @@ describe("the cluster's version", () => {
     expect([version.row, written()]).toEqual(["3.6.0", undefined]);
   });
 
-  test("goes up without a look at the log", () => {
+  test("does not read the log for an upgrade", () => {
     const { version } = storeWith(undefined);
-    expect(version.updateToClusterVersion("3.6.0", () => expect.fail("nobody asks")).kind).toBe("updated");
+    expect(version.updateToClusterVersion("3.6.0", () => expect.fail("the log must not be read")).kind).toBe("updated");
   });
 
   test.each([
-    ["while nobody has decided it", "3.6.0", 2, undefined, { kind: "same" }],
-    ["while somebody could not be asked", "3.6.0", 2, "3.0.0", { kind: "same" }],
+    ["while the cluster version is not set", "3.6.0", 2, undefined, { kind: "same" }],
+    ["while some members' versions are unknown", "3.6.0", 2, "3.0.0", { kind: "same" }],
     [
-      "that no step leads to",
+      "if there is no migration path",
       "3.6.0",
       2,
       "3.4.0",
       { kind: "refused", from: "3.6.0", reason: 'cannot create migration plan: version "3.5.0" is not supported' },
     ],
     [
-      "over a store that has no term yet",
+      "if the store has no term yet",
       undefined,
       0,
       "3.6.0",
@@ -97,7 +97,7 @@ describe("the cluster's version", () => {
         reason: "cannot detect storage schema version: missing term information",
       },
     ],
-  ])("leaves the row alone %s", (_, row, term, clusterVersion, expected) => {
+  ])("leaves the row unchanged %s", (_, row, term, clusterVersion, expected) => {
     const { version, written } = storeWith(row, term);
     expect(version.updateToClusterVersion(clusterVersion, noLogVersion)).toEqual(expected);
     expect([version.row, written()]).toEqual([row, undefined]);

@@ -4,7 +4,7 @@ import { loadRefusal, loadValid, loadWarnings } from "./load.ts";
 const urlStrings = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map((url) => url.text);
 
 describe("a configuration", () => {
-  test("without flags is etcd's defaults", () => {
+  test("has etcd's defaults when no flags are set", () => {
     expect(loadValid("")).toMatchObject({
       name: "default",
       dataDir: "default.etcd",
@@ -50,7 +50,7 @@ describe("a configuration", () => {
     }
   });
 
-  test("starts with what kubeadm passes to a member", () => {
+  test("accepts the flags that kubeadm passes to a member", () => {
     const config = loadValid(
       "--name=node1 --data-dir=/var/lib/etcd --advertise-client-urls=https://10.0.0.1:2379 " +
         "--listen-client-urls=https://127.0.0.1:2379,https://10.0.0.1:2379 --listen-peer-urls=https://10.0.0.1:2380 " +
@@ -69,7 +69,7 @@ describe("a configuration", () => {
     });
   });
 
-  test("starts with what kube-apiserver's tests pass to a member", () => {
+  test("accepts the flags that kube-apiserver's tests pass to a member", () => {
     const config = loadValid(
       "--data-dir /d --listen-client-urls unix:///tmp/x/etcd.sock --advertise-client-urls http://127.0.0.111:0 " +
         "--listen-peer-urls http://127.0.0.1:0 -log-level warn --quota-backend-bytes 8589934592",
@@ -80,7 +80,7 @@ describe("a configuration", () => {
     expect(config).toMatchObject({ logLevel: "warn", quotaBackendBytes: 8_589_934_592, listenPeerUrls: [{ port: 0 }] });
   });
 
-  test("keeps URLs sorted, each once", () => {
+  test("sorts URLs and removes duplicates", () => {
     const line = "--listen-peer-urls=http://[::1]:2,http://127.0.0.1:1,http://[::1]:2";
     expect(loadValid(line).listenPeerUrls).toMatchObject([
       { host: "127.0.0.1", port: 1 },
@@ -88,7 +88,7 @@ describe("a configuration", () => {
     ]);
   });
 
-  test("names the cluster after its only member where just the name is given", () => {
+  test("derives a one-member initial cluster from --name", () => {
     expect(loadValid("--name a").initialCluster).toMatchObject([
       { name: "a", peerUrls: [{ text: "http://localhost:2380" }] },
     ]);
@@ -102,7 +102,7 @@ describe("a configuration", () => {
     ]);
   });
 
-  test("advertises the machine's address where it listens on all and advertises none", () => {
+  test("advertises the machine's address if it listens on all addresses and no advertise URL is set", () => {
     const line = "--name a --listen-peer-urls http://0.0.0.0:7380";
     const config = loadValid(line, { defaultHost: "10.0.0.9" });
     expect(urlStrings(config.initialAdvertisePeerUrls)).toEqual(["http://10.0.0.9:7380"]);
@@ -190,11 +190,11 @@ describe("a configuration", () => {
     ["--max-snapshots 5", "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8."],
     ["--v2-deprecation write-only", "--v2-deprecation is deprecated and scheduled for removal in v3.8."],
     ["--enable-pprof", "--enable-pprof is accepted and has no effect"],
-  ])("warns of %s", (line, message) => {
+  ])("produces a warning for %s", (line, message) => {
     expect(loadWarnings(line)).toEqual(expect.arrayContaining([expect.stringContaining(message)]));
   });
 
-  test("does not warn of a setting that is as sound as it is common", () => {
+  test("produces no warning for common, valid settings", () => {
     expect(loadWarnings("--name a --data-dir d --max-wals 5 --enable-grpc-gateway=false")).toEqual([]);
   });
 });
@@ -220,8 +220,8 @@ describe.each([
   });
 });
 
-describe("an old name", () => {
-  test("sets what replaced it, with a warning", () => {
+describe("a deprecated flag name", () => {
+  test("sets the flag that replaced it, with a warning", () => {
     expect(loadValid("--experimental-watch-progress-notify-interval 5s").watchProgressNotifyIntervalMs).toBe(5000);
     expect(loadWarnings("--name a --data-dir d --experimental-snapshot-catchup-entries 9")).toEqual([
       "--experimental-snapshot-catchup-entries is deprecated in v3.6 and will be decommissioned in v3.7. " +
@@ -229,7 +229,7 @@ describe("an old name", () => {
     ]);
   });
 
-  test("opens a gate", () => {
+  test("enables the feature gate that replaced it", () => {
     const line = "--experimental-initial-corrupt-check=true --feature-gates=CompactHashCheck=true";
     expect(loadValid(line).featureGates).toMatchObject({ InitialCorruptCheck: true, CompactHashCheck: true });
   });
@@ -247,12 +247,12 @@ describe("an old name", () => {
       "--experimental-initial-corrupt-check=true --feature-gates=InitialCorruptCheck=false",
       "cannot specify both flags: --experimental-initial-corrupt-check=true and --feature-gates=InitialCorruptCheck=false at the same time, please just use --feature-gates=InitialCorruptCheck=false",
     ],
-  ])("may not stand beside its present name: %s", (line, message) => {
+  ])("cannot be combined with its replacement: %s", (line, message) => {
     expect(loadRefusal(line)).toEqual({ exitCode: 1, message });
   });
 });
 
-test("what is for emergencies and tuning at the start is off until it is asked for", () => {
+test("the emergency and startup tuning options are off unless their flags are set", () => {
   const line =
     "--force-new-cluster --unsafe-no-fsync --experimental-bootstrap-defrag-threshold-megabytes=3 --socket-reuse-port";
   const { forceNewCluster, unsafeNoFsync, bootstrapDefragThresholdMegabytes, listenPeerUrls } = loadValid(line);
@@ -270,7 +270,7 @@ test("what is for emergencies and tuning at the start is off until it is asked f
 describe("TLS", () => {
   const suite = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
 
-  test("takes Go's names of cipher suites, versions and what certificates have to name, for each side its own", () => {
+  test("accepts Go's cipher suite and version names, and separate CRLs and allowed names for clients and peers", () => {
     const line =
       `--cipher-suites=${suite},TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305 --tls-max-version=TLS1.2 ` +
       "--client-crl-file=c --peer-crl-file=p --client-cert-allowed-hostname=a,b --peer-cert-allowed-cn=n";
@@ -300,7 +300,7 @@ describe("TLS", () => {
       "--peer-auto-tls --peer-cert-allowed-cn=a,b --peer-cert-allowed-hostname=c",
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a" "b"], hostnames=["c"])',
     ],
-  ])("refuses %s in etcd's words", (line, message) => {
+  ])("rejects %s with etcd's message", (line, message) => {
     expect(loadRefusal(line)).toEqual({ exitCode: 1, message });
   });
 });

@@ -3,7 +3,7 @@ import { CatchUpWindow } from "../../../server/consensus/catch-up-window.ts";
 import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
 
-test("a follower that is behind takes entries only as fast as it applies them, until it has caught up", () => {
+test("a lagging follower accepts entries only as fast as it applies them, until it has caught up", () => {
   const position = { commit: 0, applied: 0 };
   const window = new CatchUpWindow(position);
   const data = new Uint8Array(1024 * 1024);

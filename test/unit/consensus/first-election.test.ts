@@ -22,12 +22,12 @@ function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], lea
   return Infinity;
 }
 
-test.each([1, 3, 12, 120])("an only voter elects itself when the others have had their %d ticks to call", (ticks) => {
+test.each([1, 3, 12, 120])("a sole voter elects itself after its peers have had %d ticks to dial it", (ticks) => {
   expect(ticksToLead(ticks, [1n])).toBe(ticks);
   expect(ticksToLead(ticks, [1n], [2n])).toBe(ticks);
 });
 
-test("one of several voters waits for its random time alone, and a learner never leads", () => {
+test("one of several voters waits only for its random election timeout, and a learner never becomes leader", () => {
   expect(ticksToLead(1, [1n, 2n, 3n])).toBeGreaterThan(1);
   expect(ticksToLead(120, [1n, 2n, 3n])).toBeLessThanOrEqual(ELECTION_TICKS + 2);
   expect(ticksToLead(3, [2n], [1n])).toBe(Infinity);
@@ -51,7 +51,7 @@ function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, a
     const { leader, term } = node.basicStatus();
     if (leader !== 0n) return { leader, term, ticks };
   }
-  throw new Error("nobody leads");
+  throw new Error("no leader was elected");
 }
 
 function groupLedByMember1(preVote = true): RawNodeGroup {
@@ -60,15 +60,15 @@ function groupLedByMember1(preVote = true): RawNodeGroup {
   return group;
 }
 
-test("a leader that is back at once is elected at its first tick", () => {
+test("a leader that restarts immediately is re-elected on its first tick", () => {
   expect(leaderAfterRestart(groupLedByMember1(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
 });
 
-test("it waits for every voter, since one may know that it runs on an older copy", () => {
+test("a restarted leader waits for every voter, because one of them may know that it runs on an older copy", () => {
   expect(leaderAfterRestart(groupLedByMember1(), 1n, { allMetAtTick: 5 })).toEqual({ leader: 1n, term: 3, ticks: 5 });
 });
 
-test("for a voter that stays away it waits as long as calls take, and then stands as any other", () => {
+test("a restarted leader waits for an unreachable voter until the dial window ends, and then campaigns normally", () => {
   const group = groupLedByMember1();
   group.cutOff.add(3n);
   group.isDropped = ({ from, type }) => from === 2n && type === MessageType.PreVote;
@@ -77,7 +77,7 @@ test("for a voter that stays away it waits as long as calls take, and then stand
   expect(ticks).toBeGreaterThan(PEER_DIAL_WINDOW_TICKS);
 });
 
-test("if it had sent more than it had written, the others elect one of them within the timeout", () => {
+test("if a restarted leader had sent entries that it had not written, another member is elected within the timeout", () => {
   const group = groupLedByMember1();
   const storage = group.storages.get(1n)!;
   const leader = group.node(1n);
@@ -89,7 +89,7 @@ test("if it had sent more than it had written, the others elect one of them with
   expect(ticks).toBeLessThan(ELECTION_TICKS);
 });
 
-test.each([true, false])("a leader that has been replaced disturbs nobody (pre-vote: %s)", (preVote) => {
+test.each([true, false])("a restarted leader does not disrupt its successor (pre-vote: %s)", (preVote) => {
   const group = groupLedByMember1(preVote);
   group.cutOff.add(1n);
   group.node(3n).forgetLeader();
@@ -100,22 +100,25 @@ test.each([true, false])("a leader that has been replaced disturbs nobody (pre-v
   expect(group.sent.slice(sentBeforeRestart).some(({ type }) => type === MessageType.Vote)).toBe(false);
 });
 
-test("a follower that asks for votes ends nobody's loyalty", () => {
+test("a vote request from a follower does not make other followers abandon their leader", () => {
   const group = groupLedByMember1();
   group.elect(2n);
   expect(group.node(3n).basicStatus()).toMatchObject({ leader: 1n, term: 2 });
 });
 
 test.each([
-  ["the first founder", 1n, true, 1n],
-  ["another founder", 2n, true, 0n],
+  ["the initial member with the smallest ID", 1n, true, 1n],
+  ["another initial member", 2n, true, 0n],
   ["a member that has run before", 1n, false, 0n],
-])("when a peer calls, %s (%d, fresh: %s) makes %d the leader before any tick", (_, selfId, isFresh, leader) => {
-  const voters = [1n, 2n, 3n];
-  const group = new RawNodeGroup({ voters });
-  const start = { selfId, peers: voters.map((id) => ({ id })), isFresh, log: { hardState: { term: 1, vote: 0n } } };
-  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote: true };
-  new FirstElection(start, group.node(selfId), timing, { hasAllLogEnds: true }).onPeerConnected();
-  group.settle();
-  expect(group.node(3n).basicStatus().leader).toBe(leader);
-});
+])(
+  "when a peer connects to %s (ID %d, fresh: %s), the leader before the first tick is %d",
+  (_, selfId, isFresh, leader) => {
+    const voters = [1n, 2n, 3n];
+    const group = new RawNodeGroup({ voters });
+    const start = { selfId, peers: voters.map((id) => ({ id })), isFresh, log: { hardState: { term: 1, vote: 0n } } };
+    const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote: true };
+    new FirstElection(start, group.node(selfId), timing, { hasAllLogEnds: true }).onPeerConnected();
+    group.settle();
+    expect(group.node(3n).basicStatus().leader).toBe(leader);
+  },
+);

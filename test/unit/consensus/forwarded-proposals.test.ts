@@ -28,26 +28,29 @@ function setUp() {
   return { clock, state, accepted, proposals };
 }
 
-test("raft has a proposal at once if it takes it", () => {
+test("passes a proposal to Raft immediately if Raft accepts it", () => {
   const { proposals, accepted } = setUp();
   proposals.submit(proposal("a"));
   expect(accepted).toEqual(["a"]);
 });
 
-test.each(["canPropose", "isDropping"] as const)("what cannot be proposed waits until it can: %s", (reason) => {
-  const { proposals, accepted, state, clock } = setUp();
-  state[reason] = !state[reason];
-  for (const text of ["a", "b"]) proposals.submit(proposal(text));
-  clock.advance(990);
-  expect(accepted).toEqual([]);
-  state[reason] = !state[reason];
-  clock.advance(10);
-  expect(accepted).toEqual([]);
-  for (const text of ["c", "d"]) proposals.submit(proposal(text));
-  expect(accepted).toEqual(["c", "d"]);
-});
+test.each(["canPropose", "isDropping"] as const)(
+  "discards proposals that stay blocked for the maximum wait, and accepts later ones: %s",
+  (reason) => {
+    const { proposals, accepted, state, clock } = setUp();
+    state[reason] = !state[reason];
+    for (const text of ["a", "b"]) proposals.submit(proposal(text));
+    clock.advance(990);
+    expect(accepted).toEqual([]);
+    state[reason] = !state[reason];
+    clock.advance(10);
+    expect(accepted).toEqual([]);
+    for (const text of ["c", "d"]) proposals.submit(proposal(text));
+    expect(accepted).toEqual(["c", "d"]);
+  },
+);
 
-test("what waited is proposed once, in its order", () => {
+test("submits waiting proposals once, in order", () => {
   const { proposals, accepted, state, clock } = setUp();
   state.isDropping = true;
   for (const text of ["a", "b"]) proposals.submit(proposal(text));
@@ -58,7 +61,7 @@ test("what waited is proposed once, in its order", () => {
   expect(accepted).toEqual(["a", "b"]);
 });
 
-test("what waited while this member stood still goes to no new leader", () => {
+test("does not send a new leader the proposals that were waiting during a process pause", () => {
   const { proposals, accepted, state, clock } = setUp();
   state.canPropose = false;
   proposals.submit(proposal("a"));
@@ -70,8 +73,8 @@ test("what waited while this member stood still goes to no new leader", () => {
   expect(accepted).toEqual([]);
 });
 
-describe("what came while a leader stood still", () => {
-  test("is proposed when the cluster has confirmed that it still leads", () => {
+describe("a proposal that arrived while the leader was paused", () => {
+  test("is proposed once the cluster has confirmed the leader", () => {
     const { proposals, accepted, state, clock } = setUp();
     state.canPropose = false;
     proposals.submitAfterPause(proposal("a"));
@@ -81,7 +84,7 @@ describe("what came while a leader stood still", () => {
     expect(accepted).toEqual(["a"]);
   });
 
-  test.each([undefined, 4])("goes to no other leader: it leads in term %s now", (term) => {
+  test.each([undefined, 4])("is discarded if the leader's term changes to %s", (term) => {
     const { proposals, accepted, state, clock } = setUp();
     proposals.submitAfterPause(proposal("a"));
     state.term = term;
@@ -91,7 +94,7 @@ describe("what came while a leader stood still", () => {
     expect(accepted).toEqual([]);
   });
 
-  test("is taken back by a follower that hangs up, and by no other", () => {
+  test("is discarded if its sender disconnects, but not if another follower does", () => {
     const { proposals, accepted, clock } = setUp();
     proposals.submitAfterPause(proposal("a"));
     proposals.onPeerDisconnected(3n);

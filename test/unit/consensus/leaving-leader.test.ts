@@ -23,8 +23,8 @@ function leaderOf(members: RawNodeGroup, id: NodeId): NodeId {
   return members.node(id).basicStatus().leader;
 }
 
-describe("a leader that its joint configuration leaves out", () => {
-  test("hands over to one that stays, who then leaves the joint configuration", () => {
+describe("a leader that its joint configuration removes", () => {
+  test("transfers leadership to a remaining voter, which then leaves the joint configuration", () => {
     const members = createGroup({ voters: [1n, 2n, 3n] });
     const leader = members.elect(1n);
     leader.proposeConfChange({
@@ -41,14 +41,14 @@ describe("a leader that its joint configuration leaves out", () => {
     expect(members.node(2n).status().configuration).toMatchObject({ incoming: new Set([2n, 3n]), outgoing: new Set() });
   });
 
-  test("hands over also if it was elected after the joint configuration was entered", () => {
+  test("transfers leadership even if it was elected after the joint configuration was entered", () => {
     const members = createGroup({ voters: [2n, 3n], votersOutgoing: [1n, 2n, 3n], autoLeave: true });
     members.elect(1n);
     expect(leaderOf(members, 3n)).toBe(2n);
     expect(members.node(3n).status().configuration.outgoing.size).toBe(0);
   });
 
-  test("leaves it all the same if whoever it hands over to is silent", () => {
+  test("leaves the joint configuration itself if the transferee does not respond", () => {
     const members = createGroup({ voters: [2n, 3n, 4n], votersOutgoing: [1n, 2n, 3n], autoLeave: true });
     const { beforeApplied } = members;
     members.beforeApplied = (id) => {
@@ -70,8 +70,8 @@ function removal(nodeId: NodeId): readonly Entry[] {
   return [entryOfConfChange({ id: 7n, type: ConfChangeType.RemoveNode, nodeId, context: undefined })];
 }
 
-describe("a leader that is asked for a change that leaves it out", () => {
-  test("hands over to whoever is furthest along before it is proposed", () => {
+describe("a leader that receives a change that would remove it", () => {
+  test("transfers leadership to the most up-to-date voter before the change is proposed", () => {
     const members = createGroup({ voters: [1n, 2n, 3n] });
     const leader = members.elect(1n);
     members.cutOff.add(2n);
@@ -86,7 +86,7 @@ describe("a leader that is asked for a change that leaves it out", () => {
     expect(leaving.transferBeforeRemoval(removal(1n))).toBe(false);
   });
 
-  test("takes it all the same if nobody takes over", () => {
+  test("accepts the change anyway if the transfer fails", () => {
     const members = createGroup({ voters: [1n, 2n, 3n] });
     const leaving = new LeavingLeader(members.elect(1n));
     members.cutOff.add(2n).add(3n);
@@ -97,16 +97,16 @@ describe("a leader that is asked for a change that leaves it out", () => {
   });
 
   test.each([
-    ["others leave", [1n, 2n, 3n], removal(2n)],
-    ["there is nobody else", [1n], removal(1n)],
-    ["it is no such change", [1n, 2n, 3n], []],
-  ])("does nothing of the kind when %s", (_, voters, entries) => {
+    ["the change removes another member", [1n, 2n, 3n], removal(2n)],
+    ["it is the only voter", [1n], removal(1n)],
+    ["the proposal contains no membership change", [1n, 2n, 3n], []],
+  ])("does not transfer leadership when %s", (_, voters, entries) => {
     const members = createGroup({ voters });
     expect(new LeavingLeader(members.elect(1n)).transferBeforeRemoval(entries)).toBe(false);
   });
 });
 
-test("a leader resigns in favour of a voter that it hears, and not if there is none", () => {
+test("a leader resigns only if there is a reachable voter to take over", () => {
   const members = createGroup({ voters: [1n, 2n, 3n] });
   const leaving = new LeavingLeader(members.elect(1n));
   expect(leaving.resign()).toBe(true);

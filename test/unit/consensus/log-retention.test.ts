@@ -73,7 +73,7 @@ test("entries that are written during a transfer leave memory, and Raft can stil
   }
 });
 
-test("the backlog stays however long the follower loads, and shrinks as it catches up", async () => {
+test("the backlog is kept however long the follower takes to load the snapshot, and shrinks as it catches up", async () => {
   const { state, transfer, filesAfter } = await sendingLeader();
   expect(await filesAfter(HOUR_MS)).toHaveLength(2);
   transfer.isSending = false;
@@ -121,8 +121,8 @@ test("a snapshot from a newer leader hides the backlog", async () => {
 });
 
 test.each([
-  ["move to the disk once it has room", true, 11],
-  ["are dropped at the memory bound", false, 51],
+  ["move to disk once it has free space", true, 11],
+  ["are dropped at the memory limit", false, 51],
 ])("entries that a full disk leaves in memory %s", async (_, hasFreeSpace, first) => {
   const { state, log, storage, writeTen } = await sendingLeader(1_000_000);
   state.hasFreeSpace = false;

@@ -25,25 +25,25 @@ test.each<[string, Message[], Message[]]>([
   ["a commit and the entries after it", [append(2n, 5, 5, 4), append(2n, 5, 7, 5)], [append(2n, 5, 7, 5)]],
   ["entries and the commit after them", [append(2n, 5, 7, 4), append(2n, 7, 7, 5)], [append(2n, 5, 7, 5)]],
   [
-    "entries for two followers in turn",
+    "interleaved entries for two followers",
     [append(2n, 5, 6, 4), append(3n, 5, 6, 4), append(2n, 6, 8, 5), append(3n, 6, 8, 5)],
     [append(2n, 5, 8, 5), append(3n, 5, 8, 5)],
   ],
-  ["acknowledgements", [ack(5), ack(5), ack(8)], [ack(8)]],
-])("joined: %s", (_, messages, expected) => {
+  ["acknowledgments", [ack(5), ack(5), ack(8)], [ack(8)]],
+])("merges %s", (_, messages, expected) => {
   expect(mergeMessages(messages)).toEqual(expected);
 });
 
 test.each<[string, Message[]]>([
   ["appends with a gap", [append(2n, 5, 6, 4), append(2n, 7, 8, 4)]],
-  ["an append that goes back", [append(2n, 5, 8, 4), append(2n, 5, 6, 4)]],
-  ["appends of two terms", [append(2n, 5, 6, 4), append(2n, 6, 7, 4, { term: 2 })]],
+  ["appends that overlap", [append(2n, 5, 8, 4), append(2n, 5, 6, 4)]],
+  ["appends from different terms", [append(2n, 5, 6, 4), append(2n, 6, 7, 4, { term: 2 })]],
   ["large appends", [append(2n, 5, 6, 4, { bytes: 40_000 }), append(2n, 6, 7, 4, { bytes: 40_000 })]],
-  ["appends with something between them", [append(2n, 5, 6, 4), heartbeat, append(2n, 6, 7, 4)]],
-  ["a rejection", [ack(5), ack(6, { reject: true }), ack(7)]],
-  ["an acknowledgement of less", [ack(8), ack(5)]],
-  ["acknowledgements of two terms", [ack(5), ack(8, { term: 2 })]],
+  ["appends with another message between them", [append(2n, 5, 6, 4), heartbeat, append(2n, 6, 7, 4)]],
+  ["acknowledgments with a rejection between them", [ack(5), ack(6, { reject: true }), ack(7)]],
+  ["acknowledgments with a decreasing index", [ack(8), ack(5)]],
+  ["acknowledgments from different terms", [ack(5), ack(8, { term: 2 })]],
   ["heartbeats", [heartbeat, heartbeat]],
-])("left as they are: %s", (_, messages) => {
+])("does not merge %s", (_, messages) => {
   expect(mergeMessages(messages)).toEqual(messages);
 });

@@ -5,7 +5,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 const TICK_MS = 100;
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 
-describe("a member that may have missed something", () => {
+describe("PauseDetector", () => {
   let clock: ManualClock;
   let confirmations: PromiseWithResolvers<void>[];
   let events: string[];
@@ -29,13 +29,13 @@ describe("a member that may have missed something", () => {
     clock.every(TICK_MS, () => pauseDetector.check());
   });
 
-  test("is current as long as its ticks come", () => {
+  test("is current as long as ticks arrive on time", () => {
     clock.advance(10_000);
     expect(pauseDetector.isCurrent).toBe(true);
     expect(confirmations).toEqual([]);
   });
 
-  test("is not after a standstill, whoever asks first, until the cluster has been heard", async () => {
+  test("detects a pause even before the next tick, and is not current until the leader is confirmed", async () => {
     clock.nowMs += 4000;
     expect(pauseDetector.isCurrent).toBe(false);
     expect(pauseDetector.pauseMs).toBe(4000);
@@ -49,7 +49,7 @@ describe("a member that may have missed something", () => {
     expect(events).toEqual(["stood 4000", "current since 4100"]);
   });
 
-  test("notices that the machine was suspended, and its monotonic clock with it", () => {
+  test("detects a machine suspension that also stopped the monotonic clock", () => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + 60_000;
     clock.suspendedMs = () => 60_000;
@@ -58,14 +58,14 @@ describe("a member that may have missed something", () => {
     expect(events).toEqual(["stood 0"]);
   });
 
-  test.each([60_000, -60_000])("takes a calendar that is set by %d ms for no standstill", (stepMs) => {
+  test.each([60_000, -60_000])("does not mistake a wall clock step of %d ms for a pause", (stepMs) => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + stepMs;
     expect(pauseDetector.isCurrent).toBe(true);
     expect(confirmations).toEqual([]);
   });
 
-  test("asks again when nobody answers", async () => {
+  test("retries a failed confirmation", async () => {
     clock.nowMs += 4000;
     pauseDetector.check();
     confirmations[0]?.reject(new Error("no leader"));
@@ -76,7 +76,7 @@ describe("a member that may have missed something", () => {
     expect(pauseDetector.isCurrent).toBe(false);
   });
 
-  test("does not take an answer from before the last standstill", async () => {
+  test("ignores a confirmation that was requested before the latest pause", async () => {
     clock.nowMs += 4000;
     pauseDetector.check();
     clock.nowMs += 2000;
@@ -89,7 +89,7 @@ describe("a member that may have missed something", () => {
     expect(pauseDetector.isCurrent).toBe(true);
   });
 
-  test("is not current in a new office either", async () => {
+  test("requires a confirmation after the member becomes leader", async () => {
     pauseDetector.requireConfirmation();
     expect([pauseDetector.isCurrent, pauseDetector.pauseMs]).toEqual([false, 0]);
     confirmations[0]?.resolve();

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { QuorumCheck } from "../../../server/consensus/quorum-check.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-test("hears from the cluster by a read index that no reader takes for its own", async () => {
+test("confirms the leader with a read index request whose context differs from those of client reads", async () => {
   const requests: Uint8Array[] = [];
   let id = 0n;
   const quorumCheck = new QuorumCheck({

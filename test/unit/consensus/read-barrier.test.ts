@@ -6,7 +6,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 
-describe("the read gate", () => {
+describe("ReadBarrier", () => {
   let clock: ManualClock;
   let applied: AppliedIndex;
   let requests: Uint8Array[];
@@ -28,7 +28,7 @@ describe("the read gate", () => {
 
   const lastRequest = (): Uint8Array => must(requests.at(-1));
 
-  test("asks once for all readers of a turn", async () => {
+  test("sends one read index request for all readers of an event-loop iteration", async () => {
     const readers = [barrier.wait(), barrier.wait(), barrier.wait()];
     await nextIteration();
     expect(requests).toHaveLength(1);
@@ -36,7 +36,7 @@ describe("the read gate", () => {
     await Promise.all(readers);
   });
 
-  test("lets thousands through in portions, others having their turn between", async () => {
+  test("releases many readers in batches, so that other work can run in between", async () => {
     let releasedCount = 0;
     const readers = Array.from({ length: 1000 }, () => barrier.wait().then(() => releasedCount++));
     await nextIteration();
@@ -47,7 +47,7 @@ describe("the read gate", () => {
     await Promise.all(readers);
   });
 
-  test("lets nobody through who came after the question on its answer", async () => {
+  test("does not release a reader with the response to a request that was sent before it arrived", async () => {
     const first = barrier.wait();
     await nextIteration();
     let isReleased = false;
@@ -63,7 +63,7 @@ describe("the read gate", () => {
     await second;
   });
 
-  test("waits until the state has come as far as the answer", async () => {
+  test("waits until the applied index has reached the read index", async () => {
     let isReleased = false;
     const reader = barrier.wait().then(() => (isReleased = true));
     await nextIteration();
@@ -75,7 +75,7 @@ describe("the read gate", () => {
     await reader;
   });
 
-  test("turns readers away while too many wait, for an answer or for the state", async () => {
+  test("rejects readers while too many are waiting for a read index or for it to be applied", async () => {
     const readers = Array.from({ length: MAX_READERS }, () => barrier.wait());
     await expect(barrier.wait()).rejects.toThrow("too-many-requests");
     await nextIteration();
@@ -90,7 +90,7 @@ describe("the read gate", () => {
     await next;
   });
 
-  test("asks again with a new id when no answer comes, and takes the answer to any of them", async () => {
+  test("retries with a new ID when no response arrives, and accepts the response to any attempt", async () => {
     const reader = barrier.wait();
     await nextIteration();
     clock.advance(500);
@@ -100,7 +100,7 @@ describe("the read gate", () => {
     await reader;
   });
 
-  test("gives up after the request timeout", async () => {
+  test("fails after the request timeout", async () => {
     const reader = barrier.wait();
     await nextIteration();
     const rejected = expect(reader).rejects.toThrow("timeout");
@@ -108,7 +108,7 @@ describe("the read gate", () => {
     await rejected;
   });
 
-  test("fails those who wait for a leader that is gone, and asks the next one for those who came later", async () => {
+  test("fails the readers whose request went to the old leader, and sends a new request for later readers", async () => {
     const first = barrier.wait();
     await nextIteration();
     const second = barrier.wait();
@@ -120,7 +120,7 @@ describe("the read gate", () => {
     await second;
   });
 
-  test("ignores answers that nobody waits for, and contexts that are not its own", async () => {
+  test("ignores unexpected responses and unknown contexts", async () => {
     barrier.onReadState(new Uint8Array(8), 5);
     const reader = barrier.wait();
     await nextIteration();

@@ -60,7 +60,7 @@ class IterationClock extends ManualClock {
   }
 }
 
-describe("the ready loop", () => {
+describe("ReadyLoop", () => {
   let clock: IterationClock;
   let readies: Ready[];
   let stepped: Message[];
@@ -147,7 +147,7 @@ describe("the ready loop", () => {
     clock.endIteration();
   }
 
-  test("looks at raft once, at the end of the turn, however often it is asked to", () => {
+  test("runs once at the end of the iteration, however often it is scheduled", () => {
     queue.push(Uint8Array.of(1), Uint8Array.of(2));
     loop.schedule();
     loop.schedule();
@@ -157,7 +157,7 @@ describe("the ready loop", () => {
     expect(proposed).toEqual([[Uint8Array.of(1), Uint8Array.of(2)]]);
   });
 
-  test("sends at once if it is told to, unless it has stopped", async () => {
+  test("sends immediately on runNow, unless it has stopped", async () => {
     readies.push({ ...NO_READY, messages: [message({})] });
     loop.runNow();
     expect(sent).toEqual([[message({})]]);
@@ -167,7 +167,7 @@ describe("the ready loop", () => {
     expect(sent).toHaveLength(1);
   });
 
-  test("keeps proposals while there is no leader, and those that raft did not take", () => {
+  test("keeps proposals queued while there is no leader, or if Raft drops them", () => {
     queue.push(Uint8Array.of(1));
     leader = 0n;
     runIteration();
@@ -178,7 +178,7 @@ describe("the ready loop", () => {
     expect([proposed.length, queue.length]).toEqual([1, 1]);
   });
 
-  test("keeps proposals while the way to the leader is blocked, and offers them again by itself", () => {
+  test("keeps proposals queued while the connection to the leader is blocked, and retries automatically", () => {
     queue.push(Uint8Array.of(1));
     leader = OTHER;
     canSend = false;
@@ -190,7 +190,7 @@ describe("the ready loop", () => {
     expect(proposed).toEqual([[Uint8Array.of(1)]]);
   });
 
-  test("sends to others at once, and answers that promise a write only after it", async () => {
+  test("sends ordinary messages immediately, but acknowledges a write only after it completes", async () => {
     const acknowledgment = message({ type: MessageType.AppResp, index: 5 });
     const localResponse = message({ type: MessageType.StorageAppendResp, to: SELF });
     const heartbeat = message({ term: 1 });
@@ -220,7 +220,7 @@ describe("the ready loop", () => {
     return sent.splice(0).length > 0;
   }
 
-  test("an acknowledgement is not repeated for a commit alone, but when the leader asks again", async () => {
+  test("does not repeat an acknowledgment for a new commit index alone, but does when the leader retries", async () => {
     expect(await sendsAcknowledgment({ entries: [1, 2, 3].map(entry), term: 1 }, {})).toBe(true);
     expect(await sendsAcknowledgment({ term: 1, commit: 1 }, {})).toBe(false);
     expect(await sendsAcknowledgment({}, {})).toBe(true);
@@ -233,12 +233,12 @@ describe("the ready loop", () => {
     ["a vote", { term: 1, vote: OTHER }, true],
     ["a term", { term: 1 }, true],
     ["a commit index alone", { commit: 3 }, false],
-  ])("%s: synced or not, as promises depend on it", (_, fields, sync) => {
+  ])("syncs a write only if Raft's guarantees depend on it: %s", (_, fields, sync) => {
     runIteration({ messages: [append(fields)] });
     expect(writes.map((write) => write.append.sync)).toEqual([sync]);
   });
 
-  test("a hard state that was written is not synced again", async () => {
+  test("does not sync again for a term and vote that are already written", async () => {
     runIteration({ messages: [append({ term: 1, vote: OTHER })] });
     writes[0]?.done.resolve();
     await settle();
@@ -246,7 +246,7 @@ describe("the ready loop", () => {
     expect(writes[1]?.append.sync).toBe(false);
   });
 
-  test("a commit index waits a little for the next entries, unless it may commit a change of members", () => {
+  test("briefly defers writing a commit index, unless it may commit a membership change", () => {
     runIteration({ messages: [append({ entries: [entry(1), { ...entry(2), type: 1 }, entry(3)], term: 1 })] });
     runIteration({ messages: [1, 2, 3].map((commit) => append({ term: 1, commit })) });
     expect(writes.map((write) => write.append.isDeferred)).toEqual([false, false, false, true]);
@@ -254,13 +254,13 @@ describe("the ready loop", () => {
     expect(writes[4]?.append).toEqual({ entries: [], sync: false });
   });
 
-  test("hands over the next write while the first is under way", () => {
+  test("submits the next write while the first is in progress", () => {
     runIteration({ messages: [append({ entries: [entry(1)] })] });
     runIteration({ messages: [append({ entries: [entry(2)] })] });
     expect(writes).toHaveLength(2);
   });
 
-  test("applies committed entries without waiting for the log, and answers when they are applied", () => {
+  test("applies committed entries without waiting for the WAL, and responds to Raft once they are applied", () => {
     const localResponse = message({ type: MessageType.StorageApplyResp, to: SELF });
     const apply = message({
       type: MessageType.StorageApply,
@@ -275,7 +275,7 @@ describe("the ready loop", () => {
     expect(stepped).toEqual([localResponse]);
   });
 
-  test("tells of a new leader, of reads that may go on, and of a follower that needs the database", () => {
+  test("reports a new leader, read states, and a follower that needs a snapshot", () => {
     runIteration({
       softState: { leader: OTHER, role: "follower" },
       readStates: [{ context: new Uint8Array(8), index: 9 }],
@@ -307,7 +307,7 @@ describe("the ready loop", () => {
     expect([log.firstIndex(), log.lastIndex()]).toEqual([11, 11]);
   });
 
-  test("an append that has waited for a snapshot comes into the log before a later one that shares its sync", async () => {
+  test("adds an append that waited for a snapshot to the log before a later one that shares its sync", async () => {
     runIteration({
       messages: [append({ snapshot: { data: undefined, metadata: { index: 10, term: 1, confState } } })],
     });
@@ -322,7 +322,7 @@ describe("the ready loop", () => {
     expect([log.firstIndex(), log.lastIndex()]).toEqual([11, 12]);
   });
 
-  test("a disk that fails ends the member: what depended on the write is never said", async () => {
+  test("reports a disk failure as fatal, and never sends the responses that depended on the write", async () => {
     const diskFullError = new DiskError(
       "write",
       "/data/member/wal/0.wal",
@@ -337,7 +337,7 @@ describe("the ready loop", () => {
     expect(log.lastIndex()).toBe(0);
   });
 
-  test("a bug in raft ends the member", () => {
+  test("reports a bug in Raft as fatal", () => {
     runIteration({ messages: [append({ entries: [entry(1)] })] });
     runIteration();
     readies.push({
@@ -350,7 +350,7 @@ describe("the ready loop", () => {
     expect(failures).toEqual([new Error("invariant violated")]);
   });
 
-  test("stops after what was handed to the log, and says nothing more", async () => {
+  test("waits for pending writes when it stops, and sends nothing more", async () => {
     runIteration({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
     let isStopped = false;
     const stopped = loop.stop().then(() => {

@@ -25,14 +25,14 @@ function createDispatcher(offered: OfferedSnapshot | undefined) {
   return { dispatcher, sent, reportSnapshot };
 }
 
-test("a database that is not there counts as not delivered", async () => {
+test("reports a failed delivery if no snapshot is available", async () => {
   const { dispatcher, sent, reportSnapshot } = createDispatcher(undefined);
   await dispatcher.send(snapshotRequest(2));
   expect(sent).toEqual([]);
   expect(reportSnapshot).toHaveBeenCalledWith(2n, false);
 });
 
-test("a follower is sent one database at a time, also by a leader who is elected again meanwhile", async () => {
+test("sends a follower one snapshot at a time, even if the leader is re-elected meanwhile", async () => {
   const { dispatcher, sent } = createDispatcher({
     metadata: { index: 9, term: 2, confState },
     data: undefined,

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { StuckDisk } from "../../../server/consensus/stuck-disk.ts";
 
-test("a leader hears of a write that takes an election timeout, again after the next one, and not of many short ones", async () => {
+test("reports a pending write after each election timeout, but does not report many short writes", async () => {
   const onStuck = vi.fn();
   const disk = new StuckDisk({ electionTicks: 10, onStuck });
   const tick = (times: number): void => {

@@ -9,18 +9,18 @@ const LOG = [
   "I1 1 controller.go:1] all is well",
 ].join("\n");
 
-test("the lines of an API server's log are counted by kind, a line under each that it is of", () => {
+test("counts the lines of an API server's log under every kind that they match", () => {
   const counted = Object.entries(logCounts(LOG)).filter(([, count]) => count > 0);
   expect(counted).toEqual([
     ["watch cache terminated its watchers", 1],
-    ["watch cache filled anew", 1],
+    ["watch cache refilled", 1],
     ["watch of the store broke", 1],
     ["too old resource version", 1],
     ["cache inconsistent", 1],
-    ["store said etcdserver: …", 2],
+    ["store returned etcdserver: …", 2],
   ]);
 });
 
-test("the lines of one kind can be read", () => {
+test("returns the lines of one kind", () => {
   expect(matchingLines(LOG, "cache inconsistent")).toEqual([LOG.split("\n")[3]]);
 });

@@ -9,7 +9,7 @@ fills_total_created{group="",resource="pods"} 1.7e+09
 other_total{resource="pods"} 9
 `;
 
-test("a metric's values are found by its whole name and told apart by their labels", () => {
+test("matches a metric by its full name, and keys and sums its values by their labels", () => {
   const values = metricValues(PAGE, "fills_total");
   expect([...values]).toEqual([
     ['group="",resource="pods"', 1],

@@ -14,13 +14,13 @@ function modelWithOneWrite(): ObjectModel {
 }
 
 describe("the model of one writer's objects", () => {
-  test("what was acknowledged is found", () => {
+  test("accepts a read that returns the acknowledged state", () => {
     expect(modelWithOneWrite().recordRead("o", stateAt("one", 1))).toBeUndefined();
   });
 
   test.each<readonly [string, StateOrAbsent, string]>([
-    ["deleted behind the model's back", "absent", 'o: found nothing, possible was "one" at 1'],
-    ["changed behind the model's back", stateAt("two", 2), 'o: found "two" at 2, possible was "one" at 1'],
+    ["deleted without a recorded write", "absent", 'o: found nothing, possible was "one" at 1'],
+    ["changed without a recorded write", stateAt("two", 2), 'o: found "two" at 2, possible was "one" at 1'],
     ["written again with the same content", stateAt("one", 2), 'o: found "one" at 2, possible was "one" at 1'],
   ])("an object that was %s is reported", (_label, readState, expectedProblem) => {
     expect(modelWithOneWrite().recordRead("o", readState)).toBe(expectedProblem);
@@ -32,11 +32,11 @@ describe("the model of one writer's objects", () => {
     expect(model.recordRead("o", stateAt("one", 1))).toBe('o: found "one" at 1, possible was nothing');
   });
 
-  test("an object that nobody wrote is absent", () => {
+  test("an object that exists but was never written is reported", () => {
     expect(new ObjectModel().recordRead("other", stateAt("x", 1))).toBe('other: found "x" at 1, possible was nothing');
   });
 
-  test("after a write without an answer both are possible, and nothing else", () => {
+  test("after an unanswered write, accepts only the old or the new state", () => {
     const model = modelWithOneWrite();
     model.recordUnanswered("o", { content: "two" });
     expect(model.isCertain("o")).toBe(false);
@@ -47,7 +47,7 @@ describe("the model of one writer's objects", () => {
     expect(model.recordRead("o", stateAt("two", 2))).toBeUndefined();
   });
 
-  test("once it was seen to have taken effect it cannot be undone", () => {
+  test("rejects the old state once a read has shown that an unanswered write took effect", () => {
     const model = modelWithOneWrite();
     model.recordUnanswered("o", "absent");
     expect(model.recordRead("o", "absent")).toBeUndefined();
@@ -55,14 +55,14 @@ describe("the model of one writer's objects", () => {
     expect(model.recordRead("o", stateAt("one", 1))).toBe('o: found "one" at 1, possible was nothing');
   });
 
-  test("seen not to have taken effect, it still may", () => {
+  test("keeps an unanswered write possible after a read returns the old state", () => {
     const model = modelWithOneWrite();
     model.recordUnanswered("o", "absent");
     expect(model.recordRead("o", stateAt("one", 1))).toBeUndefined();
     expect(model.isCertain("o")).toBe(false);
   });
 
-  test("the next acknowledged write decides", () => {
+  test("rules out an unanswered write once a later write is acknowledged", () => {
     const model = modelWithOneWrite();
     model.recordUnanswered("o", { content: "two" });
     model.recordAcknowledged("o", stateAt("three", 3));

@@ -10,20 +10,20 @@ function ledger(): PodLedger {
   return pods;
 }
 
-test("a pod whose deletion was not acknowledged may be there or not", () => {
+test("a pod whose deletion was not acknowledged may be present or missing", () => {
   expect(ledger().verify(new Set(["uid-kept", "uid-going"]))).toEqual([]);
   expect(ledger().verify(new Set(["uid-kept"]))).toEqual([]);
 });
 
-test("a pod that nobody deleted and that is not there is reported", () => {
+test("reports a missing pod that was never deleted", () => {
   expect(ledger().verify(new Set(["uid-going"]))).toEqual(["pod kept was lost"]);
 });
 
-test("a pod that was deleted and is there is reported", () => {
+test("reports a deleted pod that is still present", () => {
   expect(ledger().verify(new Set(["uid-kept", "uid-gone"]))).toEqual(["pod gone came back"]);
 });
 
-test("a late word that it runs does not undo its deletion", () => {
+test("a late acknowledgment that a pod is running does not undo its deletion", () => {
   const pods = ledger();
   pods.recordRunning("uid-gone", "gone");
   expect(pods.verify(new Set(["uid-kept"]))).toEqual([]);

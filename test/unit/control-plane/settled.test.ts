@@ -17,18 +17,18 @@ function pod(name: string, phase = "Running", deletionTimestamp?: string): KubeO
   };
 }
 
-test("two wanted, two ready, two running is settled", () => {
+test("a deployment with two desired, two ready and two running pods is settled", () => {
   expect(unsettledReasons(DESIRED, [deployment(2, 2)], [pod("a"), pod("b"), pod("c", "Running", "now")])).toEqual([]);
 });
 
-test("none wanted and none there is settled", () => {
+test("a deployment with no desired replicas and no pods is settled", () => {
   const { metadata } = deployment(0, 0);
   const emptyDeployment: KubeObject = { metadata, spec: { replicas: 0 }, status: { observedGeneration: 3 } };
   expect(unsettledReasons(new Map([["web", 0]]), [emptyDeployment], [])).toEqual([]);
 });
 
 test.each<readonly [string, readonly KubeObject[], readonly KubeObject[], string]>([
-  ["is lost", [], [], "web is not there"],
+  ["is missing", [], [], "web is not there"],
   [
     "has the size of an earlier round",
     [deployment(1, 1)],
@@ -44,11 +44,11 @@ test.each<readonly [string, readonly KubeObject[], readonly KubeObject[], string
     "web: wanted 2; spec, ready, running are 2, 2, 1",
   ],
   [
-    "was not looked at since it was changed",
+    "has not been observed since it was changed",
     [deployment(2, 2, 2)],
     [pod("a"), pod("b")],
     "web: its newest generation was not observed",
   ],
-])("a deployment that %s is waited for", (_label, deployments, pods, reason) => {
+])("a deployment that %s is not settled", (_label, deployments, pods, reason) => {
   expect(unsettledReasons(DESIRED, deployments, pods)).toEqual([reason]);
 });

@@ -20,7 +20,7 @@ function stateAfter(...events: readonly Event[]): WatchedState {
   return state;
 }
 
-describe("what a watcher knows", () => {
+describe("a watcher's state", () => {
   const history: readonly Event[] = [
     ["ADDED", "b", 6],
     ["MODIFIED", "a", 8],
@@ -29,7 +29,7 @@ describe("what a watcher knows", () => {
     ["ADDED", "c", 12],
   ];
 
-  test("it is what a list shows after the same events", () => {
+  test("equals a list taken after the same events", () => {
     const state = stateAfter(...history);
     expect(state.violations).toEqual([]);
     expect(differences(viewOf(list(12, object("a", 8), object("c", 12))), state.view, ["list", "watcher"])).toEqual([]);
@@ -37,7 +37,7 @@ describe("what a watcher knows", () => {
   });
 
   test.each(history.map((event, position) => [event, position] as const).filter(([[type]]) => type !== "BOOKMARK"))(
-    "an event that is dropped is reported: %j",
+    "reveals a dropped event: %j",
     (_event, position) => {
       const state = stateAfter(...history.filter((_, index) => index !== position));
       const quorum = viewOf(list(12, object("a", 8), object("c", 12)));
@@ -60,11 +60,11 @@ describe("what a watcher knows", () => {
     [[["ADDED", "a", 6]], "ADDED of n/a at 6, which was there"],
     [[["MODIFIED", "b", 6]], "MODIFIED of n/b at 6, which was not there"],
     [[["DELETED", "b", 6]], "DELETED of n/b at 6, which was not there"],
-  ])("%j is reported", (events, violation) => {
+  ])("records a violation for %j", (events, violation) => {
     expect(stateAfter(...events).violations).toEqual([violation]);
   });
 
-  test("the objects of a lease that ended go at one version", () => {
+  test("allows several deletions at one version, as when a lease expires", () => {
     const events: readonly Event[] = [
       ["ADDED", "b", 6],
       ["DELETED", "a", 7],
@@ -73,20 +73,20 @@ describe("what a watcher knows", () => {
     expect(stateAfter(...events).violations).toEqual([]);
   });
 
-  test("a list that is older than what was seen is reported", () => {
+  test("records a violation for a list that is older than the last event", () => {
     const state = stateAfter(["MODIFIED", "a", 9]);
     state.list(list(8, object("a", 8)));
     expect(state.violations).toEqual(["after 9 came a list of 8"]);
   });
 
-  test("an error of the watch changes nothing", () => {
+  test("is unchanged by an ERROR event", () => {
     const state = stateAfter();
     state.event({ type: "ERROR", object: { ...object("", 0), code: 410, message: "too old" } });
     expect([state.resourceVersion, state.violations]).toEqual(["5", []]);
   });
 });
 
-test("views differ by what one of them lacks or has at another version", () => {
+test("reports the keys that one view lacks or has at a different version", () => {
   const left = new Map([
     ["a", "1"],
     ["b", "2"],

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { WriteTimes } from "../../integration/control-plane/write-times.ts";
 
-test("percentiles are of all writes, the gap is between acknowledgements", () => {
+test("computes percentiles over all writes, and the longest gap between acknowledgments", () => {
   const times = new WriteTimes();
   for (let n = 1; n <= 100; n++) times.record(n * 10 - n, n * 10);
   times.record(1000, 1500);

@@ -3,8 +3,8 @@ import { dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/
 import { readSmallFile, writeDurableFile } from "../../../server/data-dir/durable-file.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 
-describe("the data folder", () => {
-  test("is still there after a power cut, with every folder above it", async () => {
+describe("the data directory", () => {
+  test("survives a power cut, along with its parent directories", async () => {
     const disk = new SimulatedDisk();
     await prepareDataFolder(disk, dataFolder("/var/lib/kvorum/data", "/fast/logs/wal"));
     const after = disk.cutPower();
@@ -12,14 +12,14 @@ describe("the data folder", () => {
     expect(await after.exists("/fast/logs")).toBe(true);
   });
 
-  test("is made durable by a second start if the first one ended before that", async () => {
+  test("is made durable by a second start if the first one crashed before syncing it", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member");
     await prepareDataFolder(disk, dataFolder("/data", undefined));
     expect(await disk.cutPower().exists("/data/member/format")).toBe(true);
   });
 
-  test("of a newer release is refused", async () => {
+  test("is rejected if a newer release wrote it", async () => {
     const disk = new SimulatedDisk();
     const folder = dataFolder("/data", undefined);
     await prepareDataFolder(disk, folder);
@@ -28,20 +28,20 @@ describe("the data folder", () => {
     await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
   });
 
-  test("of etcd is refused", async () => {
+  test("is rejected if etcd wrote it", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member/snap");
     await disk.open("/data/member/snap/db", "create");
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("written by etcd");
   });
 
-  test("has a directory in the place of etcd's database, also after a power cut", async () => {
+  test("has a directory in place of etcd's database file, even after a power cut", async () => {
     const disk = new SimulatedDisk();
     await prepareDataFolder(disk, dataFolder("/data", undefined));
     expect(await disk.cutPower().list("/data/member/snap/db")).toEqual(["README"]);
   });
 
-  test("of an older release gets that directory and keeps its format", async () => {
+  test("from an older release gains the placeholder directory and keeps its format", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member");
     await writeDurableFile(disk, "/data/member/format", "1\n");
@@ -50,7 +50,7 @@ describe("the data folder", () => {
     expect(await readSmallFile(disk, "/data/member/format")).toBe("1\n");
   });
 
-  test("of an older release is refused once etcd has written to it", async () => {
+  test("from an older release is rejected once etcd has written to it", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member/snap");
     await writeDurableFile(disk, "/data/member/format", "1\n");
@@ -58,13 +58,13 @@ describe("the data folder", () => {
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("etcd has written to it");
   });
 
-  test("with an unfinished restore is refused", async () => {
+  test("is rejected if it holds an unfinished restore", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member.restoring/snap");
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow(/restore .* Run .* again/);
   });
 
-  test("is tidied of what members leave, and of nothing else", async () => {
+  test("is cleared of leftover stores and snapshots, but of no other files", async () => {
     const disk = new SimulatedDisk();
     const folder = dataFolder("/data", "/data/member/snap");
     for (const path of ["store-first", "store-000000000000000a-0"]) await disk.makeFolder(`/data/member/snap/${path}`);

@@ -57,7 +57,7 @@ const enterJoint = entryOfConfChange({
   context: undefined,
 });
 
-test("the removals stand behind every write that may have been acknowledged, in the present term, committed and on disk", async () => {
+test("appends the removals after every write that may have been acknowledged, in the current term, committed and synced", async () => {
   const { forced, appended, changes } = await force(logWith({ voters: [1n, 2n, 3n] }));
   expect(changes).toEqual(["remove 2", "remove 3"]);
   expect(forced.entries.map(({ index, term }) => [index, term]).slice(7)).toEqual([
@@ -72,22 +72,22 @@ test("the removals stand behind every write that may have been acknowledged, in 
 });
 
 test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly string[]]>([
-  ["learners too", { voters: [1n], learners: [2n] }, new Map(), ["remove 2"]],
-  ["a member that was added after what is applied", { voters: [1n] }, new Map([[7, add(5n)]]), ["remove 5"]],
+  ["learners as well as voters", { voters: [1n], learners: [2n] }, new Map(), ["remove 2"]],
+  ["a member that was added after the applied index", { voters: [1n] }, new Map([[7, add(5n)]]), ["remove 5"]],
   [
-    "both halves of a joint configuration, which is left first",
+    "both halves of a joint configuration, after leaving it",
     { voters: [1n, 2n], votersOutgoing: [1n, 3n], learnersNext: [4n] },
     new Map(),
     ["leave joint", "remove 2", "remove 3", "remove 4"],
   ],
   [
-    "a joint phase that began after what is applied",
+    "a member of a joint configuration that was entered after the applied index",
     { voters: [1n] },
     new Map([[6, enterJoint]]),
     ["leave joint", "remove 4"],
   ],
   [
-    "a joint phase that has ended since, which is not left again",
+    "a member of a joint configuration that has since been left, without leaving it again",
     { voters: [1n] },
     new Map([
       [6, enterJoint],
@@ -103,7 +103,7 @@ test("an uncommitted addition is dropped with its entry", async () => {
   expect((await force(logWith({ voters: [1n, 2n] }, new Map([[9, add(5n)]])))).changes).toEqual(["remove 2"]);
 });
 
-test("a member that is alone already keeps its log as it is", async () => {
+test("a member that is already alone keeps its log unchanged", async () => {
   const log = logWith({ voters: [1n] });
   const { forced, appended } = await force(log);
   expect(forced).toBe(log);
@@ -113,16 +113,16 @@ test("a member that is alone already keeps its log as it is", async () => {
 test.each([
   ["a learner", { voters: [2n], learners: [1n] }],
   ["removed", { voters: [2n] }],
-])("a member that is %s founds nothing", async (_what, confState) => {
+])("a member that is %s cannot force a new cluster", async (_what, confState) => {
   await expect(force(logWith(confState))).rejects.toThrow("is not a voter");
 });
 
-test("a learner that was promoted after what is applied has a vote", async () => {
+test("a learner that was promoted after the applied index counts as a voter", async () => {
   const { changes } = await force(logWith({ voters: [2n], learners: [1n] }, new Map([[8, add(SELF)]])));
   expect(changes).toEqual(["remove 2"]);
 });
 
-test("a removal of the last voter, which nobody can apply, does not keep the member from going on alone", async () => {
+test("a removal of the last voter, which cannot be applied, does not prevent forcing a new cluster", async () => {
   const removal = entryOfConfChange({ id: 0n, type: ConfChangeType.RemoveNode, nodeId: SELF, context: undefined });
   const { changes } = await force(logWith({ voters: [1n], learners: [2n] }, new Map([[7, removal]])));
   expect(changes).toEqual(["remove 2"]);

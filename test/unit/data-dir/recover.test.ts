@@ -18,7 +18,7 @@ import { SimulatedStores } from "../../simulation/cluster/simulated-stores.ts";
 import { VirtualTime } from "../../simulation/cluster/virtual-time.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-const unreachable = (): Promise<never> => Promise.reject(new Error("nobody is there"));
+const unreachable = (): Promise<never> => Promise.reject(new Error("peer is unreachable"));
 const calls: PeerCalls = {
   version: unreachable,
   members: unreachable,
@@ -125,8 +125,8 @@ class TestHost {
   }
 }
 
-describe("recovering", () => {
-  test("a member that ended at any call of its first start gives the member that it was to be", async () => {
+describe("recover", () => {
+  test("completes the bootstrap of a member that crashed at any point of its first start", async () => {
     const host = new TestHost(NEW_CLUSTER);
     await host.recover();
     const { calls: totalCalls } = host;
@@ -137,9 +137,9 @@ describe("recovering", () => {
         await crashed.recover(crashAt);
         if (isPowerCut) crashed.cutPower();
         const hasMembership = await crashed.hasMembership();
-        const recovered = must(await crashed.recover(), "nothing stops the second start");
+        const recovered = must(await crashed.recover(), "the second start succeeds");
         expect([crashAt, recovered.log.entries.length, recovered.log.hardState.commit]).toEqual([crashAt, 1, 1]);
-        expect([crashAt, hasMembership], "whoever begins again has to ask who the members are").toEqual([
+        expect([crashAt, hasMembership], "a member that starts fresh has no stored membership").toEqual([
           crashAt,
           !recovered.isFresh,
         ]);
@@ -147,7 +147,7 @@ describe("recovering", () => {
     }
   });
 
-  test("makes durable what the last process renamed and did not come to sync", async () => {
+  test("syncs files that the previous process renamed but did not sync", async () => {
     const host = new TestHost(NEW_CLUSTER);
     await host.recover();
     const { calls: totalCalls } = host;
@@ -156,12 +156,12 @@ describe("recovering", () => {
       await crashed.recover(crashAt);
       await crashed.recover();
       crashed.cutPower();
-      const recovered = must(await crashed.recover(), "nothing stops the third start");
+      const recovered = must(await crashed.recover(), "the third start succeeds");
       expect([crashAt, recovered.isFresh, recovered.log.entries.length]).toEqual([crashAt, false, 1]);
     }
   });
 
-  test("the mark of a removal stays until a person forces a new cluster", async () => {
+  test("keeps the removal marker until a new cluster is forced", async () => {
     const host = new TestHost(NEW_CLUSTER);
     await (await host.recover())?.removalMarker.recordRemoval([2n]);
     for (const isForced of [false, true]) {
@@ -171,7 +171,7 @@ describe("recovering", () => {
     expect((await host.recover())?.removalMarker.pastRemoval).toBeUndefined();
   });
 
-  test("a log without content is refused with what to do", async () => {
+  test("rejects an empty WAL and explains what to do", async () => {
     const host = new TestHost(NEW_CLUSTER);
     await host.recover();
     await host.emptyLog();
@@ -180,10 +180,10 @@ describe("recovering", () => {
     );
   });
 
-  test("a store of a later release is refused, and stays as it is", async () => {
+  test("rejects a store from a later release and leaves it unchanged", async () => {
     const host = new TestHost(NEW_CLUSTER);
     const row = { key: bucketKey("meta", META.storageVersion), value: Buffer.from("3.8.0") };
-    const { store } = must(await host.recover(), "nothing stops the first start").replica;
+    const { store } = must(await host.recover(), "the first start succeeds").replica;
     await store.write([row], { sync: true });
     for (const _ of ["once", "again"]) {
       await expect(host.recover()).rejects.toThrow(
@@ -194,7 +194,7 @@ describe("recovering", () => {
     expect((await host.recover())?.isFresh).toBe(false);
   });
 
-  test("a learner that ended before its log held anything goes on in it, and is never without it again", async () => {
+  test("reuses the WAL of a learner that stopped before it held any entries, and never loses it in a crash", async () => {
     const reference = new TestHost(EXISTING_CLUSTER);
     await reference.recover();
     await reference.recover();
@@ -206,7 +206,7 @@ describe("recovering", () => {
         await host.recover(crashAt);
         if (isPowerCut) host.cutPower();
         expect([crashAt, isPowerCut, await host.hasLog()]).toEqual([crashAt, isPowerCut, true]);
-        const recovered = must(await host.recover(), "nothing stops the third start");
+        const recovered = must(await host.recover(), "the third start succeeds");
         expect([recovered.selfId, recovered.clusterId, recovered.isFresh, recovered.log.entries.length]).toEqual([
           5n,
           9n,

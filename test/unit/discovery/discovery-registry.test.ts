@@ -13,7 +13,7 @@ const member = (key: string, createRevision: number, peers = `${key}=http://${ke
   createRevision: BigInt(createRevision),
 });
 
-test("the keys are etcd's", () => {
+test("uses the same registry keys as etcd", () => {
   expect(registryKeys("8A59", 0xbeefn)).toEqual({
     size: "/_etcd/registry/8A59/_config/size",
     members: "/_etcd/registry/8A59/members",
@@ -29,11 +29,11 @@ test.each([
   ["three", undefined],
   ["", undefined],
   ["3.5", undefined],
-])("a size of %j is %s", (text, size) => {
+])("parses the size %j as %s", (text, size) => {
   expect(parseSize(text)).toBe(size);
 });
 
-test("who came first counts, and what is no member does not", () => {
+test("orders members by registration, and ignores invalid entries", () => {
   const members = sortByRegistration([member("b", 7), member("x", 1, "garbage"), member("c", 9), member("a", 3)]);
   expect(members.map(({ key }) => key)).toEqual(["a", "b", "c"]);
   expect(initialClusterText(members, 2)).toBe("a=http://a:1,b=http://b:1");
@@ -45,6 +45,6 @@ test.each([
   ["b", 2, false],
   ["new", 2, true],
   ["new", 3, false],
-])("for %s there is no place among %i: %s", (self, size, full) => {
+])("for member %s and a cluster size of %i, isFull returns %s", (self, size, full) => {
   expect(isFull([member("a", 1), member("b", 2)], self, size)).toBe(full);
 });

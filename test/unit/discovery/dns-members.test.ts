@@ -33,32 +33,32 @@ function discoveryOptions(resolver: NameResolver, advertised: string, serviceNam
 const A = { name: "a.example.org", port: 2380 };
 const B = { name: "b.example.org", port: 2380 };
 
-test("the record that leads to this member has its name, the others have numbers", async () => {
+test("gives this member's record its name, and numbers the other records", async () => {
   expect(await discover({ "_etcd-server._tcp.example.org": [B, A] }, "http://a.example.org:2380")).toBe(
     "0=http://b.example.org:2380,me=http://a.example.org:2380",
   );
 });
 
-test("this member is known by its address, too", async () => {
+test("recognizes this member by its IP address too", async () => {
   expect(await discover({ "_etcd-server._tcp.example.org": [A] }, "http://10.0.0.1:2380")).toBe(
     "me=http://a.example.org:2380",
   );
 });
 
-test("records for TLS come first, under their scheme", async () => {
+test("lists the TLS records first, with the https scheme", async () => {
   const records = { "_etcd-server-ssl._tcp.example.org": [A], "_etcd-server._tcp.example.org": [B] };
   expect(await discover(records, "https://a.example.org:2380")).toBe(
     "me=https://a.example.org:2380,0=http://b.example.org:2380",
   );
 });
 
-test("a service name stands between", async () => {
+test("includes the service name in the SRV query", async () => {
   expect(await discover({ "_etcd-server-blue._tcp.example.org": [A] }, "http://a.example.org:2380", "blue")).toBe(
     "me=http://a.example.org:2380",
   );
 });
 
-test("a target that has no address is passed over", async () => {
+test("skips a target that does not resolve", async () => {
   const records = { "_etcd-server._tcp.example.org": [{ name: "gone.example.org", port: 1 }, A] };
   expect(await discover(records, "http://a.example.org:2380")).toBe("me=http://a.example.org:2380");
 });
@@ -66,22 +66,22 @@ test("a target that has no address is passed over", async () => {
 test.each([
   ["no records", {}, "http://a.example.org:2380", /error querying DNS SRV records for _etcd-server .*ENOTFOUND/],
   [
-    "records of others alone",
+    "only other members' records",
     { "_etcd-server._tcp.example.org": [B] },
     "http://a.example.org:2380",
     /cannot find local etcd member "me" in SRV records/,
   ],
   [
-    "its own record with another scheme",
+    "this member's record under a different scheme",
     { "_etcd-server._tcp.example.org": [A] },
     "https://a.example.org:2380",
     /has scheme mismatch with expected peer https:\/\/a\.example\.org:2380/,
   ],
-])("%s end the start", async (_, records, advertised, message) => {
+])("fails if the lookup finds %s", async (_, records, advertised, message) => {
   await expect(discover(records, advertised)).rejects.toThrow(message);
 });
 
-test("a DNS server is asked for SRV records", async () => {
+test("queries a real DNS server for SRV records", async () => {
   const server = createSocket("udp4");
   server.on("message", (query, { port, address }) => {
     server.send(buildSrvResponse(query, { name: "localhost", port: 2380 }), port, address);

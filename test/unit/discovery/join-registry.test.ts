@@ -63,7 +63,7 @@ function join(registry: Registry, id: bigint, clock = new ManualClock()) {
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test("members wait for each other and then know the same cluster", async () => {
+test("members wait for each other and then get the same initial cluster", async () => {
   const registry = new FakeRegistry("3");
   const first = join(registry, 1n);
   const second = join(registry, 2n);
@@ -79,7 +79,7 @@ test("members wait for each other and then know the same cluster", async () => {
   expect(clusters).toEqual([expected, expected, expected]);
 });
 
-test("a member that was there before joins again", async () => {
+test("a member that is already registered can join again", async () => {
   const registry = new FakeRegistry("1");
   await join(registry, 1n);
   expect(await join(registry, 1n)).toBe("m1=http://m1:2380");
@@ -89,13 +89,13 @@ test.each([
   ["1", "cluster is full"],
   [undefined, "size key not found"],
   ["many", "size key is bad"],
-])("with a size of %s a second member is told: %s", async (size, reason) => {
+])("with a size of %s, a second member fails with: %s", async (size, reason) => {
   const registry = new FakeRegistry(size);
   registry.add(registryKeys("t", 1n).self, "m1=http://m1:2380");
   await expect(join(registry, 2n)).rejects.toThrow(`failed to join discovery cluster (discovery: ${reason})`);
 });
 
-test("a registry that cannot be reached is asked again, ever more seldom", async () => {
+test("retries an unreachable registry with exponential backoff", async () => {
   const registry = new FakeRegistry("1");
   registry.failures = 3;
   const clock = new ManualClock();

@@ -78,7 +78,7 @@ function join(keys: FakeKeys, memberId: bigint, { clock = new ManualClock(), nam
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test("members wait for each other and then know the same cluster, in the order of their coming", async () => {
+test("members wait for each other and then get the same initial cluster, in registration order", async () => {
   const keys = new FakeKeys("3");
   const [first, second] = [join(keys, 0xbn), join(keys, 0xan)];
   let isDone = false;
@@ -91,7 +91,7 @@ test("members wait for each other and then know the same cluster, in the order o
   expect(await Promise.all([first, second, join(keys, 1n)])).toEqual([expected, expected, expected]);
 });
 
-test("a member writes itself under its id and looks whether it is there", async () => {
+test("a member registers under its ID and then verifies its registration", async () => {
   const keys = new FakeKeys("1");
   await join(keys, 0xbeefn);
   expect(keys.calls).toEqual([
@@ -104,7 +104,7 @@ test("a member writes itself under its id and looks whether it is there", async 
   ]);
 });
 
-test("of two that come for the last place the later one is told so", async () => {
+test("when two members race for the last slot, the later one fails because the cluster is full", async () => {
   const keys = new FakeKeys("1");
   const late = join(keys, 2n);
   // Another member registers between this member's first check and its own registration.
@@ -119,7 +119,7 @@ test.each([
   ["many", "discovery: size key is bad"],
   ["+2", "discovery: size key is bad"],
   ["0", "discovery: size key is bad"],
-])("with a size of %s a member that is there, or comes too late, is told: %s", async (size, reason) => {
+])("with a size of %s and one registered member, joining fails with: %s", async (size, reason) => {
   const keys = new FakeKeys(size);
   keys.add("1", "m1=http://m1:2380");
   const self = size === "2" ? 1n : 2n;
@@ -129,27 +129,27 @@ test.each([
 test.each([
   [new NoV2KeysError("invalid json"), "discovery: bad discovery endpoint"],
   [new Error("context deadline exceeded"), "context deadline exceeded"],
-])("%s at the first question ends the start", async (failure, reason) => {
+])("%s on the first request fails the join without a retry", async (failure, reason) => {
   const keys = new FakeKeys("1");
   keys.failures.push(failure);
   await expect(join(keys, 1n)).rejects.toThrow(`failed to join discovery cluster (${reason})`);
   expect(keys.calls).toHaveLength(1);
 });
 
-test("two members of one name are no cluster", async () => {
+test("fails if two members have the same name", async () => {
   const keys = new FakeKeys("2");
   const first = join(keys, 1n, { name: "m" });
   await expect(join(keys, 2n, { name: "m" })).rejects.toThrow("discovery: found duplicate name");
   await expect(first).rejects.toThrow("discovery: found duplicate name");
 });
 
-test("what is no member's text is no cluster", async () => {
+test("fails if a registered value is not a valid member entry", async () => {
   const keys = new FakeKeys("2");
   keys.add("ff", "garbage");
   await expect(join(keys, 1n)).rejects.toThrow("discovery: invalid URL");
 });
 
-test("a service that cannot be reached is asked again, ever more seldom", async () => {
+test("retries an unreachable service with exponential backoff, up to a maximum delay", async () => {
   const keys = new FakeKeys("1");
   const clock = new ManualClock();
   for (let i = 0; i < 9; i++) keys.failures.push(new UnavailableError("away"));
@@ -168,7 +168,7 @@ test("a service that cannot be reached is asked again, ever more seldom", async 
   expect(await joined).toBe("m1=http://m1:2380");
 });
 
-test("a service that goes away while members are waited for is asked again who is there", async () => {
+test("lists the members again if the service becomes unavailable during the wait for them", async () => {
   const keys = new FakeKeys("2");
   const clock = new ManualClock();
   keys.failures.push(...Array.from({ length: 6 }, () => undefined), new UnavailableError("away"));
@@ -180,7 +180,7 @@ test("a service that goes away while members are waited for is asked again who i
   expect(await joined).toBe("m1=http://m1:2380,m2=http://m2:2380");
 });
 
-test("a write that failed is not tried again: nobody knows whether it was done", async () => {
+test("does not retry a failed write, because its outcome is unknown", async () => {
   const keys = new FakeKeys("1");
   keys.failures.push(undefined, undefined, new UnavailableError("away"));
   await expect(join(keys, 1n)).rejects.toThrow("failed to join discovery cluster (away)");

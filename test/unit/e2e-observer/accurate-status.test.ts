@@ -5,8 +5,8 @@ import { observation } from "./observations.ts";
 const times = (fromMs: number, toMs: number): readonly number[] =>
   Array.from({ length: (toMs - fromMs) / 500 + 1 }, (_, n) => fromMs + n * 500);
 
-describe("I7: the status tells the truth", () => {
-  test("an outage that the status admits, or that ends within ten seconds, is fine", () => {
+describe("I7: the status is accurate", () => {
+  test("accepts an outage that the status reports, or that ends within ten seconds", () => {
     const reportedOutage = times(0, 20_000).map((atMs) =>
       observation(atMs, { isReadable: false, isAvailable: atMs < 8000 }),
     );
@@ -14,14 +14,14 @@ describe("I7: the status tells the truth", () => {
     expect(accurateStatus([...reportedOutage, observation(20_200), ...shortOutage, observation(30_400)])).toEqual([]);
   });
 
-  test("Available=True over more than ten seconds without a read is reported, once an outage", () => {
+  test("reports Available=True after more than ten seconds of failed reads, once per outage", () => {
     const outage = times(0, 15_000).map((atMs) => observation(atMs, { isReadable: false }));
     expect(accurateStatus(outage)).toEqual(["10.5 s: Available is True although no read has succeeded for 10.5 s"]);
     const secondOutage = times(16_000, 30_000).map((atMs) => observation(atMs, { isReadable: false }));
     expect(accurateStatus([...outage, observation(15_500), ...secondOutage])).toHaveLength(2);
   });
 
-  test("the time before a cluster is founded does not count against its first Available=True", () => {
+  test("does not count the time before bootstrap as an outage", () => {
     const before = times(0, 13_000).map((atMs) => {
       const { recordedClusterId: _, ...beforeBootstrap } = observation(atMs, { isReadable: false, isAvailable: false });
       return beforeBootstrap;
@@ -32,7 +32,7 @@ describe("I7: the status tells the truth", () => {
     expect(accurateStatus([...before, ...failedReadsUntil(24_000)])).toHaveLength(1);
   });
 
-  test("a status about a generation that is yet to come is reported", () => {
+  test("reports an observedGeneration that is ahead of the generation", () => {
     expect(accurateStatus([observation(0), observation(300, { observedGeneration: 2 })])).toEqual([
       "0.3 s: observedGeneration 2 is beyond generation 1",
     ]);

@@ -5,23 +5,23 @@ const hash = (member: string, overrides: Partial<MemberHash> = {}): MemberHash =
   return { member, revision: 9, hash: 7, compactRevision: -1, ...overrides };
 };
 
-describe("I6: the data are equal over all members", () => {
-  test("equal hashes are fine", () => {
+describe("I6: all members have the same data", () => {
+  test("accepts equal hashes", () => {
     expect(equalData([hash("x-0"), hash("x-1"), hash("x-2")])).toEqual([]);
   });
 
-  test("a member with other data is reported", () => {
+  test("reports a member with a different hash", () => {
     expect(equalData([hash("x-0"), hash("x-1", { hash: 8 })])).toEqual([
       "the data differ: x-0 has 7 at 9 (compacted at -1), x-1 has 8 at 9 (compacted at -1)",
     ]);
   });
 
-  test("hashes that do not mean the same are reported", () => {
+  test("reports hashes with different revisions or compact revisions", () => {
     expect(equalData([hash("x-0"), hash("x-1", { revision: 10 })])).toHaveLength(1);
     expect(equalData([hash("x-0"), hash("x-1", { compactRevision: 4 })])).toHaveLength(1);
   });
 
-  test("no hash at all is reported", () => {
+  test("reports an empty list of hashes", () => {
     expect(equalData([])).toEqual(["no member gave a hash of its data"]);
   });
 });

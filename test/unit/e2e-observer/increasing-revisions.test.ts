@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { increasingRevisions } from "../../e2e/observer/increasing-revisions.ts";
 
-describe("I5: a watcher's revision never goes back", () => {
-  test("revisions that grow are fine", () => {
+describe("I5: a watcher's revisions strictly increase", () => {
+  test("accepts increasing revisions", () => {
     expect(increasingRevisions([])).toEqual([]);
     expect(increasingRevisions([2, 3, 7])).toEqual([]);
   });
@@ -10,7 +10,7 @@ describe("I5: a watcher's revision never goes back", () => {
   test.each([
     [[2, 5, 4, 6], "after an event of revision 5 came one of 4"],
     [[2, 3, 3], "after an event of revision 3 came one of 3"],
-  ])("%j is reported", (revisions, violation) => {
+  ])("reports %j", (revisions, violation) => {
     expect(increasingRevisions(revisions)).toEqual([violation]);
   });
 });

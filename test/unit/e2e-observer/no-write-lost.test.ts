@@ -15,7 +15,7 @@ const changed = (key: string, change: Partial<StoredKey>): ReadonlyMap<string, S
 };
 
 describe("I1: no acknowledged write is lost, changed or reordered", () => {
-  test("what was acknowledged is there at its revision, and what was not may be", () => {
+  test("accepts acknowledged writes at their revisions, and extra unacknowledged keys", () => {
     const withUnacknowledged = new Map([
       ...asWritten,
       ["appended/0/9", { value: "unknown", createRevision: 5, modRevision: 5 }],
@@ -23,28 +23,28 @@ describe("I1: no acknowledged write is lost, changed or reordered", () => {
     expect(noWriteLost(writes, withUnacknowledged)).toEqual([]);
   });
 
-  test("a lost write is reported", () => {
+  test("reports a lost write", () => {
     const found = new Map([...asWritten].filter(([key]) => key !== "appended/1/0"));
     expect(noWriteLost(writes, found)).toEqual(["appended/1/0, acknowledged at revision 3, is lost"]);
   });
 
-  test("a write that has another revision, as after a second founding, is reported", () => {
+  test("reports a write with a different revision, as after a second bootstrap", () => {
     expect(noWriteLost(writes, changed("appended/0/1", { modRevision: 3, createRevision: 3 }))).toEqual([
       "appended/0/1, acknowledged at revision 4, is found at 3, made at 3",
     ]);
   });
 
-  test("a write that was applied twice is reported", () => {
+  test("reports a write that was applied twice", () => {
     expect(noWriteLost(writes, changed("appended/0/1", { modRevision: 6 }))).toHaveLength(1);
   });
 
-  test("another value is reported", () => {
+  test("reports a changed value", () => {
     expect(noWriteLost(writes, changed("appended/0/0", { value: "other" }))).toEqual([
       "appended/0/0, acknowledged at revision 2, has another value: other",
     ]);
   });
 
-  test("an answer at an earlier revision than the answer before in the same lane is reported", () => {
+  test("reports a write with a lower revision than the previous write in its lane", () => {
     const reordered = [write(0, 0, 5), write(0, 1, 4)];
     const found = new Map(
       reordered.map(({ key, value, revision: writeRevision }) => [

@@ -7,8 +7,8 @@ import { member } from "./observations.ts";
 const three = [member("a", 0), member("b", 1), member("c", 2)];
 const listAt = (atMs: number, members: readonly ListedMember[] = three): TimedMemberList => ({ atMs, members });
 
-describe("I2: at most one change of members is in flight", () => {
-  test("one learner after the other is fine, and so is a successor that shares a peer URL", () => {
+describe("I2: at most one membership change is in progress", () => {
+  test("accepts one learner at a time, including a replacement that shares a peer URL", () => {
     const lists = [
       listAt(0),
       listAt(100, [...three, member("d", 3, true)]),
@@ -19,19 +19,19 @@ describe("I2: at most one change of members is in flight", () => {
     expect(oneChangeAtATime(lists)).toEqual([]);
   });
 
-  test("two learners are reported", () => {
+  test("reports two learners at the same time", () => {
     const lists = [listAt(0), listAt(300, [...three, member("d", 3, true), member("e", 4, true)])];
     expect(oneChangeAtATime(lists)).toEqual(["0.3 s: d and e learn at the same time"]);
   });
 
-  test("a voter that never learned is reported, once", () => {
+  test("reports a voter that was never a learner, only once", () => {
     const four = [...three, member("d", 3)];
     expect(oneChangeAtATime([listAt(0), listAt(200, four), listAt(300, four)])).toEqual([
       "0.2 s: d (http://x-3.x-peers.e2e.svc:2380) votes and was never seen as a learner",
     ]);
   });
 
-  test("between lists that are far apart it may have learned", () => {
+  test("accepts a new voter if the lists are too far apart to show its learner phase", () => {
     expect(oneChangeAtATime([listAt(0), listAt(300, [...three, member("d", 3)])])).toEqual([]);
   });
 });

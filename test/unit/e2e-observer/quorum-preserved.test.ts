@@ -5,7 +5,7 @@ import { observation, member, pod, unresponsive, withoutMemberList } from "./obs
 const [a, b, c] = [pod("a", 0), pod("b", 1), pod("c", 2)];
 
 describe("I3: a quorum is healthy after every step of the operator", () => {
-  test("one pod after the other may be restarted", () => {
+  test("accepts restarting one pod at a time", () => {
     const observations = [
       observation(0),
       observation(300, { pods: [a, b, { ...c, isTerminating: true }] }),
@@ -16,7 +16,7 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     expect(quorumPreserved(observations)).toEqual([]);
   });
 
-  test("a pod that the operator stops while another is down is reported", () => {
+  test("reports a pod that the operator stops while another is down", () => {
     const observations = [
       observation(0, { pods: [a, b, unresponsive(c)] }),
       observation(300, { pods: [a, { ...b, isTerminating: true }, unresponsive(c)] }),
@@ -26,7 +26,7 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     ]);
   });
 
-  test("a second stop is reported also when nobody lists members any more", () => {
+  test("reports a second stopped pod even when the member list is unavailable", () => {
     const observations = [
       observation(0, { pods: [a, b, unresponsive(c)] }),
       withoutMemberList(observation(300, { pods: [a, b, unresponsive(c)] })),
@@ -35,7 +35,7 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     expect(quorumPreserved(observations)).toHaveLength(1);
   });
 
-  test("what the scenario stops is not the operator's step, and does not hide one", () => {
+  test("ignores a pod that the scenario stops, but reports one that the operator stops at the same time", () => {
     const scenarioPod = { ...a, isStoppedByScenario: true };
     const bothTerminating = [{ ...scenarioPod, isTerminating: true }, { ...b, isTerminating: true }, c];
     expect(
@@ -49,7 +49,7 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     ).toHaveLength(1);
   });
 
-  test("a pod that neither answers nor is ready is no loss, and one that is ready may be", () => {
+  test("ignores stopping an unresponsive pod only if it is also not ready", () => {
     for (const isReady of [false, true]) {
       const unresponsivePod = { ...unresponsive(a), isReady };
       const observations = [
@@ -60,7 +60,7 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     }
   });
 
-  test("a removal that leaves too few healthy voters is reported", () => {
+  test("reports a removal that leaves too few healthy voters", () => {
     const two = [member("a", 0), member("b", 1)];
     const observations = [
       observation(0, { pods: [a, unresponsive(b), c] }),
@@ -71,7 +71,7 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     ]);
   });
 
-  test("a removal and a swap that leave enough are fine", () => {
+  test("accepts a replacement and a removal that leave a healthy quorum", () => {
     const swapped = [member("a", 0), member("d", 1), member("c", 2)];
     const observations = [
       observation(0, { pods: [a, pod("d", 1), c] }),
@@ -81,14 +81,14 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
     expect(quorumPreserved(observations)).toEqual([]);
   });
 
-  test("hibernation and deletion stop them all on purpose", () => {
+  test("accepts stopping all pods only for hibernation or deletion", () => {
     const pods = [a, b, c].map((runningPod) => ({ ...runningPod, isTerminating: true }));
     expect(quorumPreserved([observation(0), observation(300, { desiredReplicas: 0, pods })])).toEqual([]);
     expect(quorumPreserved([observation(0), observation(300, { isDeleting: true, pods })])).toEqual([]);
     expect(quorumPreserved([observation(0), observation(300, { pods })])).toHaveLength(1);
   });
 
-  test("a lone voter may be restarted", () => {
+  test("accepts restarting the only voter", () => {
     const singleVoter = { members: [member("a", 0)], desiredReplicas: 1 };
     expect(
       quorumPreserved([observation(0, { ...singleVoter, pods: [a] }), observation(300, { ...singleVoter, pods: [] })]),

@@ -38,7 +38,7 @@ describe("plain HTTP on the client port", () => {
     [["http://a", "http://b"], "http://b", "http://b"],
     [["http://a"], "http://b", undefined],
     [["http://a"], undefined, undefined],
-  ])("with --cors %j, a page from %j may read what is for %j", (cors, origin, allowed) => {
+  ])("with --cors %j, origin %j gets Access-Control-Allow-Origin %j", (cors, origin, allowed) => {
     const { headers, forwardedPath } = sendRequest({ cors }, { headers: { origin } });
     expect(headers["Access-Control-Allow-Origin"]).toBe(allowed);
     expect(forwardedPath).toBe("/v3/kv/range");
@@ -51,7 +51,7 @@ describe("plain HTTP on the client port", () => {
     [["good", "10.0.0.1", "::1"], "[::1]:2379", true],
     [["good"], "bad:2379", false],
     [["good"], "", false],
-  ])("with --host-whitelist %j a request for %j passes: %j", (hostWhitelist, host, isAllowed) => {
+  ])("with --host-whitelist %j, a request for host %j is allowed: %j", (hostWhitelist, host, isAllowed) => {
     const refused: string[] = [];
     const { status, forwardedPath } = sendRequest(
       { hostWhitelist, onRefusedHost: (name) => refused.push(name) },
@@ -62,11 +62,11 @@ describe("plain HTTP on the client port", () => {
     );
   });
 
-  test("a browser's question what it may do is answered here", () => {
+  test("responds to a CORS preflight request without forwarding it", () => {
     expect(sendRequest({}, { method: "OPTIONS" })).toMatchObject({ status: 200, forwardedPath: undefined });
   });
 
-  test("the gateway's old place leads to its new one", () => {
+  test("rewrites /v3beta paths to /v3", () => {
     expect(sendRequest({}, { url: "/v3beta/kv/put" }).forwardedPath).toBe("/v3/kv/put");
   });
 });

@@ -18,29 +18,29 @@ async function get(path: string, sources: Partial<HttpSources>, method = "GET"):
 
 const debugVariables = () => ({ cmdline: ["etcd", "--name=a"], "raft.status": { term: 2 } });
 
-test("the process's variables are shown one a line, and are sound JSON", async () => {
+test("/debug/vars returns valid JSON with one variable per line", async () => {
   const [status, body] = await get("/debug/vars", { debugVariables });
   expect(status).toBe(200);
   expect(body).toBe('{\n"cmdline": ["etcd","--name=a"],\n"raft.status": {"term":2}\n}\n');
   expect(JSON.parse(body)).toEqual(debugVariables());
 });
 
-test.each(["/debug/requests", "/debug", "/nothing", "/\\["])("%s is not there", async (path) => {
+test.each(["/debug/requests", "/debug", "/nothing", "/\\["])("%s returns 404", async (path) => {
   expect(await get(path, { debugVariables })).toEqual([404, "404 page not found\n"]);
 });
 
-test("a member without variables has no such page, and nothing is posted to it", async () => {
+test("/debug/vars returns 404 if no variables are configured, and 405 for a POST", async () => {
   expect((await get("/debug/vars", {}))[0]).toBe(404);
   expect((await get("/debug/vars", { debugVariables }, "POST"))[0]).toBe(405);
 });
 
-test("a port that has only what probes ask for tells nothing else", async () => {
+test("a metrics-only port does not serve /version or /debug/vars", async () => {
   const probes = { metrics: async () => ({ contentType: "text/plain", text: "up 1\n" }) };
   expect(await get("/metrics", probes)).toEqual([200, "up 1\n"]);
   for (const path of ["/version", "/debug/vars"])
     expect(await get(path, probes)).toEqual([404, "404 page not found\n"]);
 });
 
-test("a query of a megabyte is not read", async () => {
+test("rejects a 1 MB query string with 414", async () => {
   expect((await get(`/health?${"a&".repeat(500_000)}`, {}))[0]).toBe(414);
 });

@@ -11,12 +11,12 @@ test.each([
   ['{"ID":"1668364678317166355"}', 1668364678317166355n],
   ['{"ID":9007199254740993, "TTL":20}', 9007199254740993n],
   ['{"ID":7}', 7n],
-])("%s has an id to the last digit", async (text, id) => {
-  if (!grant) throw new Error("the service has a method");
+])("decodes the ID in %s without losing precision", async (text, id) => {
+  if (!grant) throw new Error("the service has no methods");
   expect(((await decodeRequest(grant, text, 1000)) as LeaseGrantRequest).ID).toBe(id);
 });
 
-test("a number beyond 64 bits is refused", async () => {
-  if (!grant) throw new Error("the service has a method");
+test("rejects a number that does not fit in 64 bits", async () => {
+  if (!grant) throw new Error("the service has no methods");
   await expect(decodeRequest(grant, '{"ID":99999999999999999999}', 1000)).rejects.toThrow(/99999999999999999999/);
 });

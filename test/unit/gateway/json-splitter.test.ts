@@ -20,11 +20,11 @@ test.each<[string, readonly string[]]>([
   ['{"cut":', ['{"cut":']],
   ["{bad", ["{bad"]],
   ["}{}", ["}", "{}"]],
-])("%j holds these values", (text, expected) => {
+])("splits %j into its values", (text, expected) => {
   expect(split([text])).toEqual(expected);
 });
 
-test("it does not matter where the text is cut", () => {
+test("returns the same values wherever the chunk boundaries are", () => {
   const value = fc.oneof(fc.object({ maxDepth: 2 }), fc.array(fc.string()));
   fc.assert(
     fc.property(fc.array(value, { maxLength: 4 }), fc.array(fc.nat(200), { maxLength: 6 }), (values, cuts) => {
@@ -37,13 +37,13 @@ test("it does not matter where the text is cut", () => {
   );
 });
 
-test("a value that is too long is refused before it ends", () => {
+test("rejects an oversized value before it is complete", () => {
   expect(() => split([`{"a":"${"x".repeat(2000)}`])).toThrow("received message larger than max");
 });
 
 const list = (count: number): string => `[${"{},".repeat(count)}{}]`;
 
-test("a value of too many parts is refused before it ends; those of values before it, and of strings, do not count", () => {
+test("rejects a value with too many elements before it is complete, not counting earlier values or string contents", () => {
   expect(split([list(200_000), list(200_000), JSON.stringify(list(300_000))], 1e7)).toHaveLength(3);
   expect(() => split([list(300_000).slice(0, -1)], 1e7)).toThrow("request-too-large");
 });

@@ -8,7 +8,7 @@ function job(bytes: number) {
   return { typeName: PutRequestSchema.typeName, content };
 }
 
-test("who has little to translate does not wait for all who have much", async () => {
+test("a small job does not wait for all queued large jobs", async () => {
   const thread = new JsonThread();
   const order: string[] = [];
   const large = Array.from({ length: 20 }, () => thread.convert(job(2_000_000)).then(() => order.push("large")));
@@ -17,7 +17,7 @@ test("who has little to translate does not wait for all who have much", async ()
   expect(order.indexOf("small")).toBeLessThan(5);
 });
 
-test("each is answered with its own", async () => {
+test("each concurrent job gets its own result", async () => {
   const thread = new JsonThread();
   const sizes = [30_000, 3, 300_000, 3000];
   const results = await Promise.all(sizes.map((bytes) => thread.convert(job(bytes))));
@@ -28,7 +28,7 @@ test("each is answered with its own", async () => {
   expect(results.map(valueLength)).toEqual(sizes);
 });
 
-test("the jobs of clients that have gone do not pile up", async () => {
+test("drops queued jobs of canceled calls", async () => {
   const thread = new JsonThread();
   const jobs = Array.from({ length: 20 }, () => thread.convert(job(2_000_000), { isCancelled: true }));
   const done = (await Promise.allSettled(jobs)).filter(({ status }) => status === "fulfilled");

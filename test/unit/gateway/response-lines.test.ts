@@ -8,11 +8,11 @@ import { bindService, type Implementation } from "../../../server/rpc/service.ts
 const methods = bindService(KV, new Proxy({}, { get: () => () => undefined }) as Implementation<typeof KV>);
 const findMethod = (name: string) => {
   const method = methods.find((candidate) => candidate.name === name);
-  if (!method) throw new Error(`there is a method ${name}`);
+  if (!method) throw new Error(`there is no method ${name}`);
   return method;
 };
 
-test("answers of a stream keep their order, though large ones are translated in another thread", async () => {
+test("keeps a stream's responses in order although large ones are converted in another thread", async () => {
   const lines: string[] = [];
   const responses = new ResponseLines(findMethod("Range"), {
     send: (line) => lines.push(line) > 0,
@@ -27,7 +27,7 @@ test("answers of a stream keep their order, though large ones are translated in 
   expect(counts).toEqual(["1", "2", "3", "4"]);
 });
 
-test("a large request is read as a small one is, and so is what is wrong with it", async () => {
+test("decodes a large request, and rejects it if it is malformed or over the limit", async () => {
   const txn = findMethod("Txn");
   const text = `{"compare":[${'{"modRevision":"7"},'.repeat(5000)}{}]}`;
   const { compare } = (await decodeRequest(txn, text, 1_000_000)) as TxnRequest;

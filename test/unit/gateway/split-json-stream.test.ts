@@ -19,20 +19,20 @@ async function read(pieces: readonly string[]): Promise<{ values: number; charge
   return { values: values.length, chargedBytes, iterations };
 }
 
-test("the longest piece of a stream stays counted, however short its value was, and no more than that", async () => {
+test("keeps exactly the longest piece charged, even if its value is short", async () => {
   const pieces = ["{}".padEnd(100_000), ...Array.from({ length: 1000 }, () => "{}")];
   expect(await read(pieces)).toMatchObject({ values: 1001, chargedBytes: 100_000 });
 });
 
-test("one character beyond ASCII makes all of a value count twice", async () => {
+test("charges two bytes per character if a value contains a non-ASCII character", async () => {
   expect((await read(['"'.padEnd(100_000), "€", '"'])).chargedBytes).toBeGreaterThan(200_000);
 });
 
-test("a value that comes character by character counts as so many strings", async () => {
+test("charges the overhead of each string when a value arrives one character at a time", async () => {
   expect((await read(["[", ...Array.from({ length: 10_000 }, () => " "), "]"])).chargedBytes).toBeGreaterThan(320_000);
 });
 
-test("a long piece is looked at over many turns", async () => {
+test("scans a long piece over many event-loop iterations", async () => {
   const { values, iterations } = await read([`[${'""'.repeat(1_000_000)}]`]);
   expect(values).toBe(1);
   expect(iterations).toBeGreaterThan(50);

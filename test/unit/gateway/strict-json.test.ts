@@ -13,11 +13,11 @@ test.each([
   ['{"lease":"0x10"}', "invalid value for int64 field lease"],
   ['{"lease":"0b0"}', "invalid value for int64 field lease"],
   ['{"lease":" 0"}', "invalid value for int64 field lease"],
-])("%s is refused", (text, message) => {
+])("rejects %s", (text, message) => {
   expect(() => jsonToProtobuf(PutRequestSchema, text)).toThrow(message);
 });
 
-test("the same is refused within other messages", () => {
+test("rejects invalid values in nested messages", () => {
   const text = '{"success":[{"request_put":{"key":"ag=="}},{"request_put":{"key":"ag="}}]}';
   expect(() => jsonToProtobuf(TxnRequestSchema, text)).toThrow("invalid value for bytes field key");
 });
@@ -27,11 +27,11 @@ test.each([
   ['{"key":"ag","lease":"-1"}', "0a016a18ffffffffffffffffff01"],
   ['{"key":"_-8="}', "0a02ffef"],
   ['{"key":"YW\\nJj","unknown":{"a":1,"b":{"a":1}}}', "0a03616263"],
-])("%s is taken", (text, hex) => {
+])("accepts %s", (text, hex) => {
   expect(Buffer.from(jsonToProtobuf(PutRequestSchema, text)).toString("hex")).toMatch(hex.slice(0, 8));
 });
 
-test("txns may be nested as deep as etcd's limit of operations lets them", () => {
+test("accepts transactions nested as deeply as etcd's operation limit allows", () => {
   let text = "{}";
   for (let i = 0; i < 126; i++) text = `{"success":[{"request_txn":${text}}]}`;
   expect(jsonToProtobuf(TxnRequestSchema, text).length).toBeGreaterThan(126 * 4);
@@ -48,7 +48,7 @@ test.each([
   expect(LARGE.equals(bytes.subarray(-LARGE.length))).toBe(true);
 });
 
-test("quotes, brackets and colons in a string are not taken for structure", () => {
+test("does not treat quotes, brackets and colons in a string as syntax", () => {
   const text = JSON.stringify({ a: '\\"key":{[\\', key: "ag==" });
   expect(Buffer.from(jsonToProtobuf(PutRequestSchema, text)).toString("hex")).toBe("0a016a");
 });
@@ -56,6 +56,6 @@ test("quotes, brackets and colons in a string are not taken for structure", () =
 test.each([
   ["transactions", `${'{"success":[{"request_txn":'.repeat(50_000)}{}${"}]}".repeat(50_000)}`],
   ["lists around a long integer", `{"a":${"[".repeat(50_000)}12345678901234567890${"]".repeat(50_000)}}`],
-])("deeply nested %s are refused before they exhaust the stack", (_, text) => {
+])("rejects deeply nested %s before they overflow the stack", (_, text) => {
   expect(() => jsonToProtobuf(TxnRequestSchema, text)).toThrow("exceeded max depth");
 });

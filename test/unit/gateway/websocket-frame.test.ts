@@ -24,13 +24,13 @@ function read(bytes: Buffer, cuts: readonly number[] = [], maxBytes = 100_000): 
 
 const text = (value: string): WebSocketMessage => ({ kind: "text", text: value });
 
-describe("frames of a WebSocket", () => {
-  test.each([0, 1, 125, 126, 65_535, 65_536])("%d bytes come out as they went in", (length) => {
+describe("WebSocket frame reader", () => {
+  test.each([0, 1, 125, 126, 65_535, 65_536])("decodes a payload of %d bytes unchanged", (length) => {
     const value = "x".repeat(length);
     expect(read(masked(Opcode.Text, Buffer.from(value)))).toEqual([text(value)]);
   });
 
-  test("it does not matter where the bytes are cut", () => {
+  test("returns the same messages wherever the chunk boundaries are", () => {
     fc.assert(
       fc.property(fc.array(fc.string(), { maxLength: 4 }), fc.array(fc.nat(200), { maxLength: 6 }), (values, cuts) => {
         const bytes = Buffer.concat(values.map((value) => masked(Opcode.Text, Buffer.from(value))));
@@ -39,7 +39,7 @@ describe("frames of a WebSocket", () => {
     );
   });
 
-  test("a message may come in parts, and a ping between them", () => {
+  test("reassembles a fragmented message with a ping between its fragments", () => {
     const frames = [
       masked(Opcode.Text, Buffer.from("a"), false),
       masked(Opcode.Ping, Buffer.from("p")),
@@ -50,33 +50,36 @@ describe("frames of a WebSocket", () => {
   });
 
   test.each<[string, Buffer]>([
-    ["without a mask", encodeFrame(Opcode.Text, Buffer.from("a"))],
-    ["that goes on where nothing began", masked(Opcode.Continuation, Buffer.from("a"))],
+    ["an unmasked frame", encodeFrame(Opcode.Text, Buffer.from("a"))],
+    ["a continuation frame without an initial frame", masked(Opcode.Continuation, Buffer.from("a"))],
     [
-      "that begins within another",
+      "a new message inside a fragmented message",
       Buffer.concat([masked(Opcode.Text, Buffer.from("a"), false), masked(Opcode.Text, Buffer.from("b"))]),
     ],
-    ["of control in parts", masked(Opcode.Ping, Buffer.from("a"), false)],
-    ["of control that is long", masked(Opcode.Ping, Buffer.alloc(126))],
-    ["of no known kind", masked(5 as Opcode, Buffer.from("a"))],
-    ["with a reserved bit", Buffer.concat([Buffer.from([0xc1]), masked(Opcode.Text, Buffer.from("a")).subarray(1)])],
-    ["beyond the limit", masked(Opcode.Text, Buffer.alloc(100_001))],
-  ])("a frame %s is against the rules", (_, bytes) => {
+    ["a fragmented control frame", masked(Opcode.Ping, Buffer.from("a"), false)],
+    ["an oversized control frame", masked(Opcode.Ping, Buffer.alloc(126))],
+    ["an unknown opcode", masked(5 as Opcode, Buffer.from("a"))],
+    [
+      "a frame with a reserved bit set",
+      Buffer.concat([Buffer.from([0xc1]), masked(Opcode.Text, Buffer.from("a")).subarray(1)]),
+    ],
+    ["a frame over the size limit", masked(Opcode.Text, Buffer.alloc(100_001))],
+  ])("rejects %s", (_, bytes) => {
     expect(read(bytes)).toEqual([{ kind: "broken" }]);
   });
 
-  test("parts that together exceed the limit do too", () => {
+  test("rejects fragments that together exceed the size limit", () => {
     const half = Buffer.alloc(60_000);
     const frames = [masked(Opcode.Text, half, false), masked(Opcode.Continuation, half)];
     expect(read(Buffer.concat(frames))).toEqual([{ kind: "broken" }]);
   });
 
-  test("a goodbye is told", () => {
+  test("reports a close frame", () => {
     expect(read(masked(Opcode.Close, Buffer.alloc(0)))).toEqual([{ kind: "close" }]);
   });
 });
 
-test("all that a WebSocket has read is a text, a part of one, or given back", () => {
+test("a WebSocket reports all bytes other than text payloads as overhead", () => {
   const headers = { upgrade: "websocket", "sec-websocket-key": "key", "sec-websocket-version": "13" };
   const socket = new Duplex({ read: () => undefined, write: (_bytes, _encoding, done) => done() });
   const bytes = Buffer.concat([

@@ -28,7 +28,7 @@ async function readStatus(stream: ClientHttp2Stream): Promise<unknown> {
   return trailers["grpc-status"];
 }
 
-test("a connection lives on when its client has cancelled thousands of calls on it", async () => {
+test("a connection stays open after its client cancels thousands of calls", async () => {
   const session = await openSession();
   let isClosed = false;
   session.on("goaway", () => (isClosed = true)).on("close", () => (isClosed = true));
@@ -41,6 +41,6 @@ test("a connection lives on when its client has cancelled thousands of calls on 
   expect(isClosed).toBe(false);
 });
 
-test("a deadline of a month is no deadline of a millisecond", async () => {
+test("a deadline of one month does not overflow the timer and expire immediately", async () => {
   expect(await readStatus(check(await openSession(), { "grpc-timeout": "720H" }))).toBe("0");
 });

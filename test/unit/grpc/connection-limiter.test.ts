@@ -12,7 +12,7 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-test("a full share makes room for who comes by closing strangers, the first of them first", () => {
+test("at the limit, admits a new connection by closing the oldest untrusted one", () => {
   let warnings = 0;
   const limiter = new ConnectionLimiter(4, () => warnings++, { prefersTrusted: true });
   const sockets: FakeSocket[] = [];

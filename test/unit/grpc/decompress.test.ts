@@ -21,7 +21,7 @@ test("messages are decompressed two at a time, unless their call is cancelled or
   ]);
 });
 
-test("a slice of a decompressed message does not keep the rest", async () => {
+test("a slice of a decompressed message does not retain the whole buffer", async () => {
   const message = await decompress(gzipSync(Buffer.alloc(100_000)), 100_000, new AbortController().signal);
   expect(message?.slice(0, 1).buffer.byteLength).toBe(1);
 });

@@ -131,7 +131,7 @@ function echoedValue({ body }: CallResult): Uint8Array {
   return Uint8Array.from(fromBinary(PutResponseSchema, body.subarray(5)).prevKv?.value ?? []);
 }
 
-test("a request of any length is put together, however it is cut, and its answer comes back whole", async () => {
+test("reassembles a large or fragmented request and returns the complete response", async () => {
   const { session } = await start({});
   const value = Uint8Array.from({ length: 250_000 }, (_, i) => i * 7);
   const large = await sendPut(session, put({ value }));
@@ -145,7 +145,7 @@ test("a request of any length is put together, however it is cut, and its answer
   expect([result.code, echoedValue(result)]).toEqual(["0", Uint8Array.of(1, 2)]);
 });
 
-test("what is wrong with a request is said in grpc-go's words", async () => {
+test("rejects invalid requests with grpc-go's status codes and messages", async () => {
   const { session } = await start({});
   const compressed = gzipSync(toBinary(PutRequestSchema, create(PutRequestSchema, { value: Uint8Array.of(5) })));
   const flagged = framed(compressed);
@@ -178,11 +178,11 @@ test.each([
   ["/a.Service/Method/", "unknown service a.Service/Method"],
   ["/Method", 'malformed method name: "/Method"'],
   ["/", 'malformed method name: "/"'],
-])("what %s is", (path, text) => {
+])("returns grpc-go's error message for the unknown path %s", (path, text) => {
   expect(unknownMethodText(path, new Set(["a.Service"]))).toBe(text);
 });
 
-test("a client that says goodbye with calls under way is answered all of them, whatever reason it gives", async () => {
+test("completes in-flight calls after the client sends GOAWAY, with or without an error code", async () => {
   for (const code of [constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_INTERNAL_ERROR]) {
     const release = Promise.withResolvers<void>();
     const { session } = await start({ put: () => release.promise });
@@ -196,7 +196,7 @@ test("a client that says goodbye with calls under way is answered all of them, w
   }
 });
 
-test("a server that stops waits for its calls, and for nobody who is gone", async () => {
+test("a stopping server waits for in-flight calls, but not for those of disconnected clients", async () => {
   const release = Promise.withResolvers<void>();
   const { server, session } = await start({ put: () => release.promise });
   const running = sendPut(session);
@@ -213,7 +213,7 @@ test("a server that stops waits for its calls, and for nobody who is gone", asyn
   await other.server.stop(60_000);
 });
 
-test("who cancels, or waits no longer than until its deadline, is told apart from who waits", async () => {
+test("fails a call at its deadline, and marks a waiting call as canceled only when the client cancels it", async () => {
   const calls: CallContext[] = [];
   const { session } = await start({
     put: (context) => {
@@ -233,7 +233,7 @@ test("who cancels, or waits no longer than until its deadline, is told apart fro
   await expect.poll(() => calls[before]?.isCancelled).toBe(true);
 });
 
-test("a stream that its client does not read waits, and holds up nobody else on the connection", async () => {
+test("applies backpressure to an unread stream without blocking other calls on the connection", async () => {
   let sent = 0;
   const { session } = await start({
     watch: async (stream) => {
@@ -253,7 +253,7 @@ test("a stream that its client does not read waits, and holds up nobody else on 
   expect([sent, bytes > 50_000_000]).toEqual([1000, true]);
 });
 
-test("a stream that cannot be read any further is over for its handler, too", async () => {
+test("cancels the handler when a stream's input is malformed, oversized or truncated", async () => {
   const ended: boolean[] = [];
   const { session } = await start({
     watch: async (stream) => {
@@ -273,7 +273,7 @@ test("a stream that cannot be read any further is over for its handler, too", as
   await expect.poll(() => ended).toEqual([true, true, true]);
 });
 
-test("requests that nobody reads hold their client up, and are all read in the end", async () => {
+test("applies backpressure while the handler reads no requests, and delivers all of them later", async () => {
   const release = Promise.withResolvers<void>();
   let readCount = 0;
   const { session } = await start({
@@ -294,7 +294,7 @@ test("requests that nobody reads hold their client up, and are all read in the e
   expect(readCount).toBe(500);
 });
 
-test("a client that pings too often is told to calm down, in grpc-go's words", async () => {
+test("sends grpc-go's too_many_pings GOAWAY to a client that pings too often", async () => {
   const { session } = await start({}, { minPingIntervalMs: 1000 });
   const goaway = new Promise<readonly [code: number, text: string]>((resolve) => {
     session.on("goaway", (code, _last, data) => resolve([code, Buffer.from(data ?? []).toString()]));
@@ -305,7 +305,7 @@ test("a client that pings too often is told to calm down, in grpc-go's words", a
   await closed;
 });
 
-test("what calls hold is counted while they hold it, and no longer", async () => {
+test("counts the memory of calls only while they hold it", async () => {
   const accounts = new SocketAccounts();
   const { ledger } = accounts.memory;
   let readCount = 0;
@@ -334,16 +334,13 @@ test("what calls hold is counted while they hold it, and no longer", async () =>
 
 const readOneRequest: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());
 
-test.each(["KV/Put", "Watch/Watch"])(
-  "messages that still wait when a call of %s has been answered are dropped",
-  async (name) => {
-    const { session } = await start({ watch: readOneRequest });
-    const compressed = framed(gzipSync(new Uint8Array()));
-    compressed[0] = 1;
-    vi.mocked(decompress).mockClear();
-    const stream = call(session, `/etcdserverpb.${name}`, { "grpc-encoding": "gzip" });
-    expect((await readResult(stream.end(Buffer.concat(Array.from({ length: 200 }, () => compressed))))).code).toBe("0");
-    await sleep(200);
-    expect(vi.mocked(decompress).mock.calls.length).toBeLessThan(20);
-  },
-);
+test.each(["KV/Put", "Watch/Watch"])("drops queued messages once a %s call has completed", async (name) => {
+  const { session } = await start({ watch: readOneRequest });
+  const compressed = framed(gzipSync(new Uint8Array()));
+  compressed[0] = 1;
+  vi.mocked(decompress).mockClear();
+  const stream = call(session, `/etcdserverpb.${name}`, { "grpc-encoding": "gzip" });
+  expect((await readResult(stream.end(Buffer.concat(Array.from({ length: 200 }, () => compressed))))).code).toBe("0");
+  await sleep(200);
+  expect(vi.mocked(decompress).mock.calls.length).toBeLessThan(20);
+});

@@ -9,7 +9,7 @@ import { strictGuard } from "../../support/strict-guard.ts";
 
 const HEADER_BYTES = 100_000;
 
-test("pipelined requests count against their connection until each of them is answered", async () => {
+test("charges each pipelined request to its connection until its response is sent", async () => {
   const accounts = new SocketAccounts();
   const pendingResponses: ServerResponse[] = [];
   const { http1 } = httpServers(strictGuard, (_, response) => void pendingResponses.push(response), accounts);
@@ -56,11 +56,11 @@ test.each([
   ],
   [["POST"], []],
   [["GET", "POST"], ["<GET>"]],
-])("of %j before a half-close, %j are answered", async (methods, responses) => {
+])("requests %j followed by a half-close get the responses %j", async (methods, responses) => {
   expect(await sendAndHalfClose(...methods)).toEqual(responses);
 });
 
-test("a head with more than a few thousand headers is refused", async () => {
+test("rejects a request with more than a few thousand headers", async () => {
   const { http1 } = httpServers(strictGuard, (_, response) => void response.end());
   await once(http1.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void http1.close());

@@ -52,7 +52,7 @@ function busySession() {
   return { writes, receive, respond };
 }
 
-test("the answers to a ping and to a request leave in one write", () => {
+test("sends a ping acknowledgment and a response in one write", () => {
   const { writes, receive, respond } = busySession();
   receive(PING);
   respond();
@@ -60,7 +60,7 @@ test("the answers to a ping and to a request leave in one write", () => {
   expect(writes).toEqual([PING.length + RESPONSE_BYTES]);
 });
 
-test("a request that is not answered keeps no ping waiting for long", () => {
+test("a pending request delays a ping acknowledgment only briefly", () => {
   const { writes, receive } = busySession();
   for (const count of [1, 2]) {
     receive(PING);
@@ -69,14 +69,14 @@ test("a request that is not answered keeps no ping waiting for long", () => {
   }
 });
 
-test("without a request a ping is answered at once", () => {
+test("acknowledges a ping immediately if no request is in flight", () => {
   const { writes, receive, respond } = busySession();
   respond();
   receive(PING);
   expect(writes).toEqual([RESPONSE_BYTES, PING.length]);
 });
 
-test("a slice of what a client has sent does not keep the rest", () => {
+test("a slice of received data does not retain the whole chunk", () => {
   const { socket, events } = newSession();
   const onData = vi.spyOn(events, "onData");
   const headers = frame(FRAME.headers, END_HEADERS, 1, callHeaders("/a"));
@@ -86,7 +86,7 @@ test("a slice of what a client has sent does not keep the rest", () => {
   expect(onData.mock.calls[0]?.[1].slice(0, 1).buffer.byteLength).toBe(1);
 });
 
-test("a socket that is destroyed is read no further, though Node hands on what it had", () => {
+test("ignores buffered data that Node emits after the socket is destroyed", () => {
   const { socket, events } = newSession();
   socket.emit("data", GREETING);
   socket.destroy();
@@ -114,7 +114,7 @@ function costlySessions() {
   return { handled, connect };
 }
 
-test("one connection has a share of a turn, and all together a part of it, however few their frames are", () => {
+test("limits the input time per iteration for each connection and for all together, even with few frames", () => {
   const { handled, connect } = costlySessions();
   connect("first", 10, 1);
   expect(handled).toHaveLength(CONNECTION_INPUT_MS);
@@ -124,9 +124,9 @@ test("one connection has a share of a turn, and all together a part of it, howev
   expect(handled).toHaveLength(510);
 });
 
-test("a cheap connection does not wait behind those that have used up their share, and none of these is left out", () => {
+test("a cheap connection does not wait behind those that have used up their time budget, and none of those starves", () => {
   const { handled, connect } = costlySessions();
-  const names = Array.from({ length: 20 }, (_, index) => `dear ${String(index)}`);
+  const names = Array.from({ length: 20 }, (_, index) => `expensive ${String(index)}`);
   for (const name of names) connect(name, 20, 10);
   while (handled.length < 100) vi.advanceTimersToNextTimer();
   const before = handled.length;

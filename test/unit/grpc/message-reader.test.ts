@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { MessageReader } from "../../../server/grpc/message-reader.ts";
 import { framed } from "./framed.ts";
 
-test("a message that comes byte by byte is whole in the end, and takes little more memory than its bytes", () => {
+test("reassembles a message that arrives byte by byte with bounded memory overhead", () => {
   const message = Uint8Array.from({ length: 500_000 }, (_, index) => index % 251);
   const frame = framed(message);
   const reader = new MessageReader(1_000_000);

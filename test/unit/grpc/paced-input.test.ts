@@ -5,7 +5,7 @@ import { Readable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
 import { paceInput } from "../../../server/grpc/paced-input.ts";
 
-test("input comes whole and in order, a slice a turn, and is read no faster than that", async () => {
+test("delivers all input in order, one slice per iteration, and reads the socket no faster", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => void server.close());
   await once(server, "listening");
@@ -28,7 +28,7 @@ test("input comes whole and in order, a slice a turn, and is read no faster than
 });
 
 test.each([false, true])(
-  "what was read before comes first; in slices, unless the input has ended: %s",
+  "delivers already buffered input first, in slices unless the input has ended (ended: %s)",
   async (hasEnded) => {
     const [early, late] = [randomBytes(60_000), randomBytes(hasEnded ? 0 : 100)];
     const input = new Readable({ read: () => undefined });

@@ -21,7 +21,7 @@ function channelCredentials(caFile: string, client?: CertificateFiles) {
     : credentials.createSsl(ca);
 }
 
-test("a caller's certificate says its common name, over TLS with client certificates alone", async () => {
+test("exposes the client's common name only with mutual TLS", async () => {
   const ca = await TestCA.make(tempFolder(), "good");
   const server = await ca.issue("server", ["127.0.0.1", "localhost"]);
   const alice = await ca.issue("client", ["127.0.0.1"], "alice");

@@ -43,7 +43,7 @@ function getOverHttp1(url: string, ca?: Buffer): Promise<string> {
   });
 }
 
-test("requests that are no calls are answered over HTTP/2, beside calls", async () => {
+test("serves plain HTTP/2 and HTTP/1.1 requests on the same port as gRPC calls", async () => {
   const port = await serveHealth({ onPlainRequest });
   const host = `localhost:${String(port)}`;
   await checkHealth(port, credentials.createInsecure());
@@ -51,7 +51,7 @@ test("requests that are no calls are answered over HTTP/2, beside calls", async 
   expect(await getOverHttp1(`http://${host}/version`)).toBe(`GET /version for ${host}`);
 });
 
-test("one port serves with TLS and without it", async () => {
+test("one port serves both TLS and plaintext connections", async () => {
   const testCA = await TestCA.make(tempFolder(), "ca");
   const tls = new ServerTls(await testCA.issue("server", ["localhost"]), silentLogger);
   const port = await serveHealth({ tls, alsoPlain: true, onPlainRequest });

@@ -85,14 +85,14 @@ async function getsCorrectResponse(session: ClientHttp2Session, fillByte: number
     .equals(Buffer.alloc(RESPONSE_BYTES, fillByte));
 }
 
-test("the memory of an answer that has left is used for the next one", async () => {
+test("reuses the buffer of a sent response for the next one", async () => {
   const buffers = new Set<ArrayBufferLike>();
   const session = await client(await start(buffers));
   for (let fillByte = 0; fillByte < 20; fillByte++) expect(await getsCorrectResponse(session, fillByte)).toBe(true);
   expect(buffers.size).toBeLessThanOrEqual(2);
 });
 
-test("an answer that a full socket has not taken yet is not overwritten by others", async () => {
+test("does not overwrite a response that is still waiting on a full socket", async () => {
   const port = await start(new Set());
   const proxy = await startBlockingProxy(port);
   const [slow, quick] = [await client(proxy.port), await client(port)];

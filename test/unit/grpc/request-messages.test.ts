@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { LARGE_MESSAGE_BYTES, RequestMessages } from "../../../server/grpc/request-messages.ts";
 import { framed } from "./framed.ts";
 
-test("frames of one byte behind a message that waits count for what they take", () => {
+test("charges the memory overhead of one-byte frames queued behind a waiting message", () => {
   let chargedBytes = 0;
   const memory = { keep: (bytes: number) => (chargedBytes += bytes) };
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
@@ -18,7 +18,7 @@ test("frames of one byte behind a message that waits count for what they take", 
   expect(chargedBytes).toBeGreaterThan(LARGE_MESSAGE_BYTES + 1000 * 300);
 });
 
-test("messages behind a large one keep their order and take turns; later ones are handed over at once again", async () => {
+test("delivers messages behind a large one in order, one per iteration, and later messages immediately", async () => {
   const lengths: number[] = [];
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
     memory: { keep: () => undefined },

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { RequestQueue } from "../../../server/grpc/request-queue.ts";
 
-test("thousands of requests that come at once are read in their order, and others have their turn in between", async () => {
+test("delivers a burst of 1,000 requests in order and yields to the event loop in between", async () => {
   const queue = new RequestQueue<{ readonly at: number }>({ pause: () => undefined, resume: () => undefined });
   for (let at = 0; at < 1000; at++) queue.push({ at });
   queue.end();
@@ -14,7 +14,7 @@ test("thousands of requests that come at once are read in their order, and other
   expect(readBeforeYield).toBeLessThan(100);
 });
 
-test("what waits when the client has gone is not read", async () => {
+test("drops queued requests when the client disconnects", async () => {
   const queue = new RequestQueue<object>({ pause: () => undefined, resume: () => undefined });
   queue.push({});
   queue.abandon();

@@ -7,7 +7,7 @@ import { serializeRequests } from "../../../server/grpc/serialize-requests.ts";
 
 const REQUESTS = 20_000;
 
-test("requests that come without waiting are answered in their order, and read no faster than that", async () => {
+test("handles pipelined requests in order and reads them no faster than it responds", async () => {
   let [received, handled, maxQueued] = [0, 0, 0];
   const handler = serializeRequests((request, response) => {
     expect(request.url).toBe(`/${String(handled++)}`);
@@ -55,7 +55,7 @@ async function firstPipelinedResponse(waiting: number): Promise<ServerResponse> 
   return first.promise;
 }
 
-test("a connection that is read no further ends once nothing was sent on it for five minutes", async () => {
+test("closes a paused connection after nothing has been sent on it for five minutes", async () => {
   const response = await firstPipelinedResponse(100);
   await new Promise((resolve) => response.write("more", resolve));
   vi.advanceTimersByTime(2 * STALL_TIMEOUT_MS - 1);
@@ -64,7 +64,7 @@ test("a connection that is read no further ends once nothing was sent on it for 
   expect(response.req.socket.destroyed).toBe(true);
 });
 
-test("one that is still read may wait for ever, as for a lock", async () => {
+test("lets a request wait indefinitely, as for a lock, if its connection is not paused", async () => {
   const response = await firstPipelinedResponse(1);
   vi.advanceTimersByTime(10 * STALL_TIMEOUT_MS);
   expect(response.req.socket.destroyed).toBe(false);

@@ -12,7 +12,7 @@ test.each([
   ["POST / HTTP/1.1\r\n", "http1"],
   ["PRI * HTTP/2.0\r\n", "http2"],
   ["GET / HTTP/1.1\r\n", "http1"],
-])("%j is known for what it is also if it comes byte by byte", async (text, expected) => {
+])("detects the protocol of %j even if it arrives byte by byte", async (text, expected) => {
   const served = Promise.withResolvers<string>();
   const handlerFor = (protocol: string) => (socket: Socket) => {
     socket.once("data", (first) => served.resolve(`${protocol} ${first.toString()}`));
@@ -36,7 +36,7 @@ test.each([
   expect(await served.promise).toMatch(new RegExp(`^${expected} ${text.slice(0, 1)}`));
 });
 
-test("connections that speak at once are handed over in many turns", async () => {
+test("spreads connections that send data simultaneously over several event-loop iterations", async () => {
   const served: Socket[] = [];
   let [acceptedInIteration, maxPerIteration] = [0, 0];
   const accept = (socket: Socket): void => {
@@ -60,7 +60,7 @@ test("connections that speak at once are handed over in many turns", async () =>
   expect(maxPerIteration).toBeLessThanOrEqual(32);
 });
 
-test("first bytes that have come in two chunks are both seen", async () => {
+test("peeks at first bytes that arrive in two chunks", async () => {
   const socket = new Socket();
   onTestFinished(() => void socket.destroy());
   const first = peekFirstBytes(socket, ({ length }) => length > 1);
@@ -69,7 +69,7 @@ test("first bytes that have come in two chunks are both seen", async () => {
 });
 
 test.each([5000, 100_000, 700_000])(
-  "a body of %i bytes that comes while its connection waits is whole",
+  "preserves a body of %i bytes that arrives while its connection is queued",
   async (bytes) => {
     const { http1 } = httpServers(strictGuard, async (request, response) => void response.end(await readText(request)));
     const accept = (socket: Socket): void => void http1.emit("connection", socket);

@@ -20,7 +20,7 @@ async function setUp() {
   return { folder, ca, server, createClient };
 }
 
-test("only callers whose certificate has one of the allowed common names are served", async () => {
+test("accepts only clients whose certificate has an allowed common name", async () => {
   const { server, createClient } = await setUp();
   const { port, rejections } = await listenTls({ ...server, allowedCommonNames: ["alice", "bob"] });
   expect(await requestOverTls(port, await createClient("bob", []))).toBe("server");
@@ -29,9 +29,9 @@ test("only callers whose certificate has one of the allowed common names are ser
 });
 
 test.each([
-  ["a host", "one.example.com"],
-  ["an address", "10.1.1.1"],
-])("only callers whose certificate names %s that is allowed are served", async (_label, allowed) => {
+  ["hostname", "one.example.com"],
+  ["IP address", "10.1.1.1"],
+])("accepts only clients whose certificate contains an allowed %s", async (_label, allowed) => {
   const { server, createClient } = await setUp();
   const { port, rejections } = await listenTls({ ...server, allowedHostnames: ["nobody.example.com", allowed] });
   expect(await requestOverTls(port, await createClient("named", [allowed]))).toBe("server");
@@ -39,7 +39,7 @@ test.each([
   expect(rejections).toEqual(["client certificate authentication failed"]);
 });
 
-test("a member that calls demands the allowed names of whom it calls, who learns that it was refused", async () => {
+test("a connecting member enforces the allowed names on the server, which receives a TLS alert", async () => {
   const { server, createClient } = await setUp();
   const { port, rejections } = await listenTls(server);
   const strict = await createClient("strict", [], { allowedCommonNames: ["somebody"] });
@@ -48,7 +48,7 @@ test("a member that calls demands the allowed names of whom it calls, who learns
   expect(rejections[0]).toContain("remote error: tls: bad certificate");
 });
 
-test("a caller whose certificate nobody vouches for is refused, and the log says why", async () => {
+test("rejects a client certificate from an untrusted CA and reports the reason", async () => {
   const { server } = await setUp();
   const { port, rejections } = await listenTls(server);
   const untrustedCA = await TestCA.make(tempFolder(), "stranger");
@@ -57,7 +57,7 @@ test("a caller whose certificate nobody vouches for is refused, and the log says
   expect(rejections).toEqual([expect.stringContaining("failed to verify certificate")]);
 });
 
-test("a revoked certificate is refused from the moment that the list says so; without the list nobody gets in", async () => {
+test("rejects a certificate as soon as the CRL lists it, and rejects all clients if the CRL is missing", async () => {
   const { folder, ca, server, createClient } = await setUp();
   const crlFile = join(folder, "revoked.crl");
   await ca.revoke(crlFile, []);
@@ -76,7 +76,7 @@ test("a revoked certificate is refused from the moment that the list says so; wi
   expect(rejections[1]).toMatch(/cannot read the certificate revocation list .*revoked\.crl/);
 });
 
-test("a caller's certificate has to fit the address it calls from, where that is asked", async () => {
+test("requires the certificate to match the client's address if that check is enabled", async () => {
   const { server, createClient } = await setUp();
   const { port, rejections } = await listenTls({ ...server, checksCallerAddress: true });
   expect(await requestOverTls(port, await createClient("here", ["127.0.0.1"]))).toBe("server");
@@ -84,7 +84,7 @@ test("a caller's certificate has to fit the address it calls from, where that is
   expect(rejections).toEqual(["x509: certificate is valid for 10.0.0.1, not 127.0.0.1"]);
 });
 
-test("only the cipher suites and versions that were asked for are spoken", async () => {
+test("negotiates only the configured cipher suites and TLS versions", async () => {
   const { server, createClient } = await setUp();
   const ciphers = ["ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-RSA-RC4-SHA"];
   const { port } = await listenTls({ ...server, ciphers, maxVersion: "TLSv1.2" });
@@ -96,7 +96,7 @@ test("only the cipher suites and versions that were asked for are spoken", async
   await expect(handshake({ minVersion: "TLSv1.3" })).rejects.toThrow(/protocol version/);
 });
 
-test("a key exchange without forward secrecy is only spoken where it was asked for", async () => {
+test("allows a key exchange without forward secrecy only if it is configured", async () => {
   const { ca, server, createClient } = await setUp();
   const files = { ...server, ...(await ca.issue("rsa", ["127.0.0.1"], "rsa", RSA)) };
   const handshake = async ({ port }: { readonly port: number }, cipher: string) =>

@@ -1,13 +1,13 @@
 import { expect, test, vi } from "vitest";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 
-test("monotonic time does not go back, and the Unix time is of this century", () => {
+test("monotonic time never decreases, and Unix time is later than the start of 2025", () => {
   const first = nodeClock.monotonicMs();
   expect(nodeClock.monotonicMs()).toBeGreaterThanOrEqual(first);
   expect(nodeClock.unixMs()).toBeGreaterThan(Date.UTC(2025, 0));
 });
 
-test("a timer runs once, a period again and again until it is cancelled", async () => {
+test("an interval repeats until it is canceled, and a canceled timer never fires", async () => {
   let ticks = 0;
   await new Promise<void>((resolve) => {
     const interval = nodeClock.every(1, () => {
@@ -22,21 +22,21 @@ test("a timer runs once, a period again and again until it is cancelled", async 
   expect(ticks).toBe(3);
 });
 
-test("the next turn comes after everything that is already promised", async () => {
+test("nextIteration runs after pending microtasks", async () => {
   const order: string[] = [];
   const iteration = new Promise<void>((resolve) =>
     nodeClock.nextIteration(() => {
-      order.push("next turn");
+      order.push("next iteration");
       resolve();
     }),
   );
   await Promise.resolve();
   order.push("promise");
   await iteration;
-  expect(order).toEqual(["promise", "next turn"]);
+  expect(order).toEqual(["promise", "next iteration"]);
 });
 
-test("a delay and a period of a month are a month: Node's own timers take them for a millisecond", () => {
+test("supports delays and intervals of a month, which Node's own timers treat as 1 ms", () => {
   vi.useFakeTimers();
   try {
     const monthMs = 30 * 24 * 3_600_000;

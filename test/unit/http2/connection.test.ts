@@ -28,7 +28,7 @@ function establishedConnection(
   return client;
 }
 
-describe("what breaks the protocol ends the connection or the stream, as the cases of h2spec have it", () => {
+describe("protocol violations close the connection or reset the stream, following the h2spec cases", () => {
   const open = request(1);
   const trailers = frame(FRAME.headers, END_HEADERS | END_STREAM, 1, EMPTY);
   const cases: readonly (readonly [section: string, what: string, frames: readonly Uint8Array[], outcome: string])[] = [
@@ -38,12 +38,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
       [frame(FRAME.data, 0, 1, new Uint8Array(16_385))],
       "FRAME_SIZE_ERROR",
     ],
-    [
-      "4.3",
-      "a header block that cannot be read",
-      [frame(FRAME.headers, 5, 1, Uint8Array.of(0x80))],
-      "COMPRESSION_ERROR",
-    ],
+    ["4.3", "a malformed header block", [frame(FRAME.headers, 5, 1, Uint8Array.of(0x80))], "COMPRESSION_ERROR"],
     [
       "4.3",
       "another frame within a header block",
@@ -69,34 +64,29 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
       "RST_STREAM 1 STREAM_CLOSED",
     ],
     ["5.1", "HEADERS after a reset", [open, frame(3, 0, 1, uint32(8)), open], "STREAM_CLOSED"],
-    ["5.1.1", "a stream with an even number", [request(2)], "PROTOCOL_ERROR"],
-    ["5.1.1", "a stream with a smaller number", [request(5), request(3)], "STREAM_CLOSED"],
+    ["5.1.1", "an even stream ID", [request(2)], "PROTOCOL_ERROR"],
+    ["5.1.1", "a decreasing stream ID", [request(5), request(3)], "STREAM_CLOSED"],
     ["6.1", "DATA on stream 0", [frame(FRAME.data, 0, 0, text("a"))], "PROTOCOL_ERROR"],
     ["6.1", "more padding than data", [open, frame(FRAME.data, PADDED, 1, Uint8Array.of(2, 0))], "PROTOCOL_ERROR"],
     ["6.2", "HEADERS on stream 0", [request(0)], "PROTOCOL_ERROR"],
     ["6.2", "more padding than headers", [frame(FRAME.headers, 4 | PADDED, 1, Uint8Array.of(9, 0))], "PROTOCOL_ERROR"],
-    [
-      "6.2",
-      "a priority that is cut off",
-      [frame(FRAME.headers, 4 | PRIORITY, 1, Uint8Array.of(9, 0))],
-      "PROTOCOL_ERROR",
-    ],
+    ["6.2", "a truncated priority", [frame(FRAME.headers, 4 | PRIORITY, 1, Uint8Array.of(9, 0))], "PROTOCOL_ERROR"],
     ["6.3", "PRIORITY on stream 0", [frame(FRAME.priority, 0, 0, new Uint8Array(5))], "PROTOCOL_ERROR"],
     ["6.3", "PRIORITY of a wrong length", [frame(FRAME.priority, 0, 1, new Uint8Array(4))], "FRAME_SIZE_ERROR"],
     ["6.4", "RST_STREAM on stream 0", [frame(FRAME.reset, 0, 0, uint32(8))], "PROTOCOL_ERROR"],
     ["6.4", "RST_STREAM of a wrong length", [open, frame(FRAME.reset, 0, 1, new Uint8Array(3))], "FRAME_SIZE_ERROR"],
     [
       "6.5",
-      "an acknowledgement of settings with settings",
+      "a SETTINGS acknowledgment with a payload",
       [frame(FRAME.settings, ACK, 0, new Uint8Array(6))],
       "FRAME_SIZE_ERROR",
     ],
     ["6.5", "SETTINGS on a stream", [frame(FRAME.settings, 0, 1, EMPTY)], "PROTOCOL_ERROR"],
-    ["6.5", "SETTINGS that are cut off", [frame(FRAME.settings, 0, 0, new Uint8Array(3))], "FRAME_SIZE_ERROR"],
+    ["6.5", "truncated SETTINGS", [frame(FRAME.settings, 0, 0, new Uint8Array(3))], "FRAME_SIZE_ERROR"],
     ["6.5.2", "SETTINGS_ENABLE_PUSH of 2", [setting(2, 2)], "PROTOCOL_ERROR"],
-    ["6.5.2", "SETTINGS_INITIAL_WINDOW_SIZE above the largest window", [setting(4, 2 ** 31)], "FLOW_CONTROL_ERROR"],
-    ["6.5.2", "SETTINGS_MAX_FRAME_SIZE below the smallest", [setting(5, 16_383)], "PROTOCOL_ERROR"],
-    ["6.5.2", "SETTINGS_MAX_FRAME_SIZE above the largest", [setting(5, 2 ** 24)], "PROTOCOL_ERROR"],
+    ["6.5.2", "SETTINGS_INITIAL_WINDOW_SIZE above the maximum window", [setting(4, 2 ** 31)], "FLOW_CONTROL_ERROR"],
+    ["6.5.2", "SETTINGS_MAX_FRAME_SIZE below the minimum", [setting(5, 16_383)], "PROTOCOL_ERROR"],
+    ["6.5.2", "SETTINGS_MAX_FRAME_SIZE above the maximum", [setting(5, 2 ** 24)], "PROTOCOL_ERROR"],
     ["6.6", "PUSH_PROMISE from a client", [open, frame(5, 4, 1, uint32(2))], "PROTOCOL_ERROR"],
     ["6.7", "PING on a stream", [frame(FRAME.ping, 0, 1, new Uint8Array(8))], "PROTOCOL_ERROR"],
     ["6.7", "PING of a wrong length", [frame(FRAME.ping, 0, 0, new Uint8Array(6))], "FRAME_SIZE_ERROR"],
@@ -110,24 +100,24 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
     ],
     [
       "6.9.1",
-      "a connection's window beyond the largest",
+      "a connection's window above the maximum",
       [frame(FRAME.window, 0, 0, uint32(2 ** 31 - 1))],
       "FLOW_CONTROL_ERROR",
     ],
     [
       "6.9.1",
-      "a stream's window beyond the largest",
+      "a stream's window above the maximum",
       [open, frame(FRAME.window, 0, 1, uint32(2 ** 31 - 1))],
       "RST_STREAM 1 FLOW_CONTROL_ERROR",
     ],
     [
       "6.9.2",
-      "all streams' windows beyond the largest",
+      "all streams' windows above the maximum",
       [open, frame(8, 0, 1, uint32(2 ** 31 - 1 - 65_535)), setting(4, 65_536)],
       "FLOW_CONTROL_ERROR",
     ],
     ["6.10", "CONTINUATION after a block's end", [open, frame(FRAME.continuation, 4, 1, HEADERS)], "PROTOCOL_ERROR"],
-    ["8.1", "trailers without an end", [open, open], "RST_STREAM 1 PROTOCOL_ERROR"],
+    ["8.1", "trailers without END_STREAM", [open, open], "RST_STREAM 1 PROTOCOL_ERROR"],
     [
       "8.1.2",
       "a header name with a capital letter",
@@ -146,7 +136,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
       expect(client.receive(completeRequest(9)).events.at(-1)).toBe("request 9 /a end");
   });
 
-  test("a client that does not begin with the preface and its settings", () => {
+  test("rejects a client that does not start with the preface and SETTINGS", () => {
     const http1Client = new ConnectionWithoutSocket().receive(text("GET / HTTP/1.1\r\n\r\n"));
     expect(http1Client.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR invalid HTTP/2 connection preface");
     const withoutSettings = new ConnectionWithoutSocket().receive(PREFACE, request(1));
@@ -154,7 +144,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
   });
 });
 
-test("what Go's servers take is taken: padding, priorities, unknown frames and settings, trailers, an early GOAWAY", () => {
+test("accepts padding, priorities, unknown frames and settings, trailers and an early GOAWAY, as Go's server does", () => {
   const client = establishedConnection().receive(
     frame(
       FRAME.headers,
@@ -176,7 +166,7 @@ test("what Go's servers take is taken: padding, priorities, unknown frames and s
   expect(client.connection.isFinished).toBe(false);
 });
 
-test("any cut of the input gives the same events and the same answers", () => {
+test("produces the same events and responses wherever the input is split", () => {
   const body = text("x".repeat(300));
   const input = concatBytes([
     GREETING,
@@ -213,11 +203,11 @@ test("any cut of the input gives the same events and the same answers", () => {
   expect(run(Array.from(input, (_, i) => i))).toEqual(expected);
 });
 
-test("an answer waits for the windows of its stream and of the connection, and trailers wait for it", () => {
+test("a response waits for flow-control credit, and its trailers wait for the body", () => {
   const client = establishedConnection().receive(setting(4, 10), completeRequest(1));
   const { streams } = client.connection;
   const stream = client.streams.get(1);
-  if (!stream) throw new Error("the request has begun");
+  if (!stream) throw new Error("the stream was not opened");
   streams.respond(stream, OK);
   streams.send(stream, new Uint8Array(25));
   streams.end(stream, STATUS);
@@ -230,7 +220,7 @@ test("an answer waits for the windows of its stream and of the connection, and t
   expect(streams.size).toBe(0);
 });
 
-test("a client that takes back what it had offered is sent nothing, also if the answer stood in the row by then", () => {
+test("sends no data after the client shrinks the window to zero, even if the response is already queued", () => {
   const client = establishedConnection().receive(completeRequest(1), completeRequest(3));
   const [first, second] = [client.streams.get(1), client.streams.get(3)];
   // The first response uses up the connection's window.
@@ -241,7 +231,7 @@ test("a client that takes back what it had offered is sent nothing, also if the 
   expect(client.receive(setting(4, 1500)).sent()).toEqual(["SETTINGS 0 ack", "DATA 3 1500"]);
 });
 
-test("a large answer leaves room for the pings and windows that it takes to read it", () => {
+test("does not treat the pings and window updates needed to read a large response as a flood", () => {
   const client = establishedConnection({ minPingIntervalMs: 5000 }).receive(completeRequest(1));
   const stream = client.streams.get(1);
   if (stream) client.connection.streams.send(stream, new Uint8Array(50_000_000));
@@ -262,7 +252,7 @@ test("a large answer leaves room for the pings and windows that it takes to read
   expect(client.connection.isFinished).toBe(false);
 });
 
-test("streams take turns, and no more is handed to the socket at a time than a small answer may wait behind", () => {
+test("serves streams round-robin and limits each socket write so that a small response is not delayed", () => {
   const client = establishedConnection().receive(
     setting(4, 2 ** 30),
     frame(FRAME.window, 0, 0, uint32(2 ** 30)),
@@ -286,7 +276,7 @@ test("streams take turns, and no more is handed to the socket at a time than a s
   expect(client.events.filter((line) => line.startsWith("sent"))).toEqual(["sent 1", "sent 3"]);
 });
 
-test("a client may send as much as has been dealt with, and not more", () => {
+test("extends a stream's window only by the consumed bytes, and resets a stream that exceeds it", () => {
   const client = establishedConnection().receive(request(1), request(3));
   const chunk = frame(FRAME.data, 0, 1, new Uint8Array(16_000));
   client.receive(chunk, chunk, chunk);
@@ -300,7 +290,7 @@ test("a client may send as much as has been dealt with, and not more", () => {
   expect(client.events.slice(-1)).toEqual(["reset 1"]);
 });
 
-test("an answer before the request's end tells the client that nobody listens, and what still comes is passed over", () => {
+test("resets the stream if the response ends before the request, and ignores later frames on it", () => {
   const client = establishedConnection().receive(request(1));
   const stream = client.streams.get(1);
   if (stream) client.connection.streams.end(stream, STATUS);
@@ -310,7 +300,7 @@ test("an answer before the request's end tells the client that nobody listens, a
   expect(client.connection.isFinished).toBe(false);
 });
 
-test("a client that cancels every call lives, however many there are; one that only makes work does not", () => {
+test("allows any number of canceled calls, but closes a connection that sends many frames without a request", () => {
   const busy = establishedConnection();
   for (let id = 1; id < 100_000; id += 2) busy.receive(request(id), frame(FRAME.reset, 0, id, uint32(8)));
   expect([busy.connection.isFinished, busy.connection.streams.size]).toEqual([false, 0]);
@@ -319,7 +309,7 @@ test("a client that cancels every call lives, however many there are; one that o
   expect(idle.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM too many frames without a request"]);
 });
 
-test("a list of headers that is far too long ends the connection before it is read to its end", () => {
+test("resets the stream for an oversized header list, and closes the connection for one far over the limit", () => {
   // Each field takes 4 bytes on the wire, but HPACK counts it as more than 32.
   const block = Buffer.alloc(16_000, Uint8Array.of(0x40, 1, 0x61, 0));
   const tooLong = establishedConnection({ maxHeaderListBytes: 100_000 }).receive(frame(FRAME.headers, 5, 1, block));
@@ -328,7 +318,7 @@ test("a list of headers that is far too long ends the connection before it is re
   expect(farTooLong.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM header list too large"]);
 });
 
-test("who changes the windows of thousands of streams again and again is ended after a few hundred times", () => {
+test("closes a connection that changes the windows of thousands of streams hundreds of times", () => {
   const client = establishedConnection({ maxConcurrentStreams: 10_000 });
   for (let id = 1; id < 20_000; id += 2) client.receive(request(id));
   for (let i = 0; i < 50; i++) client.receive(setting(4, 60_000 + i));
@@ -337,7 +327,7 @@ test("who changes the windows of thousands of streams again and again is ended a
   expect(client.sent().at(-1)).toMatch(/^GOAWAY .* ENHANCE_YOUR_CALM too many frames/);
 });
 
-test("thousands of requests hear in portions that their connection is gone, and none can be answered any more", () => {
+test("cancels the streams of a closed connection in batches, and sends no more responses", () => {
   const client = establishedConnection({ maxConcurrentStreams: 1000 });
   for (let id = 1; id < 2000; id += 2) client.receive(request(id));
   client.events = [];
@@ -350,7 +340,7 @@ test("thousands of requests hear in portions that their connection is gone, and 
   expect(client.events).toEqual(Array.from({ length: 1000 }, (_, i) => `reset ${String(2 * i + 1)}`));
 });
 
-test("nothing more is read from a client that does not read its answers", () => {
+test("stops reading from a client that does not read its responses", () => {
   const client = establishedConnection();
   client.onEvent = (stream) => client.connection.streams.end(stream, [headerField("x", "y".repeat(100))]);
   client.connection.receive(concatBytes(Array.from({ length: 5000 }, (_, i) => completeRequest(2 * i + 1))));
@@ -364,7 +354,7 @@ test("nothing more is read from a client that does not read its answers", () => 
   expect(requests()).toHaveLength(5000);
 });
 
-test("a client that cancels what it does not read leaves nothing behind", () => {
+test("discards the unsent responses of canceled streams", () => {
   const client = establishedConnection();
   client.onEvent = (stream, line) => {
     if (line.startsWith("request")) client.connection.streams.send(stream, new Uint8Array(70_000));
@@ -375,7 +365,7 @@ test("a client that cancels what it does not read leaves nothing behind", () => 
   expect(client.connection.hasOutput).toBe(false);
 });
 
-test("a connection takes no more than its share of a turn", () => {
+test("processes no more frames per iteration than its budget allows", () => {
   const client = establishedConnection();
   client.connection.receive(concatBytes(Array.from({ length: 5 }, (_, i) => completeRequest(2 * i + 1))));
   expect(client.connection.advance(0, 2)).toBe(true);
@@ -384,7 +374,7 @@ test("a connection takes no more than its share of a turn", () => {
   expect(client.events).toHaveLength(5);
 });
 
-test("pings that come too early end the connection, unless there has been something to measure", () => {
+test("closes the connection after too frequent pings, unless data was sent between them", () => {
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
   const client = establishedConnection({ minPingIntervalMs: 5000 }).receive(request(1));
   for (let i = 0; i < 5; i++) {
@@ -403,7 +393,7 @@ test("pings that come too early end the connection, unless there has been someth
   expect(client.events.at(-1)).toBe("reset 1");
 });
 
-test("a silent client is asked whether it is there, and ended if it is not", () => {
+test("pings an idle client and closes the connection if it does not respond", () => {
   const client = establishedConnection({ keepaliveTimeMs: 3000, keepaliveTimeoutMs: 2000 }).receive(request(1));
   const tick = (): string[] => {
     client.connection.tick();
@@ -417,7 +407,7 @@ test("a silent client is asked whether it is there, and ended if it is not", () 
   expect([client.connection.isFinished, client.events.at(-1)]).toEqual([true, "reset 1"]);
 });
 
-test("a server that stops answers what has begun, also what was on its way, and refuses the rest", () => {
+test("a draining connection completes started and in-transit requests, and refuses later ones", () => {
   const client = establishedConnection().receive(completeRequest(1));
   client.connection.drain();
   expect(client.sent()).toEqual(["GOAWAY 0 2147483647 NO_ERROR", "PING 0"]);
@@ -435,13 +425,13 @@ test("a server that stops answers what has begun, also what was on its way, and 
   expect(silent.connection.isFinished).toBe(true);
 });
 
-test("more requests at a time than allowed are refused", () => {
+test("refuses streams beyond the concurrency limit", () => {
   const client = establishedConnection({ maxConcurrentStreams: 1 }).receive(request(1), request(3));
   expect(client.sent()).toEqual(["RST_STREAM 3 REFUSED_STREAM"]);
   expect(client.events).toEqual(["request 1 /a"]);
 });
 
-test("a body does not keep the frames in memory that came with it", () => {
+test("a body does not retain the other frames that arrived in the same chunk", () => {
   const client = establishedConnection();
   const bufferSizes: number[] = [];
   client.onData = (_, bytes) => void bufferSizes.push(bytes.buffer.byteLength);
@@ -449,7 +439,7 @@ test("a body does not keep the frames in memory that came with it", () => {
   expect(bufferSizes).toEqual([4096]);
 });
 
-test("the answer to one ping can wait for that of a request, and nothing else can", () => {
+test("only a single ping acknowledgment may be delayed to wait for a response", () => {
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
   const client = establishedConnection();
   const canWaitAfter = (...frames: readonly Uint8Array[]): boolean => {

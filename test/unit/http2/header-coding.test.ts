@@ -13,7 +13,7 @@ function decode(decoder: HeaderDecoder, hex: string): string[] {
   return decoder.decode(bytes, 0, bytes.length).fields.map(({ name, value }) => `${name}: ${value}`);
 }
 
-test("the examples of RFC 7541, appendix C, are read: literals, indexes, Huffman's code, and a table that overflows", () => {
+test("decodes the examples in RFC 7541, appendix C: literals, indexes, Huffman coding and table eviction", () => {
   const plain = new HeaderDecoder(LIST_BYTES);
   const first = [":method: GET", ":scheme: http", ":path: /", ":authority: www.example.com"];
   expect(decode(plain, "8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d")).toEqual(first);
@@ -50,7 +50,7 @@ test("the examples of RFC 7541, appendix C, are read: literals, indexes, Huffman
 const ALL_BYTES =
   "ffc7fffd8fffffe2fffffe3fffffe4fffffe5fffffe6fffffe7fffffe8ffffeafffffff3fffffa7fffffabffffffdfffffebfffffecfffffedfffffeefffffefffffff0ffffff1ffffff2fffffffbfffffcffffffd3fffffd7fffffdbfffffdffffffe3fffffe7fffffebfffffed4fe3f9ffaffcabf1febfafefe7fdfd2cbb00089969b71d79fb9f7fff20ffbff3ff50ddbd7f061c58f265cd9f469d5af66dddbf871e5f9cff7ff7fffc3ff9ffe45fff4719242cb34e6e9d68a6a3d7dac426defe3cfaf7fffbfe7ffbffdffffffcfffe6ffff4bfff9ffffa3fffd3ffff53fffd5ffffb3fffeb7fffdaffffb7ffff73fffeeffffdeffffebffffbfffffd9ffffdbfffebffffe0ffffeeffffc3ffff8bffff1ffffe4fffee7fffb1ffff97fffd9ffffcdffff9fffffbffffdafffeeffff4ffffb7fffee7fffe8ffffd3fffdeffffd5fffeeffffbdffffe1fffdfffff7fffff5ffffecffff07fff87fffe0ffff17fffedffff87ffff77fffeffffeaffff8bfffe3ffff93ffff87fffcbffff37ffff1fffff83ffffe1fffebfffe3ffff3fffff2ffffa3ffffd9fffff17ffffc7fffff27ffffdefffffbffffff2fffff8fffffb7fff97fff8fffffe6fffffc1fffff87ffffe7fffffc5ffffe5fffe4ffff2fffffd1fffff4ffffffefffffe3fffffc9fffff97fffb3ffffcffffb7fffcdffff4ffff9ffffd1ffffcffffeaffffafffffddffffeffffff4fffff5fffffabffffa7ffffd7fffff9bffffecfffffb7fffff3fffffe8fffffd3fffffabfffff5fffffff7ffffecfffffdbfffffbbfffff7ffffff0fffffbbf";
 
-test("Huffman's code gives back every byte; a wrong end, and the end mark, are refused", () => {
+test("Huffman decoding handles every byte, and rejects invalid padding and the EOS symbol", () => {
   const all = Buffer.from(ALL_BYTES, "hex");
   const target = new Uint8Array(maxDecodedBytes(all.length));
   expect(decodeHuffman(all, 0, all.length, target)).toBe(256);
@@ -60,7 +60,7 @@ test("Huffman's code gives back every byte; a wrong end, and the end mark, are r
   expect(decodeHuffman(Buffer.from("1f", "hex"), 0, 1, target)).toBe(1);
 });
 
-test("what Go's client sends is read, with a deadline that differs from call to call, and an authority that only Go takes", () => {
+test("decodes the headers of Go's client, with a varying deadline and an :authority that only Go accepts", () => {
   const decoder = new HeaderDecoder(LIST_BYTES);
   const first =
     "8386458f60a924882d9dcb6571af9b8b1aed4f4196ffa35464987451ea0ffd844eae05c0b86e09975fffe75f8b1d75d0620d263d4c4d65647a8a9acac8b4c7602bba15c340027465864d833505b11f40899acac8b24d494f6a7f8669f7df7df7ed408d25062d495875996ee5b1063d5f846577170740017807636166c3a90921";
@@ -85,7 +85,7 @@ test("what Go's client sends is read, with a deadline that differs from call to 
   expect(decoder.decode(bytes, 0, bytes.length).validationError).toBeUndefined();
 });
 
-test("a remembered block means something else once the table has changed", () => {
+test("decodes a cached block again after the dynamic table changes", () => {
   const decoder = new HeaderDecoder(LIST_BYTES);
   expect(decode(decoder, "40 01 61 01 31")).toEqual(["a: 1"]);
   expect(decode(decoder, "be")).toEqual(["a: 1"]);
@@ -96,13 +96,13 @@ test("a remembered block means something else once the table has changed", () =>
 });
 
 test.each([
-  ["an index of nothing", "80"],
-  ["an index that has never been", "be"],
-  ["a string that ends after its block", "4005 61"],
-  ["an integer that never ends", "ffffffffffffffffffffff"],
-  ["a table that is larger than allowed", "3fe21f"],
-  ["a change of the table's size after fields", "400161 0131 20"],
-])("%s ends the connection", (_label, hex) => {
+  ["index 0", "80"],
+  ["an unknown index", "be"],
+  ["a string that extends past its block", "4005 61"],
+  ["an unterminated integer", "ffffffffffffffffffffff"],
+  ["a table size above the limit", "3fe21f"],
+  ["a table size update after a field", "400161 0131 20"],
+])("%s is a connection error", (_label, hex) => {
   expect(() => decode(new HeaderDecoder(LIST_BYTES), hex)).toThrow("malformed header block");
 });
 
@@ -118,20 +118,20 @@ test.each([
     "after a regular one",
   ],
   [
-    "a pseudo header twice",
+    "a duplicate pseudo header",
     [
       [":path", "/"],
       [":path", "/"],
     ],
     "duplicate",
   ],
-  ["a pseudo header of answers", [[":status", "200"]], "invalid pseudo header"],
-])("%s is a flaw of the request", (_label, fields, expectedError) => {
+  ["a response pseudo header", [[":status", "200"]], "invalid pseudo header"],
+])("%s makes the request invalid", (_label, fields, expectedError) => {
   const block = new HeaderEncoder().encode(fields.map(([name = "", value = ""]) => headerField(name, value)));
   expect(new HeaderDecoder(LIST_BYTES).decode(block, 0, block.length).validationError).toContain(expectedError);
 });
 
-test("what is encoded is decoded again, whatever the other side allows for its table in between", () => {
+test("headers survive a round trip while the peer changes its table size limit", () => {
   const text = fc.uint8Array({ minLength: 1, maxLength: 200 }).map(byteString);
   const frequent = [frequentField("content-type", "application/grpc"), frequentField("grpc-status", "0")];
   const field = fc.oneof(
@@ -161,7 +161,7 @@ test("what is encoded is decoded again, whatever the other side allows for its t
   );
 });
 
-test("a block that is remembered is made anew when the table has changed since", () => {
+test("encodes a cached block again after the dynamic table changes", () => {
   const [encoder, decoder] = [new HeaderEncoder(), new HeaderDecoder(LIST_BYTES)];
   const [headers, trailers] = [frequentFields(frequentField("a", "1")), frequentFields(frequentField("b", "2"))];
   const names = [headers, headers, headers, trailers, headers, trailers, headers].map((fields) => {
@@ -174,7 +174,7 @@ test("a block that is remembered is made anew when the table has changed since",
   expect(names).toEqual(["a", "a", "a", "b", "a", "b", "a"]);
 });
 
-test("of a list that is too long only the beginning is kept, and the table stays in step", () => {
+test("truncates an oversized header list and keeps the dynamic table in sync", () => {
   const decoder = new HeaderDecoder(100);
   const bytes = Buffer.from("400161013140016201324001630133", "hex");
   const { fields, isTruncated } = decoder.decode(bytes, 0, bytes.length);

@@ -22,7 +22,7 @@ function parseFrames(parts: readonly Uint8Array[]): readonly Frame[] {
   return frames;
 }
 
-test("small parts of a body that follow one another share a frame", () => {
+test("merges consecutive small chunks of a stream into one frame", () => {
   const output = new Output();
   for (const part of [1, 2, 3]) output.data(1, Uint8Array.of(part));
   output.data(3, Uint8Array.of(4));
@@ -35,7 +35,7 @@ test("small parts of a body that follow one another share a frame", () => {
   ]);
 });
 
-test("whatever is written in which order and taken when: each stream's bytes come whole and in order, in frames that are allowed", () => {
+test("for any sequence of writes and takes, each stream's bytes arrive complete, in order and within the frame size limit", () => {
   const size = fc.oneof(fc.nat(20), fc.constantFrom(0, 4095, 4096, 4097, MAX_FRAME_BYTES), fc.nat(MAX_FRAME_BYTES));
   const step = fc.oneof(
     { weight: 8, arbitrary: fc.record({ stream: fc.constantFrom(1, 3), size }) },

@@ -6,7 +6,7 @@ import { StreamTable } from "../../../server/http2/stream-table.ts";
 /** A small set of IDs, many of which share a slot. It includes even IDs. */
 const ids = fc.tuple(fc.nat(3), fc.constantFrom(0, 64, 128, 2 ** 31 - 64)).map(([low, high]) => high + low);
 
-test("it holds what a map holds", () => {
+test("the stream table behaves like a Map", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), ids), { size: "large" }), (steps) => {
       const [table, model] = [new StreamTable<never>(), new Map<number, Stream<never>>()];

@@ -12,8 +12,8 @@ function recordingCheck() {
   return { checkedKeys, check };
 }
 
-describe("who writes to a lease must be allowed to write all of its keys", () => {
-  test("n puts look at n keys and not at n²", () => {
+describe("the check that a user may write all keys of a lease", () => {
+  test("examines n keys for n puts, not n²", () => {
     const keys = new Set<string>();
     const cache = new LeasePermissionCache();
     const { checkedKeys, check } = recordingCheck();
@@ -25,7 +25,7 @@ describe("who writes to a lease must be allowed to write all of its keys", () =>
     expect(checkedKeys.length).toBe(999);
   });
 
-  test("who is refused is refused again by the same key, without a look at the others", () => {
+  test("rejects a denied user again by the same key, without checking the others", () => {
     const keys = new Set([...Array.from({ length: 1000 }, (_, i) => `a${String(i)}`), "x"]);
     const cache = new LeasePermissionCache();
     const { checkedKeys, check } = recordingCheck();
@@ -35,7 +35,7 @@ describe("who writes to a lease must be allowed to write all of its keys", () =>
     expect(checkedKeys).toEqual(["x"]);
   });
 
-  test("every verdict is that of a look at all keys, whatever came and went between", () => {
+  test("agrees with a check of all keys after any sequence of attachments and detachments", () => {
     const step = fc.record({
       what: fc.constantFrom("attach", "detach", "check"),
       key: fc.constantFrom("a1", "a2", "a3", "x1", "x2"),

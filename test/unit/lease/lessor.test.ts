@@ -23,7 +23,7 @@ function keyNames(id: bigint): string[] {
 }
 
 describe("granting", () => {
-  test("short times are raised to the minimum, negative ids are fine", () => {
+  test("raises short TTLs to the minimum, and accepts negative IDs", () => {
     expect(lessor.grant(-5n, 0, 0).ttlSeconds).toBe(2);
     expect(lessor.grant(6n, -1, 0).ttlSeconds).toBe(2);
     expect(lessor.grant(7n, 60, 0).ttlSeconds).toBe(60);
@@ -33,12 +33,12 @@ describe("granting", () => {
     ["lease-not-found", 0n, 10],
     ["lease-ttl-too-large", 1n, 9_000_000_001],
     ["lease-exist", 9n, 10],
-  ])("%s refuses a grant", (fault, id, ttl) => {
+  ])("rejects an invalid grant with %s", (fault, id, ttl) => {
     lessor.grant(9n, 10, 0);
     expect(() => lessor.grant(id, ttl, 0)).toThrow(fault);
   });
 
-  test("a lease is written as etcd writes it and its row goes with it", () => {
+  test("stores a lease in etcd's format, and deletes its row on revocation", () => {
     const lease = decodeLease(Buffer.from("0890e6a990c3bfe8af2c10c0fc15", "hex"));
     expect(Buffer.from(leaseKey(lease.id)).toString("hex")).toBe("2c5fa1fc320a7310");
     expect(Buffer.from(encodeLease(lease)).toString("hex")).toBe("0890e6a990c3bfe8af2c10c0fc15");
@@ -50,7 +50,7 @@ describe("granting", () => {
   });
 });
 
-test("what cannot be written changes nothing", () => {
+test("a grant or checkpoint that cannot be encoded changes nothing", () => {
   lessor = newLessor(true);
   expect(() => lessor.grant(2n ** 64n, 10, 0)).toThrow();
   expect(lessor.leaseCount).toBe(0);
@@ -65,7 +65,7 @@ test("what cannot be written changes nothing", () => {
 });
 
 describe("keys", () => {
-  test("a key belongs to the lease that it was attached to last", () => {
+  test("a key belongs to the lease that it was most recently attached to", () => {
     lessor.grant(1n, 10, 0);
     lessor.grant(2n, 10, 0);
     for (const key of ["b", "a", "c"]) lessor.attach(key, 1n);
@@ -75,7 +75,7 @@ describe("keys", () => {
     expect([lessor.leaseOf("b"), lessor.leaseOf("c")]).toEqual([2n, 0n]);
   });
 
-  test("a lease that does not exist is noted for its key and nothing more", () => {
+  test("attaching a key to a missing lease records only the key's lease ID", () => {
     lessor.attach("a", 99n);
     expect(lessor.leaseOf("a")).toBe(99n);
     expect(keyNames(99n)).toEqual([]);
@@ -91,7 +91,7 @@ describe("expiry", () => {
     expect(lessor.remainingMs(2n, 5000)).toBeUndefined();
   });
 
-  test("the primary reports leases in the order in which they are due, and again after a pause", () => {
+  test("the primary reports leases in expiry order, and reports them again after a delay", () => {
     lessor.promote(0, 0);
     lessor.grant(1n, 20, 0);
     lessor.grant(2n, 10, 0);
@@ -105,7 +105,7 @@ describe("expiry", () => {
     expect(lessor.expired(18_000, 10)).toEqual([2n]);
   });
 
-  test("a renewed lease lives on; one that is due does not come back", () => {
+  test("renewal extends a lease, but cannot revive an expired one", () => {
     lessor.promote(0, 0);
     lessor.grant(1n, 10, 0);
     expect(lessor.renew(1n, 9000)).toEqual({ kind: "renewed", ttlSeconds: 10, hadCheckpoint: false });
@@ -115,7 +115,7 @@ describe("expiry", () => {
     expect(lessor.renew(7n, 0)).toEqual({ kind: "unknown" });
   });
 
-  test("time in which the primary could hear no renewals does not count", () => {
+  test("postpone extends leases by the time in which the primary could not receive renewals", () => {
     lessor.promote(0, 0);
     lessor.grant(1n, 10, 0);
     lessor.grant(2n, 20, 0);
@@ -129,7 +129,7 @@ describe("expiry", () => {
     expect(lessor.remainingMs(1n, 0)).toBe(10_000);
   });
 
-  test("a new primary gives every lease its full time and what the election took", () => {
+  test("a new primary gives every lease its full TTL plus an allowance for the election", () => {
     lessor.grant(1n, 10, 0);
     lessor.promote(100_000, 1000);
     expect(lessor.remainingMs(1n, 100_000)).toBe(11_000);
@@ -141,14 +141,14 @@ describe("expiry", () => {
     expect(lessor.expired(210_000, 10)).toEqual([1n]);
   });
 
-  test("leases that were all refreshed at once do not expire within one second", () => {
+  test("leases that were all refreshed at once have their expiry spread over several seconds", () => {
     for (let id = 1n; id <= 2000n; id++) lessor.grant(id, 5, 0);
     lessor.promote(0, 0);
     while (lessor.hasUnscheduled) lessor.scheduleSlice();
     expect([4999, 5000, 6000, 7000].map((nowMs) => lessor.expired(nowMs, 2000).length)).toEqual([0, 750, 750, 500]);
   });
 
-  test("a new primary schedules its leases in slices, and serves all of them meanwhile", () => {
+  test("a new primary schedules its leases in slices, and serves all of them in the meantime", () => {
     for (let id = 1n; id <= 3000n; id++) lessor.grant(id, 10 + Number(id), 0);
     lessor.promote(0, 1000);
     lessor.postpone(500);
@@ -162,7 +162,7 @@ describe("expiry", () => {
     expect(lessor.expired(1e9, 5000)).toEqual(listed);
   });
 
-  test("the queue agrees with a list that is searched, whatever is granted, renewed and revoked", () => {
+  test("the expiry queue agrees with a simple model for any sequence of grants, renewals and revocations", () => {
     const id = fc.bigInt({ min: 1n, max: 20n });
     const step = fc.oneof(
       fc.record({ kind: fc.constant("grant" as const), id, ttl: fc.integer({ min: 2, max: 9 }) }),
@@ -203,7 +203,7 @@ describe("expiry", () => {
 });
 
 describe("checkpoints", () => {
-  test("long leases are reported every five minutes with what they have left", () => {
+  test("long leases are checkpointed every five minutes with their remaining TTL", () => {
     lessor.promote(0, 0);
     lessor.grant(1n, 3600, 0);
     lessor.grant(2n, 100, 0);
@@ -212,7 +212,7 @@ describe("checkpoints", () => {
     expect(lessor.checkpoints(300_001, 10)).toEqual([]);
   });
 
-  test("a new primary goes on from the checkpoint", () => {
+  test("a new primary resumes from the checkpoint", () => {
     lessor = newLessor(true);
     lessor.grant(1n, 3600, 0);
     lessor.applyCheckpoints([{ id: 1n, remainingTtlSeconds: 100 }], 0);

@@ -26,13 +26,13 @@ async function post({ port }: FailingServer, path: string): Promise<string> {
     const response = await fetch(`http://127.0.0.1:${String(port)}${path}`, { method: "POST", body: "a" });
     return `${String(response.status)} ${await response.text()}`.trim();
   } catch {
-    return "hung up";
+    return "disconnected";
   }
 }
 
 const FAILED = "500 Internal Server Error";
 
-test("whatever a request sets off that fails ends the request, is logged and counted, and the process goes on", async () => {
+test("a failure in any work that a request starts fails only that request, and is logged and counted", async () => {
   const server = await start();
   const cases = [
     ["/at-once", FAILED],
@@ -42,8 +42,8 @@ test("whatever a request sets off that fails ends the request, is logged and cou
     ["/nobody-awaits", FAILED],
     ["/body", FAILED],
     ["/microtask", FAILED],
-    ["/after-the-head", "hung up"],
-    ["/socket", "hung up"],
+    ["/after-the-head", "disconnected"],
+    ["/socket", "disconnected"],
   ] as const;
   const responses: unknown[] = [];
   for (const [path] of cases) responses.push([path, await post(server, path)]);
@@ -53,14 +53,14 @@ test("whatever a request sets off that fails ends the request, is logged and cou
   await expect.poll(server.log).toContain("failing-server.ts");
 });
 
-test("what fails in the work for everybody ends the process, whoever has set it off", async () => {
+test("a failure in the member's shared work exits the process, even if a request triggered it", async () => {
   const server = await start();
   const exited = once(server.process, "exit");
-  expect(await post(server, "/member")).toBe("hung up");
+  expect(await post(server, "/member")).toBe("disconnected");
   expect(await exited).toEqual([1, null]);
 });
 
-test("a call that fails after its handler has returned ends alone: others on its connection go on", async () => {
+test("a call that fails after its handler has returned does not affect other calls on its connection", async () => {
   const server = await start();
   const session = connect(`http://127.0.0.1:${String(server.port)}`);
   onTestFinished(() => session.destroy());

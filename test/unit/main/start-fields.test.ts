@@ -8,7 +8,7 @@ function fieldsOf(...args: string[]): object {
   return startFields(loaded.config);
 }
 
-test("the first line has the address from which peers are called", () => {
+test("the startup log line includes the local address from which peers are dialed", () => {
   const peer = ["--initial-advertise-peer-urls=http://10.0.0.1:2380", "--initial-cluster=default=http://10.0.0.1:2380"];
   expect(fieldsOf(...peer, "--feature-gates=SetMemberLocalAddr=true")).toMatchObject({ "local-address": "10.0.0.1" });
   expect(fieldsOf(...peer)).toMatchObject({ "local-address": "" });
@@ -18,7 +18,10 @@ test.each([
   ["http://p:1", "http://p:1"],
   ["http://me:se@cret@p:1", "http://p:1"],
   ["me:secret@p:1", "p:1"],
-])("as 3.6 it has the settings of v2 discovery, the proxy %s as %s", (proxy, logged) => {
-  const flags = ["--compatibility=3.6", "--discovery=http://me:secret@d:1/token", `--discovery-proxy=${proxy}`];
-  expect(fieldsOf(...flags)).toMatchObject({ "discovery-url": "http://d:1/token", "discovery-proxy": logged });
-});
+])(
+  "in 3.6 mode, the startup log line includes the v2 discovery settings, and shows the proxy %s as %s",
+  (proxy, logged) => {
+    const flags = ["--compatibility=3.6", "--discovery=http://me:secret@d:1/token", `--discovery-proxy=${proxy}`];
+    expect(fieldsOf(...flags)).toMatchObject({ "discovery-url": "http://d:1/token", "discovery-proxy": logged });
+  },
+);

@@ -75,7 +75,7 @@ test("slow readers do not starve a response that is larger than a share", () => 
   expect(memory.waiting.isEmpty).toBe(true);
 });
 
-test("above the limit, the host that uses the most loses connections, silent ones first", () => {
+test("above the limit, the host that uses the most memory loses connections, idle ones first", () => {
   const [otherHost, busy] = [connect("b"), connect("a", 0, MB)];
   otherHost.call().keep(100 * MB);
   const idle = Array.from({ length: 299 }, () => connect("a"));
@@ -110,7 +110,7 @@ test.each([
   expect((call.reserveForHandler(method) ?? call.reserveForEncoding(method)) !== undefined).toBe(waits);
 });
 
-test("a host with too many abandoned requests is refused on every connection until they finish", () => {
+test("a host with too many abandoned requests is rejected on every connection until they finish", () => {
   const abandoned = Array.from({ length: 51 }, () => {
     const { account, call } = connect("a");
     const callAccount = call();

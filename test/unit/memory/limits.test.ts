@@ -36,6 +36,6 @@ test("the Raft log in memory grows with a container limit, but not with the size
   ]);
 });
 
-test("the memory for data leaves room for the process, and is at least a quarter of a small limit", () => {
+test("the data memory limit leaves headroom for the process, and is at least a quarter of a small limit", () => {
   expect([96, 256, 512].map((memory) => storeLimits(memory * MIB, true).dataMemoryBytes / MIB)).toEqual([24, 128, 352]);
 });

@@ -26,7 +26,7 @@ function runFetch<T>(read: Fetching<T>, recordOf: (revision: RevisionKey) => Uin
   return step.value;
 }
 
-test("a record that is remembered does not keep what was fetched with it", () => {
+test("a cached record does not retain the buffer that it was fetched in", () => {
   const { mvcc } = new TestMachine().machine;
   const sharedBytes = Uint8Array.of(1, 2, 3);
   const parts = [sharedBytes.subarray(0, 1), sharedBytes.subarray(1)];
@@ -36,7 +36,7 @@ test("a record that is remembered does not keep what was fetched with it", () =>
   expect(cached.some(({ buffer }) => buffer === sharedBytes.buffer)).toBe(false);
 });
 
-test("few records are remembered at once, many only when they are read again soon", () => {
+test("a small read is cached immediately, and a large one only if it is repeated soon", () => {
   const doorkeeper = new Doorkeeper();
   const countCached = (from: number, count: number): number => {
     let cachedCount = 0;
@@ -55,7 +55,7 @@ test("few records are remembered at once, many only when they are read again soo
   expect(countCached(1, 2000)).toBe(0);
 });
 
-test("a few large values make a large read, too, but one alone does not", () => {
+test("a read of two large values counts as large, but a read of one does not", () => {
   const cachedCounts = [1, 2].map((count) => {
     let cachedCount = 0;
     const versions = revisions(1, count).map((revision) => Object.assign(revision, { rowBytes: 300_000 }));
@@ -65,7 +65,7 @@ test("a few large values make a large read, too, but one alone does not", () => 
   expect(cachedCounts).toEqual([1, 0]);
 });
 
-test("a large read of what is in memory pushes nothing out", () => {
+test("a large read of cached records evicts nothing", () => {
   const values = new ValueCache(2 * 100 * (1000 + 128));
   const all = revisions(1, 190);
   values.get(0, 0);
@@ -80,7 +80,7 @@ test("a large read of what is in memory pushes nothing out", () => {
   expect(values.bytes).toBe(bytes);
 });
 
-test("many small records that a reader keeps share few buffers", () => {
+test("many small fetched records share a few buffers", () => {
   const records = runFetch(fetchRecords(NO_CACHE, revisions(1, 2000)), ({ main }) => new Uint8Array(100).fill(main));
   expect(records.every((record, index) => record.length === 100 && record[99] === ((index + 1) & 0xff))).toBe(true);
   expect(new Set(records.map(({ buffer }) => buffer)).size).toBeLessThan(10);
@@ -98,7 +98,7 @@ function createPrefixReader(missingBytes = 0) {
   };
 }
 
-test("a list from the store keeps its keys when its buffer has gone to the next one", () => {
+test("a range response keeps its keys after its buffer is reused for the next one", () => {
   const list = createPrefixReader();
   const first = list("a");
   const { kvs } = first;
@@ -117,6 +117,6 @@ test("a list from the store keeps its keys when its buffer has gone to the next 
   expect(() => first.takeEncoded()).toThrow("a response is not read after it was sent");
 });
 
-test("records that are shorter than the index says do not let out what the buffer held before", () => {
+test("records that are shorter than their indexed size cause an error instead of leaking old buffer contents", () => {
   expect(() => createPrefixReader(1)("a").takeEncoded()).toThrow("records are as long as the index says");
 });

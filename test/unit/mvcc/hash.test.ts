@@ -28,7 +28,7 @@ async function loadSnapshot(name: string): Promise<TestMachine> {
 }
 
 test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
-  "etcd's snapshot %s has the HashKV, the hash of everything and the keys that etcd gives",
+  "etcd's snapshot %s has the same HashKV, full hash and key count as in etcd",
   async (name) => {
     const machine = await loadSnapshot(name);
     const { etcdHashKV, etcdutlStatus } = golden(name);
@@ -54,7 +54,7 @@ function exampleMachine(): TestMachine {
   return machine;
 }
 
-test("HashKV of the worked example is etcd's before, at and after the compaction, at every revision", () => {
+test("HashKV of the example history matches etcd's before, at and after a compaction", () => {
   const machine = exampleMachine();
   expect(machine.hashKv(8).hash).toBe(1790630608);
   expect(machine.hashKv(9).hash).toBe(1848204740);
@@ -71,7 +71,7 @@ test("HashKV of the worked example is etcd's before, at and after the compaction
   expect(() => machine.hashKv(13)).toThrow("future-revision");
 });
 
-test("a restart forgets the compaction's own hash and computes as etcdutl does", () => {
+test("after a restart, the compaction's cached hash is gone and HashKV is computed as in etcdutl", () => {
   const machine = exampleMachine();
   machine.compact(8);
   for (const [key, value] of [
@@ -86,11 +86,11 @@ test("a restart forgets the compaction's own hash and computes as etcdutl does",
   expect(restarted.hashKv().hash).toBe(114592535);
 });
 
-test("an empty store hashes its bucket's name", () => {
+test("the hash of an empty store covers only the bucket name", () => {
   expect(new TestMachine().hashKv()).toEqual({ hash: 1084519789, compactRevision: -1, revision: 1 });
 });
 
-test("only the last ten compactions are remembered", () => {
+test("only the hashes of the last ten compactions are cached", () => {
   const machine = new TestMachine();
   for (let i = 0; i < 12; i++) {
     machine.put("k", String(i));

@@ -6,7 +6,7 @@ import { IntervalTree } from "../../../server/mvcc/interval-tree.ts";
 const name = fc.string({ minLength: 0, maxLength: 2, unit: fc.constantFrom("a", "b", "c", "d") });
 const interval = fc.tuple(name, fc.option(name, { nil: undefined }));
 
-test("stabbing finds exactly the intervals that hold the key, whatever was added and removed", () => {
+test("a stabbing query finds exactly the intervals that contain the key, after any additions and removals", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), interval), { maxLength: 150 }), name, (steps, key) => {
       const tree = new IntervalTree<string>();
@@ -29,7 +29,7 @@ test("stabbing finds exactly the intervals that hold the key, whatever was added
   );
 });
 
-test("no order of arrival makes the tree deep, not even one that knows a generator's numbers", () => {
+test("handles 20,000 intervals inserted in sorted order or in the order of a predictable random sequence", () => {
   const random = seededRandom(1);
   const predicted = Array.from({ length: 20_000 }, () => random.below(0x7fffffff));
   for (const numbers of [predicted, predicted.toSorted((a, b) => a - b)]) {

@@ -138,7 +138,7 @@ function formatEvent(event: Event): string {
   return `${event.kv?.modRevision} ${event.type === Event_EventType.DELETE ? "DELETE" : "PUT"} ${text(event.kv?.key)}`;
 }
 
-test("the store reads at every revision as one that replays its whole history", () => {
+test("reads at every revision match a model that replays the whole history", () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 40 }),
@@ -174,7 +174,7 @@ test("flushing and restarting at any point changes neither rows nor hashes", () 
   );
 });
 
-test("history read from rows and events as they happen tell the same story", () => {
+test("live events and events read from history both match the model", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 20 }), (steps, from) => {
       let machine = new TestMachine();

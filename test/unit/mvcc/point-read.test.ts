@@ -23,7 +23,7 @@ const request = fc.record({
   maxCreateRevision: revision,
 });
 
-test("a read that takes the short way has the bytes that the long way gives", () => {
+test("the fast path encodes the same bytes as the general range path", () => {
   const writes = fc.array(fc.tuple(key, fc.option(fc.string())), { maxLength: 10 });
   fc.assert(
     fc.property(writes, request, (history, init) => {
@@ -45,9 +45,9 @@ test("a read that takes the short way has the bytes that the long way gives", ()
 
 test.each([
   ["a small value", "a", 1n],
-  ["a key that there is not", "b", 0n],
-  ["a value that room has to be claimed for", "large", undefined],
-])("the short way answers only what is small: %s", (_, name, count) => {
+  ["a missing key", "b", 0n],
+  ["a value that needs a memory reservation", "large", undefined],
+])("the fast path serves only small responses: %s", (_, name, count) => {
   const member = new TestMachine();
   member.put("a", "v");
   member.put("large", "v".repeat(64 * 1024));

@@ -42,7 +42,7 @@ function responseFields({ header, kvs, more, count }: RangeResponse): unknown {
 
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 
-test("the pieces of a range are merged to what Range answers, whatever is written meanwhile", () => {
+test("the merged chunks equal the Range response, despite concurrent writes", () => {
   const operation = fc.record({
     key: fc.integer({ min: 0, max: 20 }),
     size: fc.constantFrom(-1, 3, 400_000, 1_500_000),
@@ -78,7 +78,7 @@ test("the pieces of a range are merged to what Range answers, whatever is writte
   );
 });
 
-test("what is behind the limit is counted before the last piece, over many slices", () => {
+test("keys beyond the limit are counted over many slices before the last chunk", () => {
   const member = new TestMachine();
   for (let i = 0; i < 12_000; i++) member.put(`k${String(i).padStart(5, "0")}`, "x");
   const chunks = readChunks(member, { ...ALL, limit: 7000n });
@@ -89,7 +89,7 @@ test("what is behind the limit is counted before the last piece, over many slice
   expect(chunks.flatMap(({ kvs }) => kvs)).toHaveLength(7000);
 });
 
-test("the last piece has keys, though only dead ones follow a large one", () => {
+test("the last chunk is not empty, even if only deleted keys follow a large value", () => {
   const member = new TestMachine();
   member.put("a", "x");
   member.put("b", "x".repeat(1_200_000));
@@ -104,7 +104,7 @@ test.each([
   [SortTarget.VALUE, 400_000, "abc"],
   [SortTarget.MOD, 400_000, "abc"],
 ])(
-  "sort target %i orders values of %i bytes only if they are one piece (etcd's TestKVGetStream)",
+  "sort target %i orders values of %i bytes only if they fit in one chunk (etcd's TestKVGetStream)",
   (sortTarget, length, order) => {
     const member = new TestMachine();
     for (const [key, value] of [
@@ -118,7 +118,7 @@ test.each([
   },
 );
 
-test("a message is what the generated codec makes of it", () => {
+test("a streamed chunk has the same bytes as with the generated codec", () => {
   const member = new TestMachine();
   for (const key of ["a", "b"]) member.put(key, "x".repeat(1_000_000));
   const chunks = readChunks(member, ALL);
@@ -129,7 +129,7 @@ test("a message is what the generated codec makes of it", () => {
   }
 });
 
-test("all pieces together leave no more in the cache than one read does", () => {
+test("all chunks together cache no more records than a single read does", () => {
   const member = new TestMachine();
   for (let index = 0; index < 20; index++) member.put(`k${String(index)}`, "x".repeat(1_000_000));
   const cache = {

@@ -16,7 +16,7 @@ const KEYS = 16_000;
 const member = new TestMachine();
 for (let i = 0; i < KEYS * 1.25; i++) member.put(String((i * 7919) % KEYS).padStart(5, "0"), "v");
 
-test("a sorted range with a limit is the beginning of the same range without one", () => {
+test("a sorted range with a limit is a prefix of the same range without one", () => {
   const request = fc.record({
     sortOrder: fc.constantFrom(SortOrder.ASCEND, SortOrder.DESCEND),
     sortTarget: fc.constantFrom(SortTarget.KEY, SortTarget.VERSION, SortTarget.CREATE, SortTarget.MOD),
@@ -42,7 +42,7 @@ test("a sorted range with a limit is the beginning of the same range without one
   );
 });
 
-test("the newest key is found without room for all", () => {
+test("finding the newest key does not reserve memory for all keys", () => {
   const request = { ...ALL, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.MOD, limit: 1n };
   const reservedBytes = (limit: bigint): number =>
     [...planRange(member.machine.mvcc, create(RangeRequestSchema, { ...request, limit }))]

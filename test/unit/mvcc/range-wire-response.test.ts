@@ -38,8 +38,8 @@ const frame = fc
     })),
   );
 
-describe("the answer to a range", () => {
-  test("has the bytes that the generated codec gives", () => {
+describe("a range response", () => {
+  test("encodes to the same bytes as with the generated codec", () => {
     fc.assert(
       fc.property(frame, fc.array(record, { maxLength: 30 }), (rangeFrame, records) => {
         const kvs = records.map((bytes) => {
@@ -60,7 +60,7 @@ describe("the answer to a range", () => {
     );
   });
 
-  test("is encoded once there is room for it, with a pause after every two thousand records", () => {
+  test("reserves memory before encoding, and yields after every 2,000 records", () => {
     const records = Array.from({ length: 9000 }, (_, n) =>
       encodeRecord(new TextEncoder().encode(`k${n}`), new Uint8Array(20), {
         createRevision: n,
@@ -70,7 +70,7 @@ describe("the answer to a range", () => {
       }),
     );
     const header = fc.sample(frame, 1)[0]?.header;
-    if (!header) throw new Error("a sample has a header");
+    if (!header) throw new Error("expected the sample to have a header");
     const response = new RangeWireResponse(
       { header, count: records.length, more: false, strip: undefined, arrange: undefined },
       records,
@@ -79,7 +79,7 @@ describe("the answer to a range", () => {
     expect(response.takeEncoded().length).toBeGreaterThan(9000 * 20);
   });
 
-  test("a message that was made otherwise is encoded, too", () => {
+  test("is also encoded if it is a plain message", () => {
     const message: RangeResponse = { $typeName: "etcdserverpb.RangeResponse", kvs: [], more: true, count: 7n };
     expect([...encode(message)]).toEqual([0x18, 1, 0x20, 7]);
   });

@@ -14,7 +14,7 @@ const counter = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.maxSafeNat());
 const array = fc.uint8Array({ maxLength: 200 });
 const lease = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
 
-test("a record has the bytes that the generated code writes, and reads back", () => {
+test("a record encodes to the same bytes as with the generated codec, and round-trips", () => {
   fc.assert(
     fc.property(
       array,
@@ -40,7 +40,7 @@ test("a record has the bytes that the generated code writes, and reads back", ()
   );
 });
 
-test("the example of etcd's format is met to the byte", () => {
+test("a record and a tombstone match etcd's format byte for byte", () => {
   const metadata = { createRevision: 2, modRevision: 2, version: 1, lease: 0n };
   expect(Buffer.from(encodeRecord(Uint8Array.of(0x61), Uint8Array.of(0x31), metadata)).toString("hex")).toBe(
     "0a01611002180220012a0131",
@@ -48,11 +48,11 @@ test("the example of etcd's format is met to the byte", () => {
   expect(Buffer.from(encodeTombstone(Uint8Array.of(0x61))).toString("hex")).toBe("0a0161");
 });
 
-test("an empty record, which bumping revisions leaves behind, is an empty message", () => {
+test("the empty record that a revision bump leaves behind decodes to an empty message", () => {
   expect(decodeRecord(new Uint8Array())).toEqual(create(KeyValueSchema));
 });
 
-test("a record without its value is the record of the same key with an empty value", () => {
+test("withoutValue returns the same record with an empty value", () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 1 }),
@@ -68,7 +68,7 @@ test("a record without its value is the record of the same key with an empty val
   );
 });
 
-test("a record keeps no tombstone in memory", () => {
+test("records and tombstones use separate buffers, so that a record retains no tombstones", () => {
   const key = Uint8Array.of(1);
   const record = encodeRecord(key, key, { createRevision: 1, modRevision: 1, version: 1, lease: 0n });
   expect(encodeTombstone(key).buffer).not.toBe(record.buffer);

@@ -212,7 +212,7 @@ test("the index reads, counts, scans and compacts like a sorted map of lists", (
   );
 });
 
-test("a compaction never goes back to the keys that it has moved into the next block", () => {
+test("a compaction never revisits keys that it has moved into the next block", () => {
   const names = Array.from({ length: 200 }, (_, n) => `key ${String(n).padStart(3, "0")}`);
   for (let limit = 1; limit <= 40; limit++) {
     const pair = new IndexPair();
@@ -223,7 +223,7 @@ test("a compaction never goes back to the keys that it has moved into the next b
   }
 });
 
-test("a key that came between a failed lookup and its own insertion does not mislead it", () => {
+test("a key is inserted correctly if another key was added since its failed lookup", () => {
   const pair = new IndexPair();
   for (let n = 0; n < 10; n += 2) pair.write(`key ${n}`, false);
   expect(pair.index.get("key 5")).toBeUndefined();
@@ -236,7 +236,7 @@ test("a key that came between a failed lookup and its own insertion does not mis
   pair.check(ALL, 100);
 });
 
-test("thousands of keys come, are deleted and go, and the index can be filled again", () => {
+test("the index can be refilled after thousands of keys are added, deleted and compacted", () => {
   const pair = new IndexPair();
   const names = Array.from({ length: 10_000 }, (_, i) => `/registry/${String((i * 7919) % 10_000).padStart(6, "0")}`);
   for (const round of [1, 2]) {
@@ -254,7 +254,7 @@ test("thousands of keys come, are deleted and go, and the index can be filled ag
   }
 });
 
-test("blocks that go from the middle leave those on both sides linked", () => {
+test("removing blocks from the middle keeps their neighbors linked", () => {
   const pair = new IndexPair();
   for (let i = 0; i < 5000; i++) pair.write(registryName((i * 7919) % 5000), false);
   for (let from = 4500; from > 0; from -= 1000) {
@@ -264,7 +264,7 @@ test("blocks that go from the middle leave those on both sides linked", () => {
   }
 });
 
-test("a key with a long past finds each of its versions, also after a part of it has been compacted", () => {
+test("every version of a long history is found, including after a partial compaction", () => {
   const pair = new IndexPair();
   for (let n = 0; n < 3000; n++) pair.write(n % 3 === 0 ? "hot" : `warm ${n % 7}`, n % 11 === 0);
   pair.check(ALL, 100);
@@ -277,7 +277,7 @@ function registryName(n: number): string {
   return `/registry/${String(n).padStart(6, "0")}`;
 }
 
-test("a scan visits fewer keys the longer they are, and one at least", () => {
+test("a scan visits fewer keys if they are long, but always at least one", () => {
   const index = new TreeIndex();
   const version = { main: 2, sub: 0, isTombstone: false, createRevision: 2, version: 1, rowBytes: 1 };
   for (const letter of "abc") index.add(letter.repeat(100_000), undefined, version);

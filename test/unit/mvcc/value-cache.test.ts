@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 
-test("the cache stays within its bytes, forgets what is not used and keeps what is", () => {
+test("the cache stays within its limit, evicts unused records and keeps used ones", () => {
   const cache = new ValueCache(100_000);
   cache.set(1, 0, new Uint8Array(100));
   for (let main = 2; main < 3000; main++) {
@@ -14,7 +14,7 @@ test("the cache stays within its bytes, forgets what is not used and keeps what 
   expect(cache.get(2999, 2999 % 3)).toHaveLength(100);
 });
 
-test("a record that is too large for the cache is not held", () => {
+test("a record that is too large for the cache is not stored", () => {
   const cache = new ValueCache(1000);
   cache.set(1, 0, new Uint8Array(600));
   expect(cache.get(1, 0)).toBeUndefined();
@@ -35,7 +35,7 @@ test("each change of a large transaction is found under its own revision", () =>
   expect([cache.get(5, 1025), cache.get(7, 1024)]).toEqual([undefined, undefined]);
 });
 
-test("records are found in whichever order they came, and in whichever part of a buffer they are", () => {
+test("records are found regardless of their insertion order and their offset in a buffer", () => {
   const revision = fc.tuple(fc.nat(60), fc.nat(3));
   fc.assert(
     fc.property(fc.array(revision, { maxLength: 300, size: "max" }), fc.boolean(), (generated, isInOrder) => {
@@ -51,7 +51,7 @@ test("records are found in whichever order they came, and in whichever part of a
   );
 });
 
-test("a cache that nobody asks stays small, and grows when somebody does", () => {
+test("the cache stays small without reads, and grows when it is read", () => {
   const cache = new ValueCache(100_000);
   let main = 0;
   const peakBytes = (hasReads: boolean): number => {
@@ -71,7 +71,7 @@ test("a cache that nobody asks stays small, and grows when somebody does", () =>
 const MIB = 1024 * 1024;
 const KIB_RECORD = new Uint8Array(1024);
 
-test("a large cache grows with the records that reads miss, and with nothing else", () => {
+test("a large cache grows only through read misses", () => {
   const cache = new ValueCache(512 * MIB);
   for (let main = 1; main <= 50_000; main++) {
     cache.set(main, 0, KIB_RECORD);
@@ -105,14 +105,14 @@ test("misses never grow the cache beyond its limit", () => {
   expect(peak).toBeLessThanOrEqual(24 * MIB);
 });
 
-test("revisions that differ only above 32 bits are told apart", () => {
+test("distinguishes revisions that differ only above 32 bits", () => {
   const cache = new ValueCache(64 * MIB);
   const mains = [7, 2 ** 32 + 7, 2 ** 40 + 7, Number.MAX_SAFE_INTEGER];
   for (const [index, main] of mains.entries()) cache.set(main, 0, Uint8Array.of(index));
   expect([...mains, 2 ** 33 + 7].map((main) => cache.get(main, 0)?.[0])).toEqual([0, 1, 2, 3, undefined]);
 });
 
-test("a limit far beyond any memory costs nothing until reads use it", () => {
+test("works with a limit far beyond the available memory", () => {
   const cache = new ValueCache(2 ** 63);
   cache.set(1, 0, Uint8Array.of(7));
   expect(cache.get(1, 0)).toEqual(Uint8Array.of(7));

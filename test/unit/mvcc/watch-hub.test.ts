@@ -51,17 +51,17 @@ function writeWithWatchers(...watchers: readonly Watcher[]): TestMachine {
 test.each([
   ["one key", watcher("a"), ["2:+a1", "4:-a"]],
   ["a range", watcher("a", "c"), ["2:+a1", "3:+b2", "4:-a,-b"]],
-  ["from a key on", watcher("b", "\0"), ["3:+b2", "4:-b"]],
+  ["all keys from a given key", watcher("b", "\0"), ["3:+b2", "4:-b"]],
   ["another key", watcher("ab"), []],
-  ["no puts", watcher("a", "z", { noPut: true }), ["4:-a,-b"]],
-  ["no deletions", watcher("a", "z", { noDelete: true }), ["2:+a1", "3:+b2"]],
-  ["only the future", watcher("a", "z", { minRevision: 4 }), ["4:-a,-b"]],
-])("a watcher of %s gets its events, all of one revision at once", (_what, recorder, expected) => {
+  ["a range with noPut", watcher("a", "z", { noPut: true }), ["4:-a,-b"]],
+  ["a range with noDelete", watcher("a", "z", { noDelete: true }), ["2:+a1", "3:+b2"]],
+  ["a range from a future revision", watcher("a", "z", { minRevision: 4 }), ["4:-a,-b"]],
+])("a watcher of %s receives its events in one batch per revision", (_what, recorder, expected) => {
   writeWithWatchers(recorder);
   expect(recorder.received).toEqual(expected);
 });
 
-test("an event that waits for its watcher holds its own bytes, not those of the request that brought it", () => {
+test("a delivered event has its own buffers, and does not retain those of the request", () => {
   const bufferSizes: number[] = [];
   const deliver = (events: readonly Event[]): void => {
     for (const { kv } of events) bufferSizes.push(kv?.key.buffer.byteLength ?? 0, kv?.value.buffer.byteLength ?? 0);
@@ -70,7 +70,7 @@ test("an event that waits for its watcher holds its own bytes, not those of the 
   expect(bufferSizes).toEqual([1, 1, 1, 1, 1, 0, 1, 0]);
 });
 
-test("many watchers of the same keys are told alike, and a removed one no more", () => {
+test("watchers of the same keys all receive the events, until they are removed", () => {
   const watchers = Array.from({ length: 5 }, () => watcher("a", "b"));
   const machine = writeWithWatchers(...watchers);
   const hub: WatchHub = machine.machine.watchHub;
@@ -82,7 +82,7 @@ test("many watchers of the same keys are told alike, and a removed one no more",
   expect(hub.watcherCount).toBe(0);
 });
 
-test("a put meets only the ranges that hold its key, however many there are", () => {
+test("among 20,000 ranges, a put notifies only the one that contains its key", () => {
   const hub = new WatchHub();
   let delivered = 0;
   for (let i = 0; i < 20_000; i++) {
@@ -95,7 +95,7 @@ test("a put meets only the ranges that hold its key, however many there are", ()
   expect(delivered).toBe(1000);
 });
 
-test("the value before a change is found by its revision, until it is compacted", () => {
+test("a key's previous version is found by revision until it is compacted", () => {
   const machine = new TestMachine();
   machine.put("a", "1");
   machine.put("a", "2");
@@ -107,7 +107,7 @@ test("the value before a change is found by its revision, until it is compacted"
   expect(mvcc.revisionAt(bytes("a"), 3)).toBeUndefined();
 });
 
-test("a large revision is handed over with pauses: who has much of it reads it from history", () => {
+test("a large revision is dispatched in slices, and a watcher with many matching events reads them from history", () => {
   const machine = new TestMachine();
   const hub = machine.machine.watchHub;
   const names = Array.from({ length: 2500 }, (_, i) => `k${String(i).padStart(4, "0")}`);
@@ -140,7 +140,7 @@ test("a large revision is handed over with pauses: who has much of it reads it f
   expect(received).toEqual([["3:later"], ["3:-k0000,-k0001"], ["3:-k2400"], [], []]);
 });
 
-test("events that concern many watchers are handed over with pauses, and added up once", () => {
+test("events for many watchers are dispatched in slices, with one shared list per filter", () => {
   const hub = new WatchHub();
   const deliveryCounts = new Map<readonly Event[], number>();
   const deliver = (events: readonly Event[]): void =>
@@ -160,7 +160,7 @@ test("events that concern many watchers are handed over with pauses, and added u
   expect([...deliveryCounts.values()]).toEqual([3000, 3000]);
 });
 
-test("finding out that a revision is much work is little work", () => {
+test("needsSlices inspects only as many changes as it needs to decide", () => {
   const hub = new WatchHub();
   for (let index = 0; index < 10_000; index++) hub.add(watcher(`a${String(index)}`, "z"));
   const inspected = new Set<number>();
@@ -175,7 +175,7 @@ test("finding out that a revision is much work is little work", () => {
   expect(inspected.size).toBe(2);
 });
 
-test("a few long keys and a few watchers are much work, in many slices", () => {
+test("a few long keys with a few watchers are dispatched in many slices", () => {
   const hub = new WatchHub();
   for (let index = 0; index < 20; index++) hub.add(watcher(`a${String(index)}`, "z"));
   const changes = Array.from({ length: 20 }, (_, index) => deletion(String(index).padStart(100_000, "k")));
@@ -183,7 +183,7 @@ test("a few long keys and a few watchers are much work, in many slices", () => {
   expect([...hub.notifyInSlices(changes, 3)].length).toBeGreaterThanOrEqual(changes.length);
 });
 
-test("thousands of ranges over the same keys are not given a list each", () => {
+test("thousands of overlapping ranges read from history instead of each getting an event list", () => {
   const hub = new WatchHub();
   const watchers = Array.from({ length: 2000 }, (_, index) => watcher(`a${String(index)}`, "z"));
   const late = watcher("k999", "");

@@ -27,7 +27,7 @@ function recordSampleCalls(calls: CallMetrics): void {
 const KV = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"';
 const WATCH = 'grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"';
 
-test("calls are counted under the names that etcd's alerts ask for", async () => {
+test("counts calls under the metric names that etcd's alerts use", async () => {
   const lines = await linesAfter(recordSampleCalls);
   expect(lines).toContain(`grpc_server_started_total{${KV}} 1`);
   expect(lines).toContain(`grpc_server_handled_total{grpc_code="OK",${KV}} 1`);
@@ -37,7 +37,7 @@ test("calls are counted under the names that etcd's alerts ask for", async () =>
   expect(lines.some((line) => line.startsWith("grpc_server_handling_seconds"))).toBe(false);
 });
 
-test("how long they took is told when the metrics are to be extensive", async () => {
+test("reports call durations when extensive metrics are enabled", async () => {
   const lines = await linesAfter(recordSampleCalls, true);
   expect(lines).toContain(`grpc_server_handling_seconds_bucket{${KV},le="0.005"} 0`);
   expect(lines).toContain(`grpc_server_handling_seconds_bucket{${KV},le="0.01"} 1`);
@@ -46,7 +46,7 @@ test("how long they took is told when the metrics are to be extensive", async ()
   expect(lines).toContain(`grpc_server_handling_seconds_count{${KV}} 1`);
 });
 
-test("messages are counted by method, their bytes together", async () => {
+test("counts messages per method and bytes in total", async () => {
   const lines = await linesAfter((calls) => {
     calls.onReceived(put, 10);
     calls.onReceived(watch, 5);
@@ -59,7 +59,7 @@ test("messages are counted by method, their bytes together", async () => {
   expect(lines).toContain("etcd_network_client_grpc_sent_bytes_total 15");
 });
 
-test("a stream that ends neither well nor because the client goes is a failure", async () => {
+test("counts a stream as failed unless it ends with OK or Canceled", async () => {
   const lines = await linesAfter((calls) => {
     for (const code of [0, 1, 14]) calls.onEnd(watch, code, 1);
     calls.onEnd(put, 14, 1);
@@ -69,7 +69,7 @@ test("a stream that ends neither well nor because the client goes is a failure",
   ]);
 });
 
-test("clients are told apart by the version that they claim, up to a number of versions", async () => {
+test("counts requests by the client's reported version, up to a limit on distinct versions", async () => {
   const lines = await linesAfter((calls) => {
     calls.onStart(put, "3.6");
     calls.onStart(put, "3.6");

@@ -6,7 +6,7 @@ import { prometheusMetrics } from "../../../server/observability/prometheus-metr
 
 const BLOCKED_MS = 300;
 
-test("one turn that holds the event loop shows among thousands of short ones, until the next scrape", async () => {
+test("reports one long iteration among thousands of short ones, and resets after a scrape", async () => {
   const metrics = prometheusMetrics();
   observeEventLoopDelay(metrics);
   const delaysMs = async (): Promise<readonly number[]> => {
@@ -27,7 +27,7 @@ test("one turn that holds the event loop shows among thousands of short ones, un
   expect(await delaysMs()).not.toContain(maxMs);
 });
 
-test("no timer wakes an idle process for its metrics", async () => {
+test("omits the default event-loop lag metrics, whose timer would wake an idle process", async () => {
   const { text } = await prometheusMetrics().text();
   expect(text).toContain("process_cpu_seconds_total");
   expect(text).not.toMatch(/nodejs_eventloop_lag_[a-z0-9]+_seconds /);

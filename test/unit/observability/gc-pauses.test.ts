@@ -9,13 +9,13 @@ function values(pauses: GcPauses, nowMs: number): Record<string, number> {
   );
 }
 
-describe("pauses of the garbage collector", () => {
-  it("are all nothing before the first", () => {
+describe("garbage collection pauses", () => {
+  it("have zero quantiles before the first pause", () => {
     const expected = { "0": 0, "0.25": 0, "0.5": 0, "0.75": 0, "1": 0 };
     expect(values(new GcPauses(0), 0)).toMatchObject(expected);
   });
 
-  it("are told by quantile, with their sum and count", () => {
+  it("are reported by quantile, with their sum and count", () => {
     const pauses = new GcPauses(0);
     for (let duration = 1; duration <= 100; duration++) pauses.add(duration, duration);
     const reported = values(pauses, 1000);
@@ -26,7 +26,7 @@ describe("pauses of the garbage collector", () => {
     expect(reported["go_gc_duration_seconds_count"]).toBe(100);
   });
 
-  it("leave the quantiles after five to ten minutes, but not the count", () => {
+  it("expire from the quantiles after five to ten minutes, but stay in the count", () => {
     const pauses = new GcPauses(0);
     pauses.add(80, 4 * MINUTE_MS);
     pauses.add(2, 6 * MINUTE_MS);

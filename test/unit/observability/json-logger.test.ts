@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { jsonLogger } from "../../../server/observability/json-logger.ts";
 import { LogSampler } from "../../../server/observability/log-sampler.ts";
 
-test("what a client says fills no log, by its length or by its number", () => {
+test("truncates long fields and samples repeated messages so that a client cannot flood the log", () => {
   const lines: string[] = [];
   const logger = jsonLogger({ write: (line) => lines.push(line) }, "info");
   for (let at = 0; at < 2000; at++) logger.warn("refused", { user: "x".repeat(100_000), at });
@@ -10,7 +10,7 @@ test("what a client says fills no log, by its length or by its number", () => {
   expect(lines.length).toBeLessThan(500);
 });
 
-test("each message has its hundred lines a second, and then every hundredth", () => {
+test("admits the first 100 lines per second for each message, and then every 100th", () => {
   const sampler = new LogSampler();
   const admitted = (message: string, nowMs: number): number =>
     Array.from({ length: 1000 }, () => sampler.admits(message, nowMs)).filter(Boolean).length;

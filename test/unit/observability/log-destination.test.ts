@@ -18,7 +18,7 @@ test("every output gets every line", () => {
   expect(lines[1]).toEqual(lines[0]);
 });
 
-test("a line for people has zap's columns", () => {
+test("the console format uses zap's columns", () => {
   const { lines, streams } = outputs(1);
   const logger = jsonLogger(logDestination(streams, "console"), "info");
   logger.warn("something odd", { name: "a b", list: [1, { deep: undefined }], ok: true });

@@ -3,7 +3,7 @@ import { prometheusMetrics } from "../../../server/observability/prometheus-metr
 
 const scrapeLines = async (metrics: ReturnType<typeof prometheusMetrics>) => (await metrics.text()).text.split("\n");
 
-test("what is read at a scrape is what is so then, labels escaped", async () => {
+test("reads current values at each scrape and escapes labels", async () => {
   const metrics = prometheusMetrics();
   let value = 1;
   metrics.counterFunc("c_total", "A counter.", () => value);
@@ -16,7 +16,7 @@ test("what is read at a scrape is what is so then, labels escaped", async () => 
   expect(lines).toContain(String.raw`g{name="a\"b\\c\nd"} 2`);
 });
 
-test("scrapes are counted, the one that runs as in flight", async () => {
+test("counts completed scrapes and reports the current one as in flight", async () => {
   const metrics = prometheusMetrics();
   await metrics.text();
   const lines = await scrapeLines(metrics);
@@ -24,13 +24,13 @@ test("scrapes are counted, the one that runs as in flight", async () => {
   expect(lines).toContain('promhttp_metric_handler_requests_total{code="200"} 1');
 });
 
-test("a name is given once", () => {
+test("rejects a duplicate metric name", () => {
   const metrics = prometheusMetrics();
   metrics.gaugeFunc("g", "A gauge.", () => 1);
   expect(() => metrics.counterFunc("g", "Another.", () => 1)).toThrow("already been registered");
 });
 
-test("what asks for Go's names finds them", async () => {
+test("exports runtime metrics under Go's names", async () => {
   const lines = await scrapeLines(prometheusMetrics());
   expect(lines).toContain(`go_info{version="node ${process.version}"} 1`);
   const allocated = lines.find((line) => line.startsWith("go_memstats_heap_alloc_bytes "));

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { sharedWork } from "../../../server/observability/shared-work.ts";
 
-test("those who ask while something is made share the next one, which is no older than their question", async () => {
+test("callers that arrive during a run share the next run, so no result is older than its request", async () => {
   let startedRuns = 0;
   const request = sharedWork(async () => {
     const runNumber = ++startedRuns;
@@ -14,7 +14,7 @@ test("those who ask while something is made share the next one, which is no olde
   expect(await Promise.all([second, request(), request()])).toEqual([2, 3, 3]);
 });
 
-test("a failure is that of those who asked for it", async () => {
+test("a failure affects only the callers of that run", async () => {
   let isBroken = true;
   const request = sharedWork(() => (isBroken ? Promise.reject(new Error("broken")) : Promise.resolve("made")));
   await expect(request()).rejects.toThrow("broken");

@@ -17,21 +17,31 @@ import { decodeRequest, UNUSED_FIELD } from "../../../server/proto/decode-reques
 const hex = (text: string): Uint8Array => Buffer.from(text.replaceAll(" ", ""), "hex");
 
 test.each([
-  ["a key that is a number", PutRequestSchema, "08 03 12 01 76", "wrong wireType = 0 for field key"],
-  ["a flag that is text", DeleteRangeRequestSchema, "0a 02 61 61 1a 00", "wrong wireType = 2 for field prev_kv"],
-  ["the same within an operation", TxnRequestSchema, "12 04 12 02 08 03", "wrong wireType = 0 for field key"],
-])("%s makes a request unreadable", (_, type, bytes, message) => {
+  ["a key encoded as a varint", PutRequestSchema, "08 03 12 01 76", "wrong wireType = 0 for field key"],
+  [
+    "a boolean encoded as a string",
+    DeleteRangeRequestSchema,
+    "0a 02 61 61 1a 00",
+    "wrong wireType = 2 for field prev_kv",
+  ],
+  [
+    "a key encoded as a varint inside an operation",
+    TxnRequestSchema,
+    "12 04 12 02 08 03",
+    "wrong wireType = 0 for field key",
+  ],
+])("rejects %s", (_, type, bytes, message) => {
   expect(() => decodeRequest(type, hex(bytes))).toThrow(message);
 });
 
-test("a list of numbers may come in one piece or in several", () => {
+test("accepts both packed and unpacked repeated numbers", () => {
   for (const filters of ["2a 01 01", "28 01"]) {
     const request = decodeRequest(WatchRequestSchema, hex(`0a 0${filters.length === 8 ? 3 : 2} ${filters}`));
     expect(request.requestUnion).toMatchObject({ value: { filters: [1] } });
   }
 });
 
-test("nothing is left of a union's members but the last one", () => {
+test("keeps only the last member of a oneof, without merging earlier ones", () => {
   const bytes = hex("12 0f  12 06 0a 01 61 12 01 76  12 05 0a 01 62 18 01");
   const before = Uint8Array.from(bytes);
   const { success } = decodeRequest(TxnRequestSchema, bytes);
@@ -45,13 +55,13 @@ test.each([
   // decode as a delete.
   "12 13  8a 80 00 03 0a 01 61  12 0a 0a 01 62 12 05 1a 03 0a 01 63",
   "12 0b  8a 00 03 0a 01 61  12 03 0a 01 62",
-])("a member that is replaced goes with all of its tag: %s", (text) => {
+])("a replaced oneof member is skipped with its whole tag: %s", (text) => {
   const bytes = hex(text);
   const { success } = decodeRequest(TxnRequestSchema, bytes);
   expect(success).toMatchObject([{ request: { case: "requestPut", value: { key: Uint8Array.of(0x62) } } }]);
 });
 
-test("every union of a request has tags of one byte, and room for a field that nobody knows", () => {
+test("every oneof in a request has one-byte tags, and its message does not use UNUSED_FIELD", () => {
   const oneofs = new Map<string, readonly number[]>();
   const visit = (type: DescMessage, visited: Set<string>): void => {
     if (visited.has(type.typeName)) return;
@@ -77,7 +87,7 @@ test("every union of a request has tags of one byte, and room for a field that n
   expect([...oneofs.values()].flat().every((number) => number < UNUSED_FIELD)).toBe(true);
 });
 
-test("what is in a group that nobody knows is no field of the message", () => {
+test("fields inside an unknown group are not treated as fields of the message", () => {
   // Field 60 is a group that contains varint field 1 and string field 7. The key follows the group.
   const request = decodeRequest(PutRequestSchema, hex("e3 03  08 01  3a 01 78  e4 03  0a 01 61"));
   expect(Buffer.from(request.key).toString()).toBe("a");

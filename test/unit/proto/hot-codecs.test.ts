@@ -44,7 +44,7 @@ const origin = fc.record({
   authRevision: fc.oneof(fc.constant(0n), uint64),
 });
 
-test("hot messages are written and read as by the generated codecs, byte for byte", () => {
+test("the fast codecs for puts, ranges and headers match the generated codecs byte for byte", () => {
   fc.assert(
     fc.property(put, header, range, origin, (putInit, headerInit, rangeInit, { id, ...user }) => {
       const message = create(PutRequestSchema, putInit);
@@ -141,7 +141,7 @@ function nestingDepth({ success, failure }: TxnRequest): number {
   return 1 + Math.max(0, ...inner);
 }
 
-test("transactions are written and read as by the generated codecs, byte for byte", () => {
+test("the fast codec for transactions matches the generated codec byte for byte", () => {
   const counts = { flat: 0, nested: 0, tooDeep: 0 };
   fc.assert(
     fc.property(anyTxn(3), fc.integer({ min: 0, max: 9 }), uint64, (init, wrappers, id) => {
@@ -173,7 +173,7 @@ test("transactions are written and read as by the generated codecs, byte for byt
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
 });
 
-test("a large transaction goes into its entry as it came, and is not read again where it was known", () => {
+test("a large transaction is copied into its entry, and the first decode of that entry reuses the parsed request", () => {
   const wire = toBinary(
     TxnRequestSchema,
     create(TxnRequestSchema, {
@@ -215,7 +215,7 @@ const watchResponse = fc.record({
   events: fc.array(event, { maxLength: 4 }),
 });
 
-test("answers of a watch are written as by the generated codec, also a second time", () => {
+test("watch responses encode to the same bytes as with the generated codec, including when encoded twice", () => {
   fc.assert(
     fc.property(watchResponse, (init) => {
       const response = create(WatchResponseSchema, init);
@@ -241,7 +241,7 @@ test("answers of a watch are written as by the generated codec, also a second ti
   );
 });
 
-test("any bytes of a transaction are read or refused as by the common decoder, whatever is in it", () => {
+test("decodeTxn accepts and rejects arbitrary bytes exactly as the generic decoder does", () => {
   const field = fc.tuple(fc.constantFrom(0x0a, 0x12, 0x1a, 0x20, 0x28, 0x30, 0x3a, 0x08, 0x10, 0x22), fc.nat(5));
   const inner = fc.array(field, { maxLength: 4 }).map((fields) => fields.flatMap(([tag, value]) => [tag, value]));
   const part = fc.tuple(
@@ -262,7 +262,7 @@ test("any bytes of a transaction are read or refused as by the common decoder, w
   );
 });
 
-test("any bytes are read or refused as by the common decoder: also what nobody knows, and what is cut", () => {
+test("the fast decoders agree with the generic decoder on arbitrary bytes, including unknown and truncated fields", () => {
   const tags = fc.constantFrom(0x0a, 0x12, 0x18, 0x20, 0x28, 0x30, 0x38, 0x40, 0x08, 0x7a, 0x01);
   const fields = fc.array(fc.tuple(tags, fc.uint8Array({ maxLength: 6 })), { maxLength: 5 });
   fc.assert(
@@ -278,7 +278,7 @@ test("any bytes are read or refused as by the common decoder: also what nobody k
   );
 });
 
-test("a damaged transaction is read or refused in slices as in one piece", () => {
+test("a corrupted transaction has the same outcome whether it is decoded in slices or at once", () => {
   fc.assert(
     fc.property(anyTxn(3), fc.nat(3), fc.nat(), fc.nat(0x23), (init, wrappers, index, byte) => {
       const input = toBinary(TxnRequestSchema, create(TxnRequestSchema, wrapInTxns(init, wrappers)));
@@ -289,7 +289,7 @@ test("a damaged transaction is read or refused in slices as in one piece", () =>
   );
 });
 
-test("thousands of operations are read with pauses, however deep they stand", () => {
+test("thousands of deeply nested operations are decoded in slices", () => {
   const putOp = { request: { case: "requestPut", value: { key: Uint8Array.of(1) } } } as const;
   const message = create(TxnRequestSchema, wrapInTxns({ success: Array.from({ length: 5000 }, () => putOp) }, 3));
   expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(5);

@@ -20,23 +20,19 @@ const withPrefix = (...tagAndLength: readonly number[]) =>
 test.each([
   ["compares", TxnRequestSchema, repeated(0x0a, 0)],
   ["operations", TxnRequestSchema, repeated(0x12, 0)],
-  ["unknown numbers", RangeRequestSchema, repeated(0x78, 1)],
+  ["unknown varint fields", RangeRequestSchema, repeated(0x78, 1)],
   ["unknown groups", RangeRequestSchema, repeated(0x7b, 0x7c)],
   // A packed list of two million bytes in one field of a watch create request.
   ["filters", WatchRequestSchema, Buffer.concat([Buffer.from("0a84897a2a80897a", "hex"), Buffer.alloc(2_000_000)])],
-  [
-    "compares of a transaction in an operation",
-    TxnRequestSchema,
-    withPrefix(0x12, 0x84, 0x89, 0x7a, 0x22, 0x80, 0x89, 0x7a),
-  ],
-])("a million %s are too many", (_, type, bytes) => {
+  ["compares in a nested transaction", TxnRequestSchema, withPrefix(0x12, 0x84, 0x89, 0x7a, 0x22, 0x80, 0x89, 0x7a)],
+])("a million %s exceed the object limit", (_, type, bytes) => {
   expect(hasTooManyObjects(type, bytes)).toBe(true);
 });
 
 test.each([
   ["a large value", { requestPut: { value: new Uint8Array(1_500_000) } }, 1],
   ["30,000 operations", { requestPut: { key: Buffer.from("k".repeat(20)) } }, 30_000],
-])("%s is not", (_, { requestPut }, count) => {
+])("a request with %s is within the object limit", (_, { requestPut }, count) => {
   const success = Array.from({ length: count }, () => ({
     request: { case: "requestPut" as const, value: requestPut },
   }));
@@ -44,7 +40,7 @@ test.each([
   expect(hasTooManyObjects(TxnRequestSchema, toBinary(TxnRequestSchema, request))).toBe(false);
 });
 
-test("a group that hides its end in a text does not hide what follows it", () => {
+test("an end-group tag inside a string does not hide the fields after the group", () => {
   const group = Buffer.from("7b0a017c08017c", "hex");
   expect(hasTooManyObjects(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0)]))).toBe(true);
   expect(hasTooManyObjects(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0).subarray(0, 300_000)]))).toBe(
@@ -54,12 +50,12 @@ test("a group that hides its end in a text does not hide what follows it", () =>
 
 test.each([
   ["a length of 2^32", "7a8080808010"],
-  ["the same in a group", "7b7a80808080107c"],
-  ["a length beyond the message around it", "12027a7f"],
+  ["a length of 2^32 inside a group", "7b7a80808080107c"],
+  ["a length that exceeds the enclosing message", "12027a7f"],
   ["a tag beyond 32 bits", "8a8080801000"],
-  ["a number that goes beyond its message", "0a017d"],
-  ["a group that does not end in its message", "0a017b"],
-])("%s, which the decoder might read otherwise, is refused", (_, hex) => {
+  ["a number that extends beyond its message", "0a017d"],
+  ["a group that is not closed within its message", "0a017b"],
+])("rejects %s, which the decoder might interpret differently", (_, hex) => {
   const bytes = Buffer.concat([Buffer.from(hex, "hex"), repeated(0x0a, 0)]);
   expect(() => hasTooManyObjects(TxnRequestSchema, bytes)).toThrow(WireError);
 });
@@ -82,7 +78,7 @@ const concatenated = (part: fc.Arbitrary<number[]>) => fc.array(part, { maxLengt
 test.each([
   ["transaction", TxnRequestSchema],
   ["watch request", WatchRequestSchema],
-])("whatever a %s is made of, the decoder makes no more parts than the walk has counted", (_, type) => {
+])("for any %s, the decoder creates no more objects than the scan counted", (_, type) => {
   const byte = fc.constantFrom(
     0,
     1,

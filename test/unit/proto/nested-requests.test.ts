@@ -14,12 +14,12 @@ function nested(levels: number): Txn {
   return txn;
 }
 
-test("as many levels as etcd's limit of operations allows can be read", () => {
+test("decodes as many levels as etcd's limit on operations allows", () => {
   const txn = create(TxnRequestSchema, nested(128));
   expect(decodeTxn(toBinary(TxnRequestSchema, txn))).toEqual(txn);
 });
 
-test("whatever a client's txn may be can be read from the log, where a message is around it", () => {
+test("any txn that is accepted from a client can be decoded from the log, where it is nested one level deeper", () => {
   let accepted = 0;
   for (let levels = 0; levels < 200; levels++) {
     const txn = create(TxnRequestSchema, nested(levels));
@@ -36,7 +36,7 @@ test("whatever a client's txn may be can be read from the log, where a message i
   expect(accepted).toBeLessThan(200);
 });
 
-test("a message that is deeper than any of these is refused, not followed", () => {
+test("rejects a message that is nested too deeply", () => {
   const bytes = toBinary(TxnRequestSchema, create(TxnRequestSchema, nested(600)));
   expect(() => decodeTxn(bytes)).toThrow("recursion");
 });
@@ -48,7 +48,7 @@ test.each([
   ["QGET", "/1/key", ""],
   ["POST", "/1/key", "value"],
   ["SYNC", "", ""],
-])("a request of the 2.x API that etcd 3.5 writes without a message around it is found: %s %s", (Method, Path, Val) => {
+])("decodes a v2 API request that etcd 3.5 writes without a wrapper message: %s %s", (Method, Path, Val) => {
   // etcd 3.5 also encodes fields that have their zero value.
   const stringFields = [Method, Path, Val].map((text, i) => [(i + 2) * 8 + 2, Buffer.from(text)] as const);
   const bytes = [Buffer.of(0x08, 0x07), ...stringFields.flatMap(([tag, text]) => [Buffer.of(tag, text.length), text])];
@@ -56,6 +56,6 @@ test.each([
   expect(decodeEntryRequest(data)).toMatchObject({ ID: 0n, v2: { ID: 7n, Method, Path, Val } });
 });
 
-test("what is neither is no request", () => {
+test("rejects an entry that is in neither format", () => {
   expect(() => decodeEntryRequest(Buffer.from("garbage"))).toThrow();
 });

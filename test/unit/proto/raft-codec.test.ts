@@ -37,7 +37,7 @@ test.each(framed)("etcd's framed message in %s is read and written back byte for
   expect(encodeMessage(decodeMessage(bytes))).toEqual(bytes);
 });
 
-test("the fields of a recorded heartbeat are where they belong", () => {
+test("decodes the fields of a recorded heartbeat", () => {
   const heartbeat = decodeMessage(goldenHex("peer/message-heartbeat-readindex-ctx.hex").slice(8));
   expect(heartbeat).toMatchObject({
     type: MessageType.Heartbeat,
@@ -49,7 +49,7 @@ test("the fields of a recorded heartbeat are where they belong", () => {
   expect(heartbeat.context).toEqual(new Uint8Array(Buffer.from("567fa1fc2fef1f03", "hex")));
 });
 
-test("the fields of a recorded append are where they belong", () => {
+test("decodes the fields of a recorded append", () => {
   const append = decodeMessage(goldenHex("peer/pipeline-msgapp-1-entry.hex"));
   expect(append).toMatchObject({
     type: MessageType.App,
@@ -64,7 +64,7 @@ test("the fields of a recorded append are where they belong", () => {
   expect(append.entries[0]?.data).toHaveLength(31);
 });
 
-test("the fields of a recorded snapshot are where they belong", () => {
+test("decodes the fields of a recorded snapshot", () => {
   const { snapshot } = decodeMessage(goldenHex("peer/snapshot-envelope-full.hex").slice(8));
   expect(snapshot?.metadata).toMatchObject({
     index: 79,
@@ -81,7 +81,7 @@ function encodeSnapshot(snapshot: Parameters<typeof snapshotSize>[0]): Uint8Arra
   return writer.buffer;
 }
 
-test("every value survives its bytes", () => {
+test("every value round-trips through its encoding", () => {
   checkRoundTrip(anyEntry, encodeEntry, decodeEntry);
   checkRoundTrip(anyMessage, encodeMessage, decodeMessage);
   checkRoundTrip(anyHardState, encodeHardState, decodeHardState);
@@ -89,7 +89,7 @@ test("every value survives its bytes", () => {
   checkRoundTrip(anyConfState, encodeConfState, decodeConfState);
 });
 
-test("a message cut short is refused, or reads as a shorter one, but never fails otherwise", () => {
+test("a truncated message either decodes or throws a WireError", () => {
   fc.assert(
     fc.property(anyMessage, fc.nat(), (message, length) => {
       const bytes = encodeMessage(message);
@@ -102,7 +102,7 @@ test("a message cut short is refused, or reads as a shorter one, but never fails
   );
 });
 
-test("unknown fields are passed over, known ones with another wire type are refused", () => {
+test("skips unknown fields, and rejects known fields with the wrong wire type", () => {
   expect(decodeEntry(Uint8Array.of(0x08, 1, 0x7a, 2, 9, 9, 0x18, 7))).toEqual({
     type: 1,
     term: 0,
@@ -112,14 +112,14 @@ test("unknown fields are passed over, known ones with another wire type are refu
   expect(() => decodeEntry(Uint8Array.of(0x0a, 1, 1))).toThrow("field 1 cannot have wire type 2");
 });
 
-test("packed ids are read too", () => {
+test("decodes packed IDs", () => {
   expect(decodeConfState(Uint8Array.of(0x0a, 3, 1, 0x80, 1)).voters).toEqual([1n, 128n]);
 });
 
 test.each([
   ["entry", () => decodeEntry(Uint8Array.of(0x08, 3))],
   ["message", () => decodeMessage(Uint8Array.of(0x08, 24))],
-])("an unknown type of %s is refused", (_, decode) => {
+])("rejects an unknown %s type", (_, decode) => {
   expect(decode).toThrow(WireError);
 });
 

@@ -15,7 +15,7 @@ test.each([
   [{ maxCreateRevision: 2n }, false],
   [{ minModRevision: 7n, maxModRevision: 7n, minCreateRevision: 3n, maxCreateRevision: 3n }, true],
   [{ minModRevision: 1n, maxModRevision: 9n, minCreateRevision: 1n, maxCreateRevision: 2n }, false],
-])("a key of revision 7 that was created at 3, read with %o: %s", (fields, isWithinBounds) => {
+])("a key with create revision 3 and mod revision 7 is within the bounds %o: %s", (fields, isWithinBounds) => {
   const request = create(RangeRequestSchema, fields);
   expect(isWithinRevisionBounds(request, { modRevision: 7n, createRevision: 3n })).toBe(isWithinBounds);
   expect(isWithinRevisionBounds(request, { modRevision: 7, createRevision: 3 })).toBe(isWithinBounds);

@@ -15,7 +15,7 @@ function referenceVarint(value: bigint): number[] {
   }
 }
 
-test("numbers are written as varints of their size and read back", () => {
+test("numbers round-trip as varints of the computed size", () => {
   fc.assert(
     fc.property(anyNumber, (value) => {
       const writer = new WireWriter(new Uint8Array(varintSize(value)));
@@ -28,7 +28,7 @@ test("numbers are written as varints of their size and read back", () => {
 });
 
 test.each([0, 127, 128, 2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 35 - 1, 2 ** 49, Number.MAX_SAFE_INTEGER])(
-  "the number %d is read back",
+  "the number %d round-trips",
   (value) => {
     const writer = new WireWriter(new Uint8Array(varintSize(value)));
     writer.varint(value);
@@ -37,7 +37,7 @@ test.each([0, 127, 128, 2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 35 - 1, 2 ** 49, Num
   },
 );
 
-test("ids are written as varints of their size and read back", () => {
+test("IDs round-trip as varints of the computed size", () => {
   fc.assert(
     fc.property(fc.oneof(anyUint64, fc.bigInt({ min: 0n, max: 2n ** 36n })), (value) => {
       const writer = new WireWriter(new Uint8Array(bigVarintSize(value)));
@@ -48,32 +48,32 @@ test("ids are written as varints of their size and read back", () => {
   );
 });
 
-test("a negative id is written as its two's complement", () => {
+test("a negative ID is written as its two's complement", () => {
   const writer = new WireWriter(new Uint8Array(bigVarintSize(-1n)));
   writer.bigVarint(-1n);
   expect([...writer.buffer]).toEqual(referenceVarint(2n ** 64n - 1n));
 });
 
 test.each([
-  ["a varint that is cut short", [0x80]],
+  ["a truncated varint", [0x80]],
   ["a varint of eleven bytes", [...Array<number>(10).fill(0x80), 1]],
-])("%s is refused", (_, bytes) => {
+])("rejects %s", (_, bytes) => {
   expect(() => new WireReader(Uint8Array.from(bytes)).bigVarint()).toThrow(WireError);
 });
 
-test("a counter beyond 2^53 is refused", () => {
+test("rejects a counter of 2^53, which is not a safe integer", () => {
   const tooBig = Uint8Array.from(referenceVarint(2n ** 53n));
   expect(() => new WireReader(tooBig).varint()).toThrow("exceeds 2^53");
 });
 
-test("a byte string longer than what is left is refused, also within a nested message", () => {
+test("rejects a byte string that is longer than the remaining input, including in a nested message", () => {
   expect(() => new WireReader(Uint8Array.of(3, 1, 2)).bytes()).toThrow("truncated");
   const reader = new WireReader(Uint8Array.of(2, 2, 1, 1, 1));
   reader.enter();
   expect(() => reader.bytes()).toThrow("truncated");
 });
 
-test("a counter that is no safe integer is a bug of the writer", () => {
+test("writing a negative or unsafe counter violates an invariant", () => {
   expect(() => new WireWriter(new Uint8Array(10)).varint(-1)).toThrow("invariant");
   expect(() => new WireWriter(new Uint8Array(10)).varint(2 ** 53)).toThrow("invariant");
 });

@@ -188,7 +188,7 @@ export class LeasedCluster {
 
   #execute<T extends Message>(schema: GenMessage<T>, init: Parameters<TestMachine["apply"]>[0]): T {
     const message = this.machine.resolve<Message>(this.#apply(init).response!);
-    if (!isMessage(message, schema)) throw new Error(`the answer is a ${message.$typeName}`);
+    if (!isMessage(message, schema)) throw new Error(`the response is a ${message.$typeName}`);
     return fromBinary(schema, toBinary(schema, message));
   }
 

@@ -26,7 +26,7 @@ function resultOrRefused<T>(change: () => T): T | "refused" {
   }
 }
 
-test("who knows the configuration alone comes to the same one as raft, change by change", () => {
+test("confStateAfter computes the same configuration as a Raft node after every change", () => {
   fc.assert(
     fc.property(fc.array(anyChange, { maxLength: 8 }), (changes) => {
       const raft = new RawNodeGroup(confState).node(1n);

@@ -63,7 +63,7 @@ function serializeMembers({ configuration, progress }: Members): string {
 }
 
 describe("a configuration change", () => {
-  test("never lets two groups that can decide be without a common member, from one configuration to the next", () => {
+  test("makes every quorum of the new configuration intersect every quorum of the old one", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 8 }), (steps) => {
         let members = bootstrapped;
@@ -81,7 +81,7 @@ describe("a configuration change", () => {
     );
   });
 
-  test("keeps voters and learners apart, tracks everyone and nobody else", () => {
+  test("keeps voters and learners disjoint, and tracks the progress of exactly those members", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 20 }), (steps) => {
         let members = bootstrapped;
@@ -101,7 +101,7 @@ describe("a configuration change", () => {
     );
   });
 
-  test("leaves what it started from untouched, refused or not", () => {
+  test("does not modify its input, whether or not it is rejected", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;
@@ -115,7 +115,7 @@ describe("a configuration change", () => {
     );
   });
 
-  test("can be restored from what a snapshot keeps of it", () => {
+  test("yields a configuration that can be restored from a snapshot's ConfState", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Inflights } from "../../../server/raft/inflights.ts";
 
-test("the window of messages in flight behaves like a plain list", () => {
+test("the window of in-flight messages behaves like a plain list", () => {
   const anyCommand = fc.oneof(
     fc.record({ kind: fc.constant("add" as const), bytes: fc.nat(20) }),
     fc.record({ kind: fc.constant("free" as const), back: fc.nat(12) }),

@@ -10,8 +10,8 @@ import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 const threeVoters = { voters: [1n, 2n, 3n] };
 
-describe("after a standstill of its process", () => {
-  test("a follower has time to hear its leader before it stands for election", () => {
+describe("after a process pause", () => {
+  test("a follower waits for its leader before it campaigns", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     const follower = group.node(2n);
@@ -24,7 +24,7 @@ describe("after a standstill of its process", () => {
     expect(follower.basicStatus().role).not.toBe("follower");
   });
 
-  test("a leader has time to hear its followers before it steps down", () => {
+  test("a leader waits for its followers before it steps down", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: true });
     const leader = group.elect(1n);
     // The responses from the election satisfy the first quorum check. The second check would fail.
@@ -40,7 +40,7 @@ describe("after a standstill of its process", () => {
 test.each([
   ["voter", 2n],
   ["learner", 4n],
-])("a %s gives back the counter in a heartbeat of etcd 3.7 as it came, and no context for none", (_, id) => {
+])("a %s echoes the counter in an etcd 3.7 heartbeat, and sends no context if the heartbeat has none", (_, id) => {
   const group = new RawNodeGroup({ ...threeVoters, learners: [4n] });
   const { term } = group.elect(1n).basicStatus();
   const counter = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
@@ -58,7 +58,7 @@ test.each([
   ]);
 });
 
-test("a follower whose log is an older copy says so when its leader counts on what is missing", () => {
+test("a follower throws an older-copy error when the leader's commit index is beyond its log", () => {
   const group = new RawNodeGroup(threeVoters);
   const { term } = group.elect(1n).basicStatus();
   const heartbeat = makeMessage({ type: MessageType.Heartbeat, from: 1n, to: 2n, term, commit: 40 });
@@ -67,7 +67,7 @@ test("a follower whose log is an older copy says so when its leader counts on wh
   }).toThrow(/acknowledged entries up to 40: its data directory is an older copy/);
 });
 
-test("a follower says so when its leader has another entry where it has a committed one", () => {
+test("a follower throws when the leader's log conflicts with one of its committed entries", () => {
   const group = new RawNodeGroup(threeVoters);
   const leader = group.elect(1n);
   leader.propose([bytes("acknowledged")]);
@@ -83,7 +83,7 @@ test("a follower says so when its leader has another entry where it has a commit
 });
 
 describe("proposals", () => {
-  test("of one call travel as one message to each follower and are applied by all in order", () => {
+  test("from one call are sent in one message to each follower and applied in order on all members", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.sent.length = 0;
@@ -110,7 +110,7 @@ describe("proposals", () => {
     expect(withoutForwarding.node(2n).propose([bytes("x")])).toBe("dropped");
   });
 
-  test("are dropped without a leader and beyond the limit of uncommitted bytes", () => {
+  test("are dropped if there is no leader or the limit on uncommitted bytes is exceeded", () => {
     const group = new RawNodeGroup(threeVoters, { maxUncommittedEntriesSize: 10 });
     expect(group.node(1n).propose([bytes("x")])).toBe("dropped");
     const leader = group.elect(1n);
@@ -120,7 +120,7 @@ describe("proposals", () => {
     expect(leader.propose([new Uint8Array()])).toBe("accepted");
   });
 
-  test("are split by the limit of message size", () => {
+  test("are split to respect the message size limit", () => {
     const group = new RawNodeGroup({ voters: [1n, 2n] }, { maxSizePerMessage: 30 });
     const leader = group.elect(1n);
     group.sent.length = 0;
@@ -146,7 +146,7 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(2n)).toEqual([{ index: commit, context: bytes("at follower") }]);
   });
 
-  test("are not confirmed without a quorum; a later heartbeat confirms all that wait", () => {
+  test("are not confirmed without a quorum, and a later heartbeat confirms all pending ones", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
@@ -164,8 +164,8 @@ describe("linearizable reads", () => {
     ["one of three voters", threeVoters, false],
     ["one of five voters", { voters: [1n, 2n, 3n, 4n, 5n] }, true],
     ["a learner", { voters: [1n, 3n, 4n], learners: [2n] }, true],
-    ["a voter of one half of a joint configuration", { voters: [1n, 2n, 3n], votersOutgoing: [1n, 3n, 4n] }, true],
-  ])("of %s need heartbeats unless it is a quorum with the leader", (_, members, needsHeartbeats) => {
+    ["a voter in only one half of a joint configuration", { voters: [1n, 2n, 3n], votersOutgoing: [1n, 3n, 4n] }, true],
+  ])("from %s need heartbeats unless that member and the leader form a quorum", (_, members, needsHeartbeats) => {
     const group = new RawNodeGroup(members);
     group.elect(1n);
     group.sent.length = 0;
@@ -175,7 +175,7 @@ describe("linearizable reads", () => {
     expect(group.sent.some(({ type }) => type === MessageType.Heartbeat)).toBe(needsHeartbeats);
   });
 
-  test("are not confirmed by a deposed leader that a late request reaches", () => {
+  test("are not confirmed by a deposed leader that receives a delayed request", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: false });
     const deposed = group.elect(1n);
     group.cutOff.add(1n);
@@ -190,7 +190,7 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(2n)).toEqual([]);
   });
 
-  test("are each answered when a member asks twice with one id, as older etcds do", () => {
+  test("each get a response when a member sends the same ID twice, as older etcd versions do", () => {
     const group = new RawNodeGroup({ ...threeVoters, learners: [4n] });
     group.elect(1n);
     group.sent.length = 0;
@@ -205,7 +205,7 @@ describe("linearizable reads", () => {
     ]);
   });
 
-  test("are not confirmed by a late answer to the heartbeat for an id that has come again", () => {
+  test("are not confirmed by a delayed heartbeat response for a request ID that is used again", () => {
     const group = new RawNodeGroup({ ...threeVoters, learners: [4n] }, { checkQuorum: false });
     const deposed = group.elect(1n);
     group.node(4n).readIndex(bytes("again"));
@@ -223,7 +223,7 @@ describe("linearizable reads", () => {
   });
 
   test.each([["0200000000000000"], ["0100000000000001"], ["01"], ["010000000000000000"]])(
-    "are not confirmed by the context %s, which no heartbeat had",
+    "are not confirmed by the context %s, which no heartbeat carried",
     (hex) => {
       const group = new RawNodeGroup(threeVoters);
       const leader = group.elect(1n);
@@ -252,7 +252,7 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(1n)).toEqual([{ index: 2, context: bytes("early") }]);
   });
 
-  test("need no messages with a lease", () => {
+  test("need no messages in lease-based mode", () => {
     const group = new RawNodeGroup(threeVoters, { readOnly: "lease-based" });
     const leader = group.elect(1n);
     group.sent.length = 0;
@@ -264,7 +264,7 @@ describe("linearizable reads", () => {
 });
 
 describe("leadership", () => {
-  test("is made known before a tick to a member that has started again, by the leader alone", () => {
+  test("is announced to a restarted member without waiting for a tick, and only by the leader", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     group.restart(2n);
@@ -276,7 +276,7 @@ describe("leadership", () => {
     expect(group.node(2n).basicStatus().leader).toBe(1n);
   });
 
-  test("is handed over to a follower that has everything", () => {
+  test("is transferred to a follower that is up to date", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n).transferLeader(3n);
     expect(group.node(1n).basicStatus().leadTransferee).toBe(3n);
@@ -285,7 +285,7 @@ describe("leadership", () => {
     expect([...group.nodes.values()].map((node) => node.basicStatus().leader)).toEqual([3n, 3n, 3n]);
   });
 
-  test("is handed over to one that did not hear of it, or could not stand then, with the next heartbeat", () => {
+  test("is transferred at the next heartbeat if the target missed the first request", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(3n);
@@ -298,7 +298,7 @@ describe("leadership", () => {
     expect([...group.nodes.values()].map((node) => node.basicStatus().leader)).toEqual([3n, 3n, 3n]);
   });
 
-  test("stays where it is when the transfer takes longer than an election timeout", () => {
+  test("stays with the leader when a transfer takes longer than an election timeout", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: false });
     const leader = group.elect(1n);
     group.cutOff.add(3n);
@@ -309,7 +309,7 @@ describe("leadership", () => {
     expect(leader.propose([bytes("x")])).toBe("accepted");
   });
 
-  test("ends when no quorum is heard of", () => {
+  test("is lost when the leader cannot reach a quorum", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
@@ -317,7 +317,7 @@ describe("leadership", () => {
     expect(leader.basicStatus()).toMatchObject({ role: "follower", leader: 0n });
   });
 
-  test("is not disturbed by a member that comes back with pre-vote", () => {
+  test("is not disrupted by a member that rejoins with pre-vote enabled", () => {
     const group = new RawNodeGroup(threeVoters);
     const { term } = group.elect(1n).basicStatus();
     group.cutOff.add(3n);
@@ -332,7 +332,7 @@ describe("leadership", () => {
 });
 
 describe("membership", () => {
-  test("changes jointly and leaves the joint configuration by itself", () => {
+  test("changes through joint consensus and leaves the joint configuration automatically", () => {
     const group = new RawNodeGroup({ voters: [1n, 2n, 3n], learners: [4n] });
     const leader = group.elect(1n);
     const changes = [
@@ -351,7 +351,7 @@ describe("membership", () => {
     });
   });
 
-  test("takes one change at a time: another one becomes an empty entry", () => {
+  test("allows one pending change at a time and ignores a second one", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     for (const nodeId of [4n, 5n]) {
@@ -361,7 +361,7 @@ describe("membership", () => {
     expect(leader.status().configuration.learners).toEqual(new Set([4n]));
   });
 
-  test("is the snapshot's once one is received, although changes from before it are still being applied", () => {
+  test("follows a received snapshot even while earlier changes are still being applied", () => {
     const group = new RawNodeGroup(threeVoters);
     const node = group.node(3n);
     const state = { voters: [1n, 3n, 5n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -374,7 +374,7 @@ describe("membership", () => {
     expect(node.applyConfChange(change).voters).toEqual([1n, 3n, 4n, 5n]);
   });
 
-  test("starts with the first entries of the log in a new cluster", () => {
+  test("is bootstrapped from the first log entries in a new cluster", () => {
     const storage = new MemoryStorage();
     const node = new RawNode({
       id: 1n,
@@ -408,7 +408,7 @@ describe("membership", () => {
 });
 
 describe("messages", () => {
-  test("of local kinds are not taken from other members, responses not from strangers", () => {
+  test("are rejected if a peer sends a local message type or an unknown peer sends a response", () => {
     const group = new RawNodeGroup(threeVoters);
     const node = group.elect(1n);
     expect(node.step(makeMessage({ type: MessageType.Hup, to: 1n, from: 2n }))).toBe("local-message");
@@ -418,7 +418,7 @@ describe("messages", () => {
     expect(node.step(appendResponse)).toBe("accepted");
   });
 
-  test("to a follower that is unreachable turn into probes", () => {
+  test("to an unreachable follower switch to probing until it responds", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     leader.reportUnreachable(2n);
@@ -428,7 +428,7 @@ describe("messages", () => {
     expect(leader.status().progress.get(2n)?.state).toBe("replicate");
   });
 
-  test("carry a snapshot to a follower whose entries are compacted", () => {
+  test("carry a snapshot to a follower that needs compacted entries", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(3n);
@@ -448,25 +448,22 @@ describe("messages", () => {
 });
 
 test.each([
-  ["the leader has told to be committed", 2n, 5, [1n, 5]],
-  ["the leader may not have", 2n, 6, undefined],
-  ["the leader itself has sent before it was elected again", 1n, 6, [1n, 6]],
-])(
-  "a snapshot from before an election is taken for the present leader: one that %s",
-  (_label, from, index, expectedResponse) => {
-    const group = new RawNodeGroup({ voters: [1n, 2n, 3n] });
-    const follower = group.node(3n);
-    const append = { type: MessageType.App, to: 3n, from: 1n, term: 4, index: 1, logTerm: 1, commit: 5 };
-    follower.step(makeMessage(append));
-    group.settle();
-    const { confState } = group.storages.get(3n)!.initialState();
-    const snapshot = { data: undefined, metadata: { index, term: 2, confState } };
-    const message = makeMessage({ type: MessageType.Snap, to: 3n, from, term: 3, snapshot });
-    expect(follower.canAcceptSnapshot(message)).toBe(expectedResponse !== undefined);
-    follower.step(message);
-    const { messages } = follower.ready();
-    expect(messages.map((response) => [response.to, response.index])).toEqual(
-      expectedResponse === undefined ? [] : [expectedResponse],
-    );
-  },
-);
+  ["is accepted if the current leader has reported its index as committed", 2n, 5, [1n, 5]],
+  ["is ignored if the current leader may not have its entries", 2n, 6, undefined],
+  ["is accepted if the current leader sent it before being reelected", 1n, 6, [1n, 6]],
+])("a snapshot from an earlier term %s", (_label, from, index, expectedResponse) => {
+  const group = new RawNodeGroup({ voters: [1n, 2n, 3n] });
+  const follower = group.node(3n);
+  const append = { type: MessageType.App, to: 3n, from: 1n, term: 4, index: 1, logTerm: 1, commit: 5 };
+  follower.step(makeMessage(append));
+  group.settle();
+  const { confState } = group.storages.get(3n)!.initialState();
+  const snapshot = { data: undefined, metadata: { index, term: 2, confState } };
+  const message = makeMessage({ type: MessageType.Snap, to: 3n, from, term: 3, snapshot });
+  expect(follower.canAcceptSnapshot(message)).toBe(expectedResponse !== undefined);
+  follower.step(message);
+  const { messages } = follower.ready();
+  expect(messages.map((response) => [response.to, response.index])).toEqual(
+    expectedResponse === undefined ? [] : [expectedResponse],
+  );
+});

@@ -119,7 +119,7 @@ describe("the apply queue", () => {
 
   const revision = (): number => source.machine.mvcc.currentRevision;
 
-  test("applies what memory is enough for at once, and tells who waits and who asked for the batch", () => {
+  test("applies entries that need no store read immediately, and notifies waiting proposals and the batch's sender", () => {
     queue.push({ entries: [entry(1), put(2, "a"), put(3, "b", 7n)], done: () => events.push("done") });
     expect(revision()).toBe(3);
     expect(applied.value).toBe(3);
@@ -168,7 +168,7 @@ describe("the apply queue", () => {
     expect(settled.map(([, { changes }]) => changes.length)).toEqual([1, 1, 1, 1, 0]);
   });
 
-  test("waits at an entry that cannot be worked out, and passes it over once that is agreed on", async () => {
+  test("waits at an entry that fails to apply, and skips it once the cluster agrees", async () => {
     failureCheck = Promise.withResolvers();
     const broken: Entry = { ...entry(2), data: Uint8Array.of(0xff) };
     queue.push({ entries: [put(1, "a"), broken, put(3, "c")], done: () => events.push("done") });
@@ -184,7 +184,7 @@ describe("the apply queue", () => {
     expect(failures).toEqual([]);
   });
 
-  test("can be stopped while it waits there: the entry is there for the next start", async () => {
+  test("can be stopped while it waits at a failed entry, which is left for the next start", async () => {
     failureCheck = Promise.withResolvers();
     queue.push({ entries: [{ ...entry(1), data: Uint8Array.of(0xff) }], done: () => {} });
     const idle = queue.pauseWhenIdle();
@@ -193,14 +193,14 @@ describe("the apply queue", () => {
     expect([source.machine.consistentIndex, failures]).toEqual([0, []]);
   });
 
-  test("passes over entries that were applied before", () => {
+  test("skips entries that were already applied", () => {
     queue.push({ entries: [put(1, "a"), put(2, "b")], done: () => {} });
     queue.push({ entries: [put(2, "b"), put(3, "c")], done: () => {} });
     expect(revision()).toBe(4);
     expect(applied.value).toBe(3);
   });
 
-  test("passes over entries that the store holds already, though raft has not handed them out", () => {
+  test("skips entries that the store already includes, even if Raft delivers them for the first time", () => {
     start(restartedWithAPut());
     applied = new AppliedIndex(0);
     const { machine } = source;
@@ -222,7 +222,7 @@ describe("the apply queue", () => {
     expect(applied.value).toBe(2);
   });
 
-  test("tells raft of a configuration change before the next entry, and once", () => {
+  test("reports a configuration change to Raft once, before it applies the next entry", () => {
     const context = memberJson({
       id: 2n,
       name: "",
@@ -239,7 +239,7 @@ describe("the apply queue", () => {
     expect(revision()).toBe(2);
   });
 
-  test("gives the event loop back in a long batch, and goes on where it was", async () => {
+  test("yields to the event loop during a long batch, and resumes where it stopped", async () => {
     clock.msPerRead = 5;
     const entries = Array.from({ length: 40 }, (_, i) => put(i + 1, String(i)));
     queue.push({ entries, done: () => events.push("done") });
@@ -257,7 +257,7 @@ describe("the apply queue", () => {
     expect(events).toEqual(["done", "batch"]);
   });
 
-  test("waits for the store when too much is not written yet", async () => {
+  test("waits for a flush when too much data is unwritten", async () => {
     flusher.isOverfull = true;
     const entries = Array.from({ length: 20 }, (_, i) => put(i + 1, String(i)));
     queue.push({ entries, done: () => events.push("done") });
@@ -266,7 +266,7 @@ describe("the apply queue", () => {
     expect(events).toEqual(["flushed", "done", "batch"]);
   });
 
-  test("applies nothing from the pause until it resumes, and what came before the pause", async () => {
+  test("finishes queued entries before it pauses, and applies nothing more until it resumes", async () => {
     start(restartedWithAPut());
     fetching = Promise.withResolvers();
     const txn = {
@@ -291,7 +291,7 @@ describe("the apply queue", () => {
     expect(applied.value).toBe(3);
   });
 
-  test("an entry that only this member cannot read ends it: nothing after it is applied", async () => {
+  test("fails fatally at an entry that only this member cannot decode, and applies nothing after it", async () => {
     failureCheck = Promise.withResolvers();
     failureCheck.reject(new Error("the others have applied it"));
     const broken: Entry = { type: EntryType.Normal, term: 2, index: 1, data: Uint8Array.of(0xff) };

@@ -71,7 +71,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-test("the leader revokes what has expired, and nothing before", () => {
+test("the leader revokes a lease once it has expired, and not before", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
@@ -82,7 +82,7 @@ test("the leader revokes what has expired, and nothing before", () => {
   expect(setup.proposed).toEqual([{ leaseRevoke: { ID: 7n } }]);
 });
 
-test("with auth on, leases expire on behalf of root", () => {
+test("with auth enabled, expired leases are revoked as root", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setup.machine.apply({ leaseGrant: { ID: 8n, TTL: 20n } });
@@ -97,7 +97,7 @@ test("with auth on, leases expire on behalf of root", () => {
   expect([setup.callers[0], setup.callers.at(-1)]).toEqual([undefined, root]);
 });
 
-test("nobody is told of a lease's keys while a large deletion has taken only some", async () => {
+test("a lease's keys are not listed while a large deletion is only partly applied", async () => {
   const setup = setUp();
   const { machine, expiry, clock } = setup;
   machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
@@ -121,7 +121,7 @@ test("a follower revokes nothing", () => {
   expect(setup.proposed).toEqual([]);
 });
 
-test("a follower asks the leader to renew", async () => {
+test("a follower forwards a renewal to the leader", async () => {
   const requests: unknown[] = [];
   const setup = setUp({
     renewLease: async (urls, id) => {
@@ -134,7 +134,7 @@ test("a follower asks the leader to renew", async () => {
   expect(requests).toEqual([[["http://other:2380"], 7n]]);
 });
 
-test("a renewal that is cancelled on its way to the leader ends in the words of etcd 3.7", async () => {
+test("a renewal that is canceled while it is forwarded fails with etcd 3.7's error", async () => {
   const context = { ...INTERNAL_CONTEXT, isCancelled: false };
   const setup = setUp({
     renewLease: async () => {
@@ -147,7 +147,7 @@ test("a renewal that is cancelled on its way to the leader ends in the words of 
   expect(status).toEqual({ code: Code.CANCELED, message: "etcdserver: request canceled" });
 });
 
-test("a leader that cannot be reached is asked again until the request times out", async () => {
+test("a renewal is retried on an unreachable leader until the request times out", async () => {
   let calls = 0;
   const setup = setUp({
     renewLease: async () => {
@@ -166,7 +166,7 @@ test("a leader that cannot be reached is asked again until the request times out
   expect(calls).toBeGreaterThan(50);
 });
 
-test("a leader that does not answer is left for the next one", async () => {
+test("a renewal that the leader does not respond to is retried on the next leader", async () => {
   const setup = setUp({ renewLease: () => new Promise(() => undefined) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup, OTHER);
@@ -178,7 +178,7 @@ test("a leader that does not answer is left for the next one", async () => {
   expect(await renewal).toBe(10);
 });
 
-test("a lease that the leader does not know is not asked for twice", async () => {
+test("a renewal is not retried if the leader does not have the lease", async () => {
   const setup = setUp({
     renewLease: async () => {
       throw new DomainError("lease-not-found");
@@ -188,7 +188,7 @@ test("a lease that the leader does not know is not asked for twice", async () =>
   await expect(setup.expiry.renew(7n, INTERNAL_CONTEXT)).rejects.toMatchObject({ fault: "lease-not-found" });
 });
 
-test("a bug here is not mistaken for a leader that cannot be reached", async () => {
+test("a local bug is not mistaken for an unreachable leader", async () => {
   const bug = new TypeError("a bug");
   const setup = setUp(
     {},
@@ -205,7 +205,7 @@ test("a bug here is not mistaken for a leader that cannot be reached", async () 
   await expect(setup.expiry.renew(7n, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
-test("a bug in asking the leader ends the request too", async () => {
+test("a bug in forwarding to the leader fails the request", async () => {
   const bug = new TypeError("a bug");
   const setup = setUp({
     leaseTimeToLive: async () => {
@@ -221,7 +221,7 @@ function fakePauseDetector(): { isCurrent: boolean; readonly check: () => void }
   return { isCurrent: true, check: () => undefined };
 }
 
-test("a leader that has not heard from the cluster revokes nothing, and what it could not hear does not count", () => {
+test("an unconfirmed leader revokes nothing, and the pause does not count against leases", () => {
   const pauseDetector = fakePauseDetector();
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
@@ -239,7 +239,7 @@ test("a leader that has not heard from the cluster revokes nothing, and what it 
   expect(setup.proposed).toEqual([{ leaseRevoke: { ID: 7n } }]);
 });
 
-test("a revoke is for the leader that decided it: another one has given the lease its time anew", () => {
+test("a revocation is canceled when the leader changes, because the new leader resets the lease's TTL", () => {
   const contexts: RequestContext[] = [];
   const setup = setUp(
     {},
@@ -253,7 +253,7 @@ test("a revoke is for the leader that decided it: another one has given the leas
   expect(contexts.map(({ isCancelled }) => isCancelled)).toEqual([true]);
 });
 
-test("a leader answers for a lease when it has applied what is committed: the grant may be the last of it", async () => {
+test("a leader applies all committed entries before it reports on a lease, because the last one may be its grant", async () => {
   const applied = new AppliedIndex(4);
   const setup = setUp({}, { applied, committed: () => 5 });
   setLeader(setup);
@@ -264,7 +264,7 @@ test("a leader answers for a lease when it has applied what is committed: the gr
   expect(await response).toMatchObject({ grantedTtl: 10 });
 });
 
-test("a leader that is cut off does not say that there is no such lease: another one may lead by now, and have granted it", async () => {
+test("a partitioned leader does not report a lease as missing, because a new leader may have granted it", async () => {
   const caughtUp = Promise.withResolvers<undefined>();
   const setup = setUp({}, { catchUp: () => caughtUp.promise });
   setLeader(setup);
@@ -277,7 +277,7 @@ test("a leader that is cut off does not say that there is no such lease: another
   await outcomes;
 });
 
-test("a leader that does not get on with applying says so", async () => {
+test("a renewal times out on a leader that makes no progress in applying entries", async () => {
   const setup = setUp({}, { committed: () => 5 });
   setLeader(setup);
   const outcome = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
@@ -286,7 +286,7 @@ test("a leader that does not get on with applying says so", async () => {
   await outcome;
 });
 
-test("a renewal at a leader in doubt waits until it knows whether it leads", async () => {
+test("a renewal on an unconfirmed leader waits until its leadership is confirmed or lost", async () => {
   const pauseDetector = fakePauseDetector();
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
@@ -307,7 +307,7 @@ test("a renewal at a leader in doubt waits until it knows whether it leads", asy
   await rejectedRenewal;
 });
 
-test("another member that renews an expired lease is told at once to ask again: it keeps no connection from others", async () => {
+test("a forwarded renewal of an expired lease fails immediately for a retry, so that it does not block a connection", async () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
@@ -320,7 +320,7 @@ test.each([
   [true, 8n, "waits"],
   [false, 7n, "waits"],
 ])(
-  "FastLeaseKeepAlive=%s: at a leader that is behind with applying, a renewal of lease %d: %s",
+  "with FastLeaseKeepAlive=%s on a leader with unapplied entries, a renewal of lease %d gives: %s",
   async (hasFastKeepAlive, id, outcome) => {
     const setup = setUp({}, { hasFastKeepAlive, committed: () => 5 });
     setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
@@ -329,7 +329,7 @@ test.each([
   },
 );
 
-test("a new leader schedules and checkpoints all of many leases", async () => {
+test("a new leader schedules and checkpoints thousands of leases in batches", async () => {
   const setup = setUp({}, { hasCheckpoints: true, workQueue: { next: () => Promise.resolve() } as WorkQueue });
   for (let id = 1n; id <= 2500n; id++) setup.machine.machine.lessor.grant(id, 3600, 0);
   setLeader(setup);

@@ -12,7 +12,7 @@ function setUp() {
   return { clock, applied, logins: new Logins({ clock, applied, ttlMs: TTL_MS, timeoutMs: TIMEOUT_MS }) };
 }
 
-test("a token is told at once on a member that has applied its login, until it was unused for too long", () => {
+test("resolves a token immediately once its login is applied, until it has been unused for its TTL", () => {
   const { clock, logins } = setUp();
   logins.add("u", "abc.5");
   clock.advance(TTL_MS);
@@ -21,7 +21,7 @@ test("a token is told at once on a member that has applied its login, until it w
   expect(logins.userOf("abc.5")).toBe(undefined);
 });
 
-test("a token that another member gave out waits until this one has come as far", async () => {
+test("waits for the login entry of a token that another member issued", async () => {
   const { applied, logins } = setUp();
   const user = logins.userOf("abc.8");
   logins.add("u", "abc.8");
@@ -29,7 +29,7 @@ test("a token that another member gave out waits until this one has come as far"
   expect(await user).toBe("u");
 });
 
-test("a token that names an entry which does not come is nobody's", async () => {
+test("finds no user for a token whose login entry never arrives", async () => {
   const { clock, applied, logins } = setUp();
   const user = logins.userOf("abc.999");
   clock.advance(TIMEOUT_MS);
@@ -37,7 +37,7 @@ test("a token that names an entry which does not come is nobody's", async () => 
   applied.advanceTo(999);
 });
 
-test("tokens wait in a limited number", async () => {
+test("limits the number of waiting token lookups", async () => {
   const { clock, logins } = setUp();
   const waiting = Array.from({ length: 1000 }, (_, at) => logins.userOf(`abc.${String(at + 6)}`));
   expect(await logins.userOf("abc.6")).toBe(undefined);
@@ -47,7 +47,7 @@ test("tokens wait in a limited number", async () => {
   expect(await Promise.race([next, Promise.resolve("waits")])).toBe("waits");
 });
 
-test("what is no token is nobody's, and a member that stops says so to who waits", async () => {
+test("finds no user for a malformed token, and fails waiting lookups when the member stops", async () => {
   const { applied, logins } = setUp();
   expect(logins.userOf("abc")).toBe(undefined);
   const user = logins.userOf("abc.9");
@@ -55,7 +55,7 @@ test("what is no token is nobody's, and a member that stops says so to who waits
   await expect(user).rejects.toMatchObject({ fault: "stopped" });
 });
 
-test("tokens end with a user's password, and all of them with auth", () => {
+test("revokes the tokens of one user, or clears all tokens", () => {
   const { logins } = setUp();
   logins.add("u", "a.1");
   logins.add("v", "b.2");

@@ -9,20 +9,20 @@ import { MessageType, type Message } from "../../../server/proto/raft-message.ts
 import { makeMessage } from "../../../server/raft/make-message.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-describe("what was applied", () => {
+describe("ApplyStats", () => {
   test.each([
     ["Put", { put: {} }],
     ["DeleteRange", { deleteRange: {} }],
     ["ClusterMemberAttrSet", { clusterMemberAttrSet: {} }],
     ["AuthUserAdd", { authUserAdd: {} }],
     ["unknown", {}],
-  ])("is told under etcd's name: %s", (name, fields) => {
+  ])("records an operation under etcd's name: %s", (name, fields) => {
     const stats = new ApplyStats();
     stats.onApplied(create(InternalRaftRequestSchema, { header: { ID: 1n }, ...fields }), undefined, 1);
     expect(stats.operations.map(({ operation }) => operation)).toEqual([name]);
   });
 
-  test("a fault is a failure, a compacted revision is an answer, and slow is slower than the limit", () => {
+  test("counts faults other than a compacted revision as failures, and requests above the threshold as slow", () => {
     const stats = new ApplyStats(100);
     const request = create(InternalRaftRequestSchema, { put: {} });
     stats.onApplied(request, undefined, 100);
@@ -33,7 +33,7 @@ describe("what was applied", () => {
   });
 });
 
-test("whoever asked hears of what was slow", () => {
+test("ApplyStats reports slow requests to its listener", () => {
   const slowRequests: unknown[] = [];
   const stats = new ApplyStats(100, (...slow) => slowRequests.push(slow));
   const request = create(RangeRequestSchema);
@@ -42,8 +42,8 @@ test("whoever asked hears of what was slow", () => {
   expect(slowRequests).toEqual([["Range", 101, request]]);
 });
 
-describe("a member's tallies", () => {
-  test("measure what succeeds, in seconds", async () => {
+describe("NodeStats", () => {
+  test("measures the duration of successful operations in seconds", async () => {
     const clock = new ManualClock();
     const stats = new NodeStats({ nowMs: () => clock.monotonicMs() });
     const { commitSeconds } = stats.disk;
@@ -55,7 +55,7 @@ describe("a member's tallies", () => {
     expect([commitSeconds.count, commitSeconds.sum]).toEqual([1, 1.5]);
   });
 
-  test("count leases by what was applied, promotions by their fault, checks by what they found last", () => {
+  test("counts applied lease changes and failed promotions by fault, and keeps each check's latest result", () => {
     const stats = new NodeStats();
     stats.onFacts([
       { kind: "lease-granted", id: 1n, ttlSeconds: 5 },
@@ -74,7 +74,7 @@ describe("a member's tallies", () => {
   });
 });
 
-test("a heartbeat is late more than two ticks after the one before, to the same peer, by the same leader", () => {
+test("a heartbeat is late if it follows the same leader's previous one to that peer by more than two ticks", () => {
   const clock = new ManualClock();
   let lateCount = 0;
   const monitor = new HeartbeatMonitor(100, () => lateCount++);

@@ -55,7 +55,7 @@ describe("proposals", () => {
     return idsOf(batch?.data ?? []);
   };
 
-  test("of one turn leave together and in order, and wake the loop once", () => {
+  test("from one iteration are batched in order, and wake the loop once", () => {
     void put();
     void put();
     expect(wakeUpCount).toBe(1);
@@ -63,14 +63,14 @@ describe("proposals", () => {
     expect(proposals.hasQueued).toBe(false);
   });
 
-  test("that raft does not take go first the next time", () => {
+  test("that Raft drops come first in the next batch", () => {
     void put();
     expect(offerBatch("dropped")).toEqual([1n]);
     void put();
     expect(offerBatch()).toEqual([1n, 2n]);
   });
 
-  test("are answered by the outcome with their id, once", async () => {
+  test("are resolved once, by the outcome with their ID", async () => {
     const first = put();
     expect(proposals.isWaiting(1n)).toBe(true);
     proposals.settle(1n, OUTCOME);
@@ -79,18 +79,18 @@ describe("proposals", () => {
     expect(proposals.isWaiting(1n)).toBe(false);
   });
 
-  test("that are too large are turned away", async () => {
+  test("that are too large are rejected", async () => {
     await expect(put("v".repeat(2_000_000))).rejects.toThrow("request-too-large");
     expect(proposals.hasQueued).toBe(false);
   });
 
-  test("are turned away while applying is far behind", async () => {
+  test("are rejected while the apply lag is too large", async () => {
     lag = 5001;
     await expect(put()).rejects.toThrow("too-many-requests");
     expect(proposals.pending).toBe(0);
   });
 
-  test("that revoke leases are preferred until it is twice as far behind", async () => {
+  test("that revoke leases are accepted up to twice the apply lag limit", async () => {
     const revoke = () => proposals.propose(() => bytes(""), undefined, "LeaseRevoke");
     lag = 10_000;
     void revoke();
@@ -99,7 +99,7 @@ describe("proposals", () => {
     await expect(revoke()).rejects.toThrow("too-many-requests");
   });
 
-  test("that wait too long fail, the later ones later", async () => {
+  test("time out individually, each at its own deadline", async () => {
     const first = expect(put()).rejects.toThrow("timeout");
     clock.advance(500);
     const second = put();
@@ -112,7 +112,7 @@ describe("proposals", () => {
     expect(proposals.pending).toBe(0);
   });
 
-  test("that timed out before raft took them are never begun", async () => {
+  test("that time out before Raft accepts them are never submitted", async () => {
     const failed = expect(put("old")).rejects.toThrow("timeout");
     clock.advance(600);
     void put("new");
@@ -121,7 +121,7 @@ describe("proposals", () => {
     expect(offerBatch()).toEqual([2n]);
   });
 
-  test("whose time passed while the process stood still are not begun before they are told so", async () => {
+  test("that expire during a process pause are not submitted, even before their timer fires", async () => {
     const failed = expect(put()).rejects.toThrow("timeout");
     // No timer has run.
     clock.nowMs += 1000;
@@ -129,7 +129,7 @@ describe("proposals", () => {
     await failed;
   });
 
-  test("of a caller that is gone are not begun, and give back their room", async () => {
+  test("from a canceled caller are not submitted, and free their place in the queue", async () => {
     const context = { isCancelled: false };
     const failed = expect(put("old", context)).rejects.toThrow("canceled");
     void put("new");
@@ -139,7 +139,7 @@ describe("proposals", () => {
     expect(proposals.pending).toBe(1);
   });
 
-  test("that left and are wanted no more are made known, those that never left are not", async () => {
+  test("are reported as abandoned only if they were already submitted", async () => {
     const context = { isCancelled: false };
     const queued = expect(put("v", context)).rejects.toThrow("canceled");
     context.isCancelled = true;
@@ -153,7 +153,7 @@ describe("proposals", () => {
     expect(abandonedCount).toBe(1);
   });
 
-  test("that time out while they are on offer, and are dropped then, are not offered again", async () => {
+  test("that time out while offered to Raft, and are then dropped, are not offered again", async () => {
     const failed = expect(put()).rejects.toThrow("timeout");
     const batch = proposals.nextBatch();
     clock.advance(1250);
@@ -187,7 +187,7 @@ describe("proposals", () => {
     await outcomes;
   });
 
-  test("all fail when the member stops, and later ones at once", async () => {
+  test("all fail when the member stops, and later ones fail immediately", async () => {
     const failed = expect(put()).rejects.toThrow("stopped");
     proposals.fail("stopped");
     await failed;

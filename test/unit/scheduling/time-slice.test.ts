@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { TimeSlice } from "../../../server/scheduling/time-slice.ts";
 import { SteppedLoop } from "../../support/stepped-loop.ts";
 
-test("a loop yields after each slice, and the time that it waits does not count", async () => {
+test("a loop yields after each slice, and the time that it spends waiting does not count", async () => {
   const loop = new SteppedLoop();
   const slice = new TimeSlice(loop, 4);
   const steps: number[] = [];

@@ -25,7 +25,7 @@ function queueWith(limits: QueueLimits) {
   return { queue, resumed, enter, drain: () => loop.drain(resumed) };
 }
 
-test("sliced work runs one slice an iteration, in order of arrival, and returns its result", async () => {
+test("sliced work runs one slice per iteration, in order of arrival, and returns its result", async () => {
   const { queue, resumed, drain } = queueWith(SLICED_WORK);
   function* work(name: string): Generator<undefined, string> {
     for (const slice of ["1", "2"]) {
@@ -67,7 +67,7 @@ test("a fair queue serves its keys round-robin", async () => {
 test.each([
   ["resumes", SLICED_WORK, [["cancelled", "a"], ["b"]]],
   ["is dropped", HANDSHAKES, [["a"], ["b"]]],
-])("a waiter that is cancelled in the queue %s, and does not count", async (_, limits, iterations) => {
+])("a waiter that is canceled in the queue %s, and does not count toward the limit", async (_, limits, iterations) => {
   const { enter, drain } = queueWith(limits);
   const owner = { isCancelled: false };
   enter("cancelled", { owner });
@@ -77,13 +77,13 @@ test.each([
   expect(await drain()).toEqual(iterations);
 });
 
-test("one iteration removes a limited number of cancelled waiters", async () => {
+test("one iteration removes a limited number of canceled waiters", async () => {
   const { enter, drain } = queueWith(SLICED_WORK);
   for (let index = 0; index < MAX_CANCELLED_WAITERS + 5; index++) enter("cancelled", { owner: { isCancelled: true } });
   expect((await drain()).map(({ length }) => length)).toEqual([MAX_CANCELLED_WAITERS, 5]);
 });
 
-test("the queue that requests share runs on Node's event loop, behind callbacks that are already due", async () => {
+test("the shared request queue runs on Node's event loop, after callbacks that are already due", async () => {
   const order: string[] = [];
   setImmediate(() => order.push("due"));
   await requestWork.next();

@@ -54,7 +54,7 @@ const anyRows = fc
     return unique.map(([key, size]): Row => [key, new Uint8Array(size).fill(size)]);
   });
 
-test("any rows in any buckets are read as they were written", async () => {
+test("reads back arbitrary rows in arbitrary buckets as they were written", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.uniqueArray(fc.string({ minLength: 1, maxLength: 5, unit: "grapheme-ascii" }), { maxLength: 6 }),
@@ -71,7 +71,7 @@ test("any rows in any buckets are read as they were written", async () => {
   );
 });
 
-test("a tree of any number of rows is sound: no branch has less than two children", async () => {
+test("builds a valid tree for any number of rows, with at least two children per branch", async () => {
   for (let count = 1; count <= 4 * 7 * 7 + 40; count++) {
     const rows = largeRows(count);
     const file = await writeBuckets(new Map([["b", rows]]));
@@ -81,16 +81,19 @@ test("a tree of any number of rows is sound: no branch has less than two childre
   }
 });
 
-test.each([2, 3, 4, 5, 6, 7, 8, 9, 17, 33])("%d keys too long for a page still make a sound tree", async (count) => {
-  const rows = Array.from({ length: count }, (_, i): Row => {
-    const key = new Uint8Array(5000).fill(1);
-    key[4999] = i;
-    return [key, new Uint8Array(3)];
-  });
-  const file = await writeBuckets(new Map([["b", rows]]));
-  expect(Math.min(2, ...(await branchSizes(file)))).toBe(2);
-  expect(await gather((await BboltReader.open(file)).rows("b"))).toEqual(rows);
-});
+test.each([2, 3, 4, 5, 6, 7, 8, 9, 17, 33])(
+  "builds a valid tree from %d keys that are each longer than a page",
+  async (count) => {
+    const rows = Array.from({ length: count }, (_, i): Row => {
+      const key = new Uint8Array(5000).fill(1);
+      key[4999] = i;
+      return [key, new Uint8Array(3)];
+    });
+    const file = await writeBuckets(new Map([["b", rows]]));
+    expect(Math.min(2, ...(await branchSizes(file)))).toBe(2);
+    expect(await gather((await BboltReader.open(file)).rows("b"))).toEqual(rows);
+  },
+);
 
 /**
  * Returns the number of children of every branch page. The file must be newly written, so that its pages are
@@ -105,7 +108,7 @@ async function branchSizes(file: DiskFile): Promise<number[]> {
   return sizes;
 }
 
-test("keys that do not ascend are found when reading", async () => {
+test("rejects keys that are out of order when reading", async () => {
   const file = await writeBuckets(new Map([["b", largeRows(10).toReversed()]]));
   await expect(gather((await BboltReader.open(file)).rows("b"))).rejects.toThrow("keys are out of order");
 });

@@ -29,7 +29,7 @@ function expectCloseFit(lengths: readonly number[], otherLengths: readonly numbe
   expect(layout.root).toBeLessThan(needed * 1.033 + 20);
 }
 
-test("the reserved pages hold records of any lengths, and few are left over", () => {
+test("the reserved pages fit records of any length, with few pages left over", () => {
   const run = fc.tuple(fc.nat(1000), fc.oneof(fc.nat(100), fc.nat(5000), fc.nat(140_000), fc.nat(VALUES.length)));
   fc.assert(
     fc.property(fc.array(run), fc.array(fc.nat(1100), { minLength: 10, maxLength: 10 }), (runs, otherLengths) => {
@@ -42,7 +42,7 @@ test("the reserved pages hold records of any lengths, and few are left over", ()
   );
 });
 
-test("they hold 13 GB in leaves that each waste all but one byte of a page", () => {
+test("the reserved pages fit 13 GB of leaves that each waste all but one byte of a page", () => {
   const length = 128 * 1024 + 1 - 16 - 16 - KEY.length;
   expectCloseFit(
     Array.from({ length: 100_000 }, () => length),

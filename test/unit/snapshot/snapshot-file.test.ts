@@ -15,7 +15,7 @@ function goldenStatus(name: string): Record<string, unknown> {
   return JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))).etcdutlStatus;
 }
 
-test.each(goldens)("the status of etcd's snapshot %s is what etcdutl says, and its hash is right", async (name) => {
+test.each(goldens)("etcd's snapshot %s has a valid hash and the status that etcdutl reports", async (name) => {
   const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
   await verifyTrailer(file);
   expect(await snapshotStatus(file)).toEqual(goldenStatus(name));
@@ -24,7 +24,7 @@ test.each(goldens)("the status of etcd's snapshot %s is what etcdutl says, and i
 });
 
 test.each(goldens)(
-  "etcd's snapshot %s written again has the same rows and the same status but for its size",
+  "rewriting etcd's snapshot %s preserves its rows and its status, except for the size",
   async (name) => {
     const golden = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
     const rows = await gather(readDatabase(golden));
@@ -43,7 +43,7 @@ test.each(goldens)(
   },
 );
 
-test("a changed byte is found by the trailer", async () => {
+test("the trailing hash detects a changed byte", async () => {
   const path = join(tempFolder(), "bad.db");
   const file = await nodeDisk.open(path, "create");
   const bytes = goldenFile("snapshots/keys100.db");
@@ -56,9 +56,9 @@ test("a changed byte is found by the trailer", async () => {
 test.each([
   ["is empty", new Uint8Array()],
   ["is text", new TextEncoder().encode("not a database".repeat(1000))],
-  ["is cut short", goldenFile("snapshots/keys100.db").subarray(0, 20_000)],
-  ["has lost a page", goldenFile("snapshots/keys100.db").fill(0, 12_288, 40_960)],
-])("a file that %s is refused with its name", async (_, bytes) => {
+  ["is truncated", goldenFile("snapshots/keys100.db").subarray(0, 20_000)],
+  ["has zeroed pages", goldenFile("snapshots/keys100.db").fill(0, 12_288, 40_960)],
+])("a file that %s is rejected with an error that names it", async (_, bytes) => {
   const path = join(tempFolder(), "bad.db");
   const file = await nodeDisk.open(path, "create");
   await file.write([bytes], 0);
@@ -68,7 +68,7 @@ test.each([
   await file.close();
 });
 
-test("the second meta serves when the first is damaged", async () => {
+test("the second meta page is used when the first is damaged", async () => {
   const path = join(tempFolder(), "meta.db");
   const file = await nodeDisk.open(path, "create");
   await file.write([goldenFile("snapshots/keys100.db").fill(0xff, 16, 100)], 0);
@@ -76,7 +76,7 @@ test("the second meta serves when the first is damaged", async () => {
   await file.close();
 });
 
-test("rows out of the order of their buckets are a bug, and so is an unnamed bucket", async () => {
+test("writing rows out of bucket order violates an invariant", async () => {
   const path = join(tempFolder(), "order.db");
   const [first] = metaRows();
   const rows = [first!, { ...first!, bucket: "key" }];

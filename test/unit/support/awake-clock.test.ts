@@ -13,14 +13,14 @@ function startClock() {
   return { clock, after };
 }
 
-test("while the process runs, it goes like any clock", () => {
+test("advances like a normal clock while the process runs", () => {
   const { clock, after } = startClock();
   const fromMs = clock.nowMs();
   for (let poll = 0; poll < 100; poll++) after(50);
   expect(clock.nowMs() - fromMs).toBe(5000);
 });
 
-test("a standstill does not count, what is before and after it does", () => {
+test("excludes a pause, but counts the time before and after it", () => {
   const { clock, after } = startClock();
   const fromMs = clock.nowMs();
   after(10);
@@ -31,7 +31,7 @@ test("a standstill does not count, what is before and after it does", () => {
   expect(clock.nowMs() - fromMs).toBe(50);
 });
 
-test("before it looks and after it has stopped, nothing is a standstill", () => {
+test("detects no pauses before it is started or after it is stopped", () => {
   const time = { ms: 0 };
   const clock = new AwakeClock(() => time.ms);
   time.ms = 5000;

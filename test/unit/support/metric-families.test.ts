@@ -15,7 +15,7 @@ took_seconds_count 2
 # TYPE nothing gauge
 `;
 
-test("Prometheus' text is read by family, and a family without samples is none", () => {
+test("parses the Prometheus text format into families, and omits families without samples", () => {
   const families = metricFamilies(TEXT);
   expect([...families.keys()]).toEqual(["calls_total", "took_seconds"]);
   expect(families.get("calls_total")?.samples[0]).toEqual({
@@ -31,6 +31,6 @@ test("Prometheus' text is read by family, and a family without samples is none",
   ]);
 });
 
-test("what is no line of it is refused", () => {
+test("rejects a line that is not in the Prometheus text format", () => {
   expect(() => metricFamilies("a line of prose, say")).toThrow("no line of Prometheus' text");
 });

@@ -7,11 +7,11 @@ const MONTH_MS = 30 * 24 * 3_600_000;
 
 test.each<[string, (run: () => void) => unknown]>([
   ["a delay", (run) => after(3 * MONTH_MS, run)],
-  ["a delay that the process need not wait for", (run) => after(3 * MONTH_MS, run, { keepsAlive: false })],
-  ["a period", (run) => every(3 * MONTH_MS, run)],
+  ["a delay that does not keep the process alive", (run) => after(3 * MONTH_MS, run, { keepsAlive: false })],
+  ["an interval", (run) => every(3 * MONTH_MS, run)],
   ["a pause", (run) => pause(3 * MONTH_MS).then(run)],
   ["a client's sleep", (run) => realTiming.sleep(3 * MONTH_MS).then(run)],
-])("%s of three months is three months", async (_label, wait) => {
+])("%s fires after exactly three months when set to that duration", async (_label, wait) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const run = vi.fn<() => void>();
@@ -22,7 +22,7 @@ test.each<[string, (run: () => void) => unknown]>([
   expect(run).toHaveBeenCalledOnce();
 });
 
-test("a long delay that was given up in its second part never ends", () => {
+test("a long delay never fires if it is canceled after its first underlying timer has expired", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const run = vi.fn<() => void>();

@@ -15,7 +15,7 @@ test.each([
   [{ kindUnavailableReason: "no kind" }, "machine"],
   [{ requested: "kind" }, "kind"],
   [{ requested: "machine" }, "machine"],
-])("with kind, root and a terminal, but for %j, the choice is %s", (overrides, choice) => {
+])("with kind, root and a terminal available and the overrides %j, the choice is %s", (overrides, choice) => {
   expect(chooseHost({ ...ALL_AVAILABLE, ...overrides })).toBe(choice);
 });
 

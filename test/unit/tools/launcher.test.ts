@@ -9,27 +9,33 @@ const LONGEST_FIRST_LINE = 127;
 const DOCKERFILES = ["Dockerfile", "tools/demo/Dockerfile"];
 const read = (path: string) => readFileSync(path, "utf8");
 
-test.each(DOCKERFILES)("%s sets what the shell scripts set, on the pinned Node", (file) => {
-  const [, environment = ""] = /^ENV PATH=\S+ (.*)$/m.exec(read(file)) ?? [];
-  expect(environment.split(" ")).toEqual(Object.entries(LAUNCHER_ENVIRONMENT).map((pair) => pair.join("=")));
-  expect(read(file)).toContain(`ARG BASE=docker.io/library/node:${NODE_VERSION}-`);
-  expect(read(file)).toContain(`/etcd:${ETCD}\n`);
-});
+test.each(DOCKERFILES)(
+  "%s sets the same environment as the launcher scripts, and uses the pinned Node and etcd versions",
+  (file) => {
+    const [, environment = ""] = /^ENV PATH=\S+ (.*)$/m.exec(read(file)) ?? [];
+    expect(environment.split(" ")).toEqual(Object.entries(LAUNCHER_ENVIRONMENT).map((pair) => pair.join("=")));
+    expect(read(file)).toContain(`ARG BASE=docker.io/library/node:${NODE_VERSION}-`);
+    expect(read(file)).toContain(`/etcd:${ETCD}\n`);
+  },
+);
 
-test("the demo's image runs as the released one does", () => {
+test("the demo image has the same runtime settings as the released image", () => {
   const [released, demo] = DOCKERFILES.map((file) => read(file).slice(read(file).indexOf("\nENV ")));
   expect(demo).toBe(released);
 });
 
-test.each([[NODE_FLAGS], [OPERATOR_NODE_FLAGS]])("an old kernel starts Node with all of %j", (flags) => {
-  const [firstLine = ""] = directLauncher("lib/etcd.js", flags).split("\n");
-  expect(firstLine.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
-  const passedFlags = [...firstLine.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
-  // NODE_NO_WARNINGS replaces this flag.
-  expect(flags.filter((flag) => !passedFlags.includes(flag))).toEqual(["--no-warnings"]);
-});
+test.each([[NODE_FLAGS], [OPERATOR_NODE_FLAGS]])(
+  "the shebang line fits an old kernel's limit, and Node still gets all of %j",
+  (flags) => {
+    const [firstLine = ""] = directLauncher("lib/etcd.js", flags).split("\n");
+    expect(firstLine.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
+    const passedFlags = [...firstLine.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
+    // NODE_NO_WARNINGS replaces this flag.
+    expect(flags.filter((flag) => !passedFlags.includes(flag))).toEqual(["--no-warnings"]);
+  },
+);
 
-test("Linux and macOS have one Node version, and an installed package checks the lock file's checksums", () => {
+test("the Linux and macOS Node packages have the same version, and their pinned checksums match the lock file", () => {
   const { packages } = JSON.parse(read("package-lock.json"));
   const { integrity } = JSON.parse(read("tools/node/package.json"));
   expect(NODE_PACKAGES.map((name) => name.replace(/^node-(bin-)?/, "")).toSorted()).toEqual([

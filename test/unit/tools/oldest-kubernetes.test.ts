@@ -6,7 +6,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { OLDEST_KUBERNETES } from "../../support/oldest-kubernetes.ts";
 
 test.each(["README.md", "charts/kvorum/README.md", "docs/operator/install.md"])(
-  "%s claims the oldest Kubernetes that the chart claims, which CI checks",
+  "%s states the same minimum Kubernetes version as the chart, which CI tests",
   (page) => {
     const matches = readFileSync(join(repositoryRoot, page), "utf8").matchAll(/Kubernetes\s(1\.\d+)\sor\snewer/g);
     expect(new Set(Array.from(matches, ([, minor]) => minor))).toEqual(new Set([OLDEST_KUBERNETES]));

@@ -31,7 +31,7 @@ const CHANGELOG = `# Changelog
 const notesFor = (version: string, isTagged: boolean): string =>
   releaseNotes(validateRelease(REQUEST, { version }), CHANGELOG, { isTagged });
 
-test("this checkout states one version everywhere, and the changelog has it", () => {
+test("this checkout declares the same version everywhere, and the changelog has a section for it", () => {
   const notes = releaseNotes(validateRelease(REQUEST, declaredVersions()), readFileSync("CHANGELOG.md", "utf8"), {
     isTagged: false,
   });
@@ -48,13 +48,13 @@ test.each([
   expect(() => validateRelease({ ...REQUEST, ...overrides }, { chart: "1.2.3" })).toThrow(message);
 });
 
-test("versions that differ are named", () => {
+test("mismatched versions are listed in the error", () => {
   expect(() => validateRelease(REQUEST, { chart: "1.2.3", server: "1.2.2" })).toThrow(
     "chart says 1.2.3, server says 1.2.2",
   );
 });
 
-test("the notes have the version's own section, in whole lines and with links that work from a release's page", () => {
+test("the release notes contain the version's changelog section, with unwrapped lines and absolute links", () => {
   const [install, changes] = notesFor("1.2.3", true).split("## Changes\n\n");
   expect(install).toContain("https://github.com/owner/name/releases/download/v1.2.3/kvorum-1.2.3.tgz");
   expect(changes).toBe(
@@ -62,13 +62,13 @@ test("the notes have the version's own section, in whole lines and with links th
   );
 });
 
-test("a version needs a section, and a tagged one a finished section", () => {
+test("every version needs a changelog section, and a tagged version's section must not be marked unreleased", () => {
   expect(() => notesFor("1.2.4", false)).toThrow("says nothing");
   expect(() => notesFor("1.2.30", true)).toThrow("unreleased");
   expect(notesFor("1.2.30", false)).toContain("later");
 });
 
-test("the SBOM has Node.js and every dependency, also those that development tools share, and none of these tools", () => {
+test("the SBOM lists Node.js and every runtime dependency, including those shared with development tools, but not the tools", () => {
   const { packages, creationInfo } = JSON.parse(
     imageSbom({ architecture: "arm64", node: "26.0.0", glibc: "2.36" }),
   ) as Spdx;
@@ -79,12 +79,12 @@ test("the SBOM has Node.js and every dependency, also those that development too
   expect(creationInfo.created).toMatch(/:\d\dZ$/);
 });
 
-test("one file holds every definition", () => {
+test("the combined CRD file contains every CRD", () => {
   const kinds = parseAllDocuments(allCrds()).map((document) => document.get("kind"));
   expect(kinds).toEqual(readdirSync("crds").map(() => "CustomResourceDefinition"));
 });
 
-test("the checksums are what sha256sum prints", () => {
+test("the checksums match the output of sha256sum", () => {
   const cwd = tempFolder();
   for (const name of ["a", "b"]) writeFileSync(join(cwd, name), name);
   expect(checksums(cwd)).toBe(
@@ -93,7 +93,7 @@ test("the checksums are what sha256sum prints", () => {
   );
 });
 
-test("the base is pinned to what its tag means now, also when it was pinned before", () => {
+test("pins the base image to its tag's current digest, even if it was already pinned", () => {
   const first = pinBaseImage("ARG BASE=node:26\nFROM scratch\n", () => Buffer.from("old"));
   expect(["node:26", parseBaseImage(first)].map(isPinned)).toEqual([false, true]);
   expect(pinBaseImage(first, (image) => Buffer.from(image === "node:26" ? "abc" : "old"))).toBe(

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseSkipList, skipRegex, skipsWithoutReason } from "../../../tools/skip-list.ts";
 
-test("a list of tests that are left out has a pattern and a reason on every line", () => {
+test("parses a pattern and a reason from each line of a skip list", () => {
   const list = parseSkipList("# of the machine\n^TestA$ needs a failpoint\n\nTestB/^two$   reads bbolt\n");
   expect(list).toEqual([
     { pattern: "^TestA$", reason: "needs a failpoint" },
@@ -14,11 +14,11 @@ test("a line without a reason is refused", () => {
   expect(() => parseSkipList("^TestA$\n")).toThrow('"^TestA$" has no reason');
 });
 
-test("an empty list leaves nothing out", () => {
+test("an empty list skips nothing", () => {
   expect(skipRegex(parseSkipList("# nothing\n"))).toBeUndefined();
 });
 
-test("a case that a suite skips by itself needs a reason under its whole name", () => {
+test("a test that the suite itself skips needs a reason under its exact name", () => {
   const leaves = new Map([
     ["TestA/[a,_c)", "skip"],
     ["TestA/[a,_c)_too", "skip"],

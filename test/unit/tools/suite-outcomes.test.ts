@@ -3,7 +3,7 @@ import { parseSuiteOutcomes } from "../../../tools/suite-outcomes.ts";
 
 const line = (Test: string | undefined, Action: string): string => JSON.stringify({ Test, Action });
 
-test("cases without cases of their own count, by how they ended", () => {
+test("reports only the tests without subtests, each with its last status", () => {
   const log = [
     line("TestB", "run"),
     line("TestB/two", "run"),

@@ -4,7 +4,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 
-test("any number of calls is answered over a bounded number of connections", async () => {
+test("completes many calls with bounded concurrency", async () => {
   const clock = new ManualClock();
   const limiter = new CallLimiter(clock);
   let [open, maxOpen] = [0, 0];
@@ -17,7 +17,7 @@ test("any number of calls is answered over a bounded number of connections", asy
   expect(maxOpen).toBe(MAX_CALLS);
 });
 
-test("a call that waits too long gives up its place, and beyond the limit none waits", async () => {
+test("rejects a call that waits too long, and any call beyond the queue limit", async () => {
   const clock = new ManualClock();
   const limiter = new CallLimiter(clock);
   const blocked = Promise.withResolvers<void>();

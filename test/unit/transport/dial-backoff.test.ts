@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { DialBackoff } from "../../../server/transport/dial-backoff.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-describe("the gate before a peer", () => {
+describe("DialBackoff", () => {
   let clock: ManualClock;
   let events: string[];
   let backoff: DialBackoff;
@@ -19,7 +19,7 @@ describe("the gate before a peer", () => {
 
   const enqueue = (name: string): (() => void) => backoff.enqueue(() => void events.push(name));
 
-  test("lets one attempt at a time through until the peer has answered, then everybody", () => {
+  test("allows one attempt at a time until the peer responds, and then all of them", () => {
     for (const name of ["a", "b", "c"]) enqueue(name);
     expect(events).toEqual(["a"]);
     backoff.onResponse();
@@ -28,7 +28,7 @@ describe("the gate before a peer", () => {
     expect(events.at(-1)).toBe("d");
   });
 
-  test("gives those who wait their turns in the order in which they came", () => {
+  test("runs waiting attempts in arrival order", () => {
     enqueue("a");
     const cancel = enqueue("b");
     enqueue("c");
@@ -42,9 +42,9 @@ describe("the gate before a peer", () => {
   });
 
   test.each([
-    ["a second", false, [0, 100, 200, 400, 800, 1000, 1000]],
-    ["200 ms at a closed port", true, [0, 100, ...Array.from({ length: 19 }, () => 200)]],
-  ])("doubles the time between the begins of attempts that fail from 100 ms to %s", (_, isRefused, waitsMs) => {
+    ["one second", false, [0, 100, 200, 400, 800, 1000, 1000]],
+    ["200 ms if the connection is refused", true, [0, 100, ...Array.from({ length: 19 }, () => 200)]],
+  ])("doubles the interval between the starts of failing attempts from 100 ms up to %s", (_, isRefused, waitsMs) => {
     const startTimesMs: number[] = [];
     const dial = (): void => {
       startTimesMs.push(clock.monotonicMs());
@@ -56,7 +56,7 @@ describe("the gate before a peer", () => {
     expect(startTimesMs.map((ms, i) => ms - (startTimesMs[i - 1] ?? ms))).toEqual(waitsMs);
   });
 
-  test("begins anew with short times once the peer has answered", () => {
+  test("resets the interval once the peer has responded", () => {
     for (const waitMs of [0, 100, 200]) {
       enqueue("a");
       clock.advance(waitMs);
@@ -74,7 +74,7 @@ describe("the gate before a peer", () => {
     expect(events.at(-1)).toBe("c");
   });
 
-  test("does not wait any longer for an attempt that took longer than the time between two", () => {
+  test("adds no delay after an attempt that took longer than the interval", () => {
     enqueue("a");
     clock.advance(3000);
     enqueue("b");
@@ -82,7 +82,7 @@ describe("the gate before a peer", () => {
     expect(events).toEqual(["a", "failed", "b"]);
   });
 
-  test("stays open while a stream is up, whatever else fails, and closes with the last", () => {
+  test("treats the peer as reachable despite failures until its last stream closes", () => {
     for (const name of ["a", "b"]) enqueue(name);
     backoff.onResponse();
     backoff.onStreamOpened();
@@ -96,7 +96,7 @@ describe("the gate before a peer", () => {
     expect(events).toEqual(["a", "opened", "b", "c"]);
   });
 
-  test("lets the next attempt pass the wait when the peer seems to be back", () => {
+  test("skips the delay when the peer seems to be back", () => {
     enqueue("a");
     backoff.onFailure();
     enqueue("b");
@@ -109,7 +109,7 @@ describe("the gate before a peer", () => {
     expect(events.at(-1)).toBe("c");
   });
 
-  test("lets one attempt, not more, overtake one that hangs when the peer seems to be back", () => {
+  test("lets exactly one attempt overtake a hanging one when the peer seems to be back", () => {
     for (const name of ["a", "b", "c"]) enqueue(name);
     backoff.retryNow();
     expect(events).toEqual(["a", "b"]);
@@ -121,7 +121,7 @@ describe("the gate before a peer", () => {
     expect(backoff.isReachable).toBe(true);
   });
 
-  test("lets nobody through after it has been closed", () => {
+  test("runs no attempt after it has been closed", () => {
     enqueue("a");
     backoff.onFailure();
     enqueue("b");

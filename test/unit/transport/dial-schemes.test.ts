@@ -31,7 +31,7 @@ test.each([
   ["where-possible", ["plain", "secured", "secured", "secured"]],
   ["always", ["fails", "secured", "secured", "secured"]],
 ] as const satisfies readonly [PeerSecurity, readonly string[]][])(
-  "a peer that goes over to TLS, and half of the way back, is called %s",
+  "dials a peer that migrates to TLS and then accepts both schemes again, in the mode %s",
   async (security, expected) => {
     const ca = await TestCA.make(tempFolder(), "authority");
     const files = { ...(await ca.issue("member", ["127.0.0.1"])), trustedCaFile: ca.caFile };
@@ -67,7 +67,7 @@ test.each([
   },
 );
 
-test("certificates that are refused keep members apart where TLS is wanted, not where it is possible", async () => {
+test("a rejected certificate fails the call if TLS is required, and falls back to plaintext if it is optional", async () => {
   const [trustedCA, otherCA] = [await TestCA.make(tempFolder(), "a"), await TestCA.make(tempFolder(), "b")];
   const files = { ...(await trustedCA.issue("member", ["127.0.0.1"])), trustedCaFile: trustedCA.caFile };
   const foreign = { ...(await otherCA.issue("member", ["127.0.0.1"])), trustedCaFile: otherCA.caFile };

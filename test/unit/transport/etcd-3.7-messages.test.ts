@@ -35,7 +35,7 @@ function formatMessage({ type, to, from, term, logTerm, index, entries, commit, 
   return formatFields({ type: name, ...ids, term, logTerm, index, entry: entry.join(), commit, context: hex(context) });
 }
 
-test("frames of etcd 3.7, which leaves zero fields out, are read, and its link heartbeat is passed over", () => {
+test("decodes etcd 3.7's message frames, which omit zero fields, and skips its link heartbeat", () => {
   const frames = recordedFrames("message");
   const decoder = new MessageDecoder();
   const decoded = frames.flatMap(({ bytes }) => decoder.push(bytes)).map(formatMessage);
@@ -43,11 +43,14 @@ test("frames of etcd 3.7, which leaves zero fields out, are read, and its link h
   expect(decoded).toHaveLength(12);
 });
 
-test.each(recordedFrames("pipeline"))("so is what it posts (%#)", ({ bytes, fields }) => {
-  expect(formatMessage(decodeMessage(bytes))).toBe(fields);
-});
+test.each(recordedFrames("pipeline"))(
+  "decodes a message that etcd 3.7 posts to the pipeline (%#)",
+  ({ bytes, fields }) => {
+    expect(formatMessage(decodeMessage(bytes))).toBe(fields);
+  },
+);
 
-test("and its stream of appends", () => {
+test("decodes etcd 3.7's append stream", () => {
   const decoder = new MsgAppDecoder({ local: FOLLOWER, remote: LEADER });
   const append = { type: MessageType.App, to: FOLLOWER, from: LEADER, term: 2 };
   expect(recordedFrames("msgapp").flatMap(({ bytes }) => decoder.push(bytes))).toMatchObject([

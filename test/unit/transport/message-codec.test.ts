@@ -36,7 +36,7 @@ test.each(recorded)("etcd's frame in %s is read and written back byte for byte",
   expect(encodeMessageFrame(messages[0]!)).toEqual(bytes);
 });
 
-test("link heartbeats are etcd's and are passed over", () => {
+test("link heartbeats match etcd's and are skipped by the decoders", () => {
   expect(encodeLinkHeartbeat(0)).toEqual(goldenHex("peer/message-linkheartbeat.hex"));
   expect(MSGAPP_LINK_HEARTBEAT).toEqual(goldenHex("peer/msgappv2-linkheartbeat.hex"));
   expect(new MessageDecoder().push(encodeLinkHeartbeat(0))).toEqual([]);
@@ -75,7 +75,7 @@ test("etcd's recorded append stream is read and written back byte for byte", () 
 test.each([
   ["peer/msgappv2-appentries-1-put-foo-bar.hex", 8],
   ["peer/msgappv2-appentries-1-txn.hex", 10],
-])("an append that both ends could foretell is %s", (name, index) => {
+])("an append that continues the previous one uses the compact encoding: %s", (name, index) => {
   const before = { ...empty, term: 2, logTerm: 1, index };
   const frame = goldenHex(name);
   const encoder = new MsgAppEncoder();
@@ -125,7 +125,7 @@ const appends = fc
     });
   });
 
-test("any stream of appends cut into any chunks arrives whole", () => {
+test("any stream of appends is decoded intact, however it is split into chunks", () => {
   fc.assert(
     fc.property(appends, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
       const encoder = new MsgAppEncoder();
@@ -136,7 +136,7 @@ test("any stream of appends cut into any chunks arrives whole", () => {
   );
 });
 
-test("any stream of messages cut into any chunks arrives whole", () => {
+test("any stream of messages is decoded intact, however it is split into chunks", () => {
   const messageLists = fc.array(anyMessage, { maxLength: 4 });
   fc.assert(
     fc.property(messageLists, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
@@ -148,7 +148,7 @@ test("any stream of messages cut into any chunks arrives whole", () => {
   );
 });
 
-test("an unknown frame kind and an overlong frame are refused", () => {
+test("an unknown frame kind and an oversized frame are rejected", () => {
   expect(() => new MsgAppDecoder({ local: n2, remote: n1 }).push(Uint8Array.of(3))).toThrow(WireError);
   const prefix = new Uint8Array(8);
   new DataView(prefix.buffer).setUint32(4, MAX_FRAME_BYTES);

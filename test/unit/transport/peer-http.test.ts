@@ -80,7 +80,7 @@ test.each([
   ["GET", "/members/promote/1", 405, "Method Not Allowed\n"],
   ["POST", "/members/promote/x", 404, "member x not found in cluster\n"],
   ["GET", "/leases", 405, "Method Not Allowed\n"],
-])("%s %s without more is answered with %d", async (method, path, status, body) => {
+])("%s %s without headers or a body returns %d", async (method, path, status, body) => {
   const response = await send(await TestMember.start(N2), method, path);
   expect([response.status, response.body]).toEqual([status, body]);
   if (status === 405 && path !== "/leases") expect(response.headers["allow"]).toBe(method === "GET" ? "POST" : "GET");
@@ -111,7 +111,7 @@ test.each([
   ["/raft/stream/msgapp/77", { "X-Raft-To": "c1dda8f7168399ba" }, 404, "error sender not found\n"],
   ["/raft/stream/message/9ee4bcfe6709567f", { "X-Raft-To": "1" }, 412, "to field mismatch\n"],
   ["/raft/stream/message/9ee4bcfe6709567f", {}, 412, "to field mismatch\n"],
-])("a stream %s with %j is refused with %d", async (path, headers, status, body) => {
+])("a stream request for %s with %j is rejected with %d", async (path, headers, status, body) => {
   const member2 = await TestMember.start(N2);
   member2.handlers.removedIds.add(N3);
   member2.handlers.unknownIds.add(0x77n);
@@ -121,7 +121,7 @@ test.each([
   expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
 });
 
-test("a connection is known to be a member's once it has carried raft's messages or a stream", async () => {
+test("a connection counts as a member's once it has carried Raft messages or a stream", async () => {
   const [member1, member2] = await connectedPair();
   expect([member1.members.size, member2.members.size]).toEqual([2, 2]);
   const alone = await TestMember.start(N2);
@@ -137,7 +137,7 @@ test("a connection is known to be a member's once it has carried raft's messages
   }
 });
 
-test("a recorded append is taken from the pipeline and answered with 204 and nothing", async () => {
+test("a recorded append is accepted from the pipeline with an empty 204 response", async () => {
   const member3 = await TestMember.start(N3);
   const response = await send(member3, "POST", "/raft", {
     headers: COMPATIBLE_HEADERS,
@@ -150,7 +150,7 @@ test("a recorded append is taken from the pipeline and answered with 204 and not
 test.each([
   ["follower", { voters: [N1, N2] }],
   ["learner", { voters: [N1], learners: [N2] }],
-])("etcd 3.7's counter of reads, posted in a heartbeat, comes back from a %s unchanged", async (_, members) => {
+])("etcd 3.7's read counter in a posted heartbeat is echoed unchanged by a %s", async (_, members) => {
   const [member1, member2] = [await TestMember.start(N1), await TestMember.start(N2)];
   const context = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
   const body = encodeMessage(message({ type: MessageType.Heartbeat, from: N1, to: N2, term: 2, context }));
@@ -164,7 +164,7 @@ test.each([
   ]);
 });
 
-test("a POST to /raft that is no message, or not for us, is refused", async () => {
+test("a POST to /raft is rejected if it is malformed or addressed to another member", async () => {
   const member2 = await TestMember.start(N2);
   const post = (body: Uint8Array) => send(member2, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body });
   expect(await post(Uint8Array.of(0xff, 0xff))).toMatchObject({
@@ -182,7 +182,7 @@ test("a POST to /raft that is no message, or not for us, is refused", async () =
   expect(member2.handlers.received).toEqual([]);
 });
 
-test("a snapshot with a bad envelope is refused", async () => {
+test("a snapshot with a bad envelope is rejected", async () => {
   const member2 = await TestMember.start(N2);
   const post = (body: Uint8Array) => send(member2, "POST", "/raft/snapshot", { headers: COMPATIBLE_HEADERS, body });
   expect(await post(Uint8Array.of(1, 2))).toMatchObject({
@@ -196,7 +196,7 @@ test("a snapshot with a bad envelope is refused", async () => {
   });
 });
 
-test("a recorded snapshot's envelope is taken apart from its database", async () => {
+test("a recorded snapshot's envelope is separated from its data", async () => {
   const member3 = await TestMember.start(N3);
   let database = "";
   member3.handlers.onSnapshot = async ({ snapshot, from }, body) => {
@@ -219,9 +219,9 @@ function snapshotFrame(index: number): Uint8Array {
 }
 
 test.each([
-  [false, "ends one that is still coming in", "once that is of no use any more", ["cut", "whole 8"]],
-  [true, "waits for one that is still coming in", "as long as that is useful", ["whole 7", "whole 8"]],
-])("a newer snapshot (%s) %s %s", async (isUseful, _does, _when, outcomes) => {
+  [false, "aborts an incoming one", "that has become obsolete", ["cut", "whole 8"]],
+  [true, "waits for an incoming one", "that is still needed", ["whole 7", "whole 8"]],
+])("a newer snapshot (older one is useful: %s) %s %s", async (isUseful, _does, _when, outcomes) => {
   const member2 = await TestMember.start(N2);
   const events: string[] = [];
   const receiveStarted = Promise.withResolvers<undefined>();
@@ -252,12 +252,12 @@ test.each([
   expect(events).toEqual(outcomes);
 });
 
-test("probing tells the time as etcd's prober reads it", async () => {
+test("the probing endpoint returns the time in the format of etcd's prober", async () => {
   const response = await send(await TestMember.start(N2), "GET", "/raft/probing");
   expect(response.body).toMatch(/^\{"OK":true,"Now":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z"\}\n$/);
 });
 
-test("members are listed by id as etcd lists them, with ids beyond 2^53", async () => {
+test("members are listed by ID in etcd's format, including IDs beyond 2^53", async () => {
   const member2 = await TestMember.start(N2);
   const members = [
     { id: N2, name: "n2", peerUrls: ["http://b"], clientUrls: ["http://c"], isLearner: false },
@@ -277,7 +277,7 @@ test("members are listed by id as etcd lists them, with ids beyond 2^53", async 
   });
 });
 
-test("the version says last that this is Kvorum, and is read back", async () => {
+test("the version response ends with the kvorum field, and the client parses it", async () => {
   const member2 = await TestMember.start(N2);
   const version = { etcdserver: "3.6.16", etcdcluster: "not_decided", storage: "3.6.0", kvorum: "0.1.0" };
   member2.handlers.version = () => Promise.resolve(version);
@@ -287,7 +287,7 @@ test("the version says last that this is Kvorum, and is read back", async () => 
   expect(await createPeerCalls().version([member2.url], CALL_TIMEOUT_MS)).toEqual(version);
 });
 
-test("a hash goes there and back as etcd writes it", async () => {
+test("HashKV requests and responses use etcd's format", async () => {
   const member2 = await TestMember.start(N2);
   member2.handlers.hashKv = (revision) =>
     revision === 9
@@ -307,7 +307,7 @@ test("a hash goes there and back as etcd writes it", async () => {
   });
 });
 
-test("leases are renewed and asked about with etcd's bytes", async () => {
+test("lease renewals and TTL requests use etcd's encoding", async () => {
   const member2 = await TestMember.start(N2);
   const id = 0x14d5fa3f0973f4d8n >> 0n;
   member2.handlers.renewLease = () => Promise.resolve(60);
@@ -340,21 +340,24 @@ test.each<[Fault, number, string, number, string]>([
     408,
     "waiting for node to catch up its applied index has timed out\n",
   ],
-])("%s about a lease is answered as etcd does", async (fault, renewStatus, renewBody, ttlStatus, ttlBody) => {
-  const member2 = await TestMember.start(N2);
-  member2.handlers.renewLease = () => Promise.reject(new DomainError(fault));
-  member2.handlers.leaseTimeToLive = () => Promise.reject(new DomainError(fault));
-  const renewed = await send(member2, "POST", "/leases", { body: Buffer.from("0805", "hex") });
-  expect([renewed.status, renewed.body]).toEqual([renewStatus, renewBody]);
-  const timeToLive = await send(member2, "POST", "/leases/internal", { body: Buffer.from("0a020805", "hex") });
-  expect([timeToLive.status, timeToLive.body]).toEqual([ttlStatus, ttlBody]);
-  const isFault = fault !== "not-primary-lessor";
-  await expect(createPeerCalls().renewLease([member2.url], 5n, CALL_TIMEOUT_MS)).rejects.toMatchObject(
-    isFault ? { fault } : { message: expect.stringContaining(member2.url) },
-  );
-});
+])(
+  "the lease fault %s gets the same response as in etcd",
+  async (fault, renewStatus, renewBody, ttlStatus, ttlBody) => {
+    const member2 = await TestMember.start(N2);
+    member2.handlers.renewLease = () => Promise.reject(new DomainError(fault));
+    member2.handlers.leaseTimeToLive = () => Promise.reject(new DomainError(fault));
+    const renewed = await send(member2, "POST", "/leases", { body: Buffer.from("0805", "hex") });
+    expect([renewed.status, renewed.body]).toEqual([renewStatus, renewBody]);
+    const timeToLive = await send(member2, "POST", "/leases/internal", { body: Buffer.from("0a020805", "hex") });
+    expect([timeToLive.status, timeToLive.body]).toEqual([ttlStatus, ttlBody]);
+    const isFault = fault !== "not-primary-lessor";
+    await expect(createPeerCalls().renewLease([member2.url], 5n, CALL_TIMEOUT_MS)).rejects.toMatchObject(
+      isFault ? { fault } : { message: expect.stringContaining(member2.url) },
+    );
+  },
+);
 
-test("a body about leases that is too long or no message is refused", async () => {
+test("a lease request with an oversized or malformed body is rejected", async () => {
   const member2 = await TestMember.start(N2);
   expect(await send(member2, "POST", "/leases", { body: new Uint8Array(65_537) })).toMatchObject({ status: 413 });
   expect(await send(member2, "POST", "/leases/internal", { body: "zz" })).toMatchObject({
@@ -369,7 +372,7 @@ test.each<[Fault, number, string]>([
   ["learner-not-ready", 412, "etcdserver: can only promote a learner member which is in sync with leader\n"],
   ["timeout", 408, "etcdserver: request timed out\n"],
   ["not-leader", 500, `{"message":"Internal Server Error"}`],
-])("a promotion that ends in %s says so in etcd's way", async (fault, status, body) => {
+])("a promotion that fails with %s gets the same response as in etcd", async (fault, status, body) => {
   const member2 = await TestMember.start(N2);
   member2.handlers.promote = () => Promise.reject(new DomainError(fault));
   const response = await send(member2, "POST", `/members/promote/${String(N3)}`);
@@ -385,7 +388,7 @@ test("a promotion that succeeds lists the members", async () => {
   expect(await createPeerCalls().promote([member2.url], N3, CALL_TIMEOUT_MS)).toEqual([{ ...member, id: N3 }]);
 });
 
-test("whether a downgrade goes on is told as text", async () => {
+test("the downgrade status is returned as plain text", async () => {
   const member2 = await TestMember.start(N2);
   expect((await send(member2, "GET", "/downgrade/enabled")).body).toBe("false");
   expect(await createPeerCalls().downgradeEnabled([member2.url], CALL_TIMEOUT_MS)).toBe(false);
@@ -396,7 +399,7 @@ test("whether a downgrade goes on is told as text", async () => {
   });
 });
 
-test("a call goes to the next URL when one does not answer, and names what failed", async () => {
+test("a call tries the next URL when one is unreachable, and its error names the failed request", async () => {
   const member2 = await TestMember.start(N2);
   expect((await createPeerCalls().version(["http://127.0.0.1:1", member2.url], CALL_TIMEOUT_MS)).etcdserver).toBe(
     "3.6.16",
@@ -406,7 +409,7 @@ test("a call goes to the next URL when one does not answer, and names what faile
   );
 });
 
-test("what is no outcome is a bug, and ends the request alone", async () => {
+test("an unexpected error is reported as a bug, and fails only its own request", async () => {
   const member2 = await TestMember.start(N2);
   const bug = new Error("broken");
   member2.handlers.promote = () => Promise.reject(bug);
@@ -415,7 +418,7 @@ test("what is no outcome is a bug, and ends the request alone", async () => {
   expect((await send(member2, "GET", "/version")).status).toBe(200);
 });
 
-test("calls over a kept connection leave no listeners on it", async () => {
+test("calls over a keep-alive connection leave no listeners on it", async () => {
   const emitWarning = vi.spyOn(process, "emitWarning");
   onTestFinished(() => emitWarning.mockRestore());
   const member2 = await TestMember.start(N2);

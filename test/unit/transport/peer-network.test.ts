@@ -61,7 +61,7 @@ const toComparable = (raftMessage: Message) => ({
   entries: raftMessage.entries.map((logEntry) => [logEntry.index, Buffer.from(logEntry.data ?? "").toString("hex")]),
 });
 
-test("messages of both streams arrive in their order, with their entries", async () => {
+test("messages on both streams arrive in order, with their entries", async () => {
   const [member1, member2] = await connectedPair();
   const sent: Message[] = [];
   for (let i = 1; i <= 300; i++) {
@@ -77,7 +77,7 @@ test("messages of both streams arrive in their order, with their entries", async
   expect(member1.bugs).toEqual([]);
 });
 
-test("followers that get the same entries each rebuild them", async () => {
+test("followers that are sent the same entries each decode them intact", async () => {
   const [member1, member2] = await connectedPair();
   const member3 = await TestMember.start(N3, { peers: [member1.address] });
   member1.network.addPeer(member3.address);
@@ -102,7 +102,7 @@ test("a member is active while its streams are up, and inactive after they are g
   await vi.waitFor(() => expect(member1.network.activeSinceMs(N2)).toBeUndefined(), WAIT_OPTIONS);
 });
 
-test("streams that are cut come back and begin a new framing", async () => {
+test("broken streams reconnect and reset their framing state", async () => {
   const [member1, member2] = await connectedPair();
   member1.network.send([append(0, [entry(1)]), append(1, [entry(2)])]);
   await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(2), WAIT_OPTIONS);
@@ -114,7 +114,7 @@ test("streams that are cut come back and begin a new framing", async () => {
   expect(member2.handlers.received[2]).toMatchObject({ index: 2, logTerm: 2, term: 2, entries: [{ index: 3 }] });
 });
 
-test("a member that comes back on the same port is connected again", async () => {
+test("a member that restarts on the same port is reconnected", async () => {
   const [member1, member2] = await connectedPair();
   await member2.stop();
   await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toHaveLength(0), WAIT_OPTIONS);
@@ -124,14 +124,14 @@ test("a member that comes back on the same port is connected again", async () =>
   await vi.waitFor(() => expect(commits(restarted.handlers.received)).toEqual([5]), WAIT_OPTIONS);
 });
 
-test("a second URL is tried when the first does not answer", async () => {
+test("a second URL is tried when the first is unreachable", async () => {
   const member1 = await TestMember.start(N1);
   const member2 = await TestMember.start(N2, { peers: [{ id: N1, peerUrls: ["http://127.0.0.1:1", member1.url] }] });
   member1.network.addPeer(member2.address);
   await waitUntilConnected(member1, member2);
 });
 
-test("without streams messages go by POST, and what does not fit is reported", async () => {
+test("without streams, messages are sent by POST, and a queue overflow is reported", async () => {
   const member2 = await TestMember.start(N2);
   const member1 = await TestMember.start(N1, { peers: [member2.address] });
   // The second member does not dial, because it does not have the first as a peer yet.
@@ -148,7 +148,7 @@ test("without streams messages go by POST, and what does not fit is reported", a
   expect(member2.handlers.received.length).toBeLessThanOrEqual(2 + 68);
 });
 
-test("what cannot be delivered is reported as unreachable, in a later turn", async () => {
+test("a failed delivery is reported as an unreachable peer in a later iteration", async () => {
   const member1 = await TestMember.start(N1, { peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   member1.network.send([heartbeat(1)]);
   expect(member1.handlers.unreachable).toEqual([]);
@@ -174,7 +174,7 @@ function openUnreadStream(member1: TestMember, from: bigint, kind: StreamKind = 
   return socket;
 }
 
-test("a peer that does not read holds a bounded number of bytes, then messages are dropped and reported", async () => {
+test("buffering for a peer that does not read is bounded, and further messages are dropped and reported", async () => {
   const clock = new ManualClock();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   openUnreadStream(member1, N2);
@@ -191,14 +191,14 @@ test("a peer that does not read holds a bounded number of bytes, then messages a
   expect(member1.network.pendingBytesTo(N2)).toBe(0);
 });
 
-test("a proposal leaves together with the other messages of its turn", async () => {
+test("a proposal is sent together with the other messages of its iteration", async () => {
   const [member1, member2] = await connectedPair();
   const proposal = message({ type: MessageType.Prop, entries: [entry(0)] });
   member1.network.send([heartbeat(1), proposal, heartbeat(2), proposal]);
   await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(4), WAIT_OPTIONS);
 });
 
-test("a proposal leaves at once or not at all: behind a peer that does not read none waits that could arrive late", async () => {
+test("a proposal is sent immediately or dropped, so that it cannot arrive late at a peer that does not read", async () => {
   const member1 = await TestMember.start(N1, { peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   const socket = openUnreadStream(member1, N2, "message");
   await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["message"]), WAIT_OPTIONS);
@@ -229,7 +229,7 @@ test("no more than 4096 small messages wait for one stream", async () => {
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
 });
 
-test("a newly opened stream takes the place of the one before, which is closed", async () => {
+test("a newly opened stream replaces the previous one, which is closed", async () => {
   const [member1, member2] = await connectedPair();
   const first = openUnreadStream(member1, N2);
   const closed = new Promise((resolve) => first.once("close", resolve));
@@ -247,7 +247,7 @@ test("a newly opened stream takes the place of the one before, which is closed",
   }, WAIT_OPTIONS);
 });
 
-test("a stream on which nothing comes for 5 s is given up and opened again", async () => {
+test("a stream that is silent for 5 s is closed and reopened", async () => {
   const clock = new ManualClock();
   const requests: ServerResponse[] = [];
   const silentServer = createServer((_request: IncomingMessage, response) => {
@@ -270,7 +270,7 @@ test("a stream on which nothing comes for 5 s is given up and opened again", asy
   await vi.waitFor(() => expect(requests.length).toBeGreaterThanOrEqual(4), WAIT_OPTIONS);
 });
 
-test("link heartbeats go out three times in 5 s", async () => {
+test("link heartbeats are sent three times in 5 s", async () => {
   const clock = new ManualClock();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   const socket = openUnreadStream(member1, N2);
@@ -310,7 +310,7 @@ async function settledConnectionCount(sockets: readonly Socket[]): Promise<numbe
   return sockets.length;
 }
 
-test("a peer that does not answer is tried over one connection at a time, and what waits for it is lost", async () => {
+test("an unresponsive peer is dialed over one connection at a time, and its queued messages are dropped", async () => {
   const clock = new ManualClock();
   const { url, sockets } = await startSilentPort();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [url] }] });
@@ -336,7 +336,7 @@ test("the attempt after one that hung goes to the next URL", async () => {
   expect(await settledConnectionCount(first.sockets)).toBe(1);
 });
 
-test("a peer that comes by itself is tried at once, whatever hangs", async () => {
+test("a peer that dials in is redialed immediately, even while an earlier attempt hangs", async () => {
   const clock = new ManualClock();
   const { url, sockets } = await startSilentPort();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [url] }] });
@@ -367,14 +367,14 @@ test("redials wait until 100 ms after the last one", async () => {
   }, WAIT_OPTIONS);
 });
 
-test("a member that was removed learns it from the answer 410", async () => {
+test("a removed member learns of its removal from a 410 response", async () => {
   const member2 = await TestMember.start(N2);
   member2.handlers.removedIds.add(N1);
   const member1 = await TestMember.start(N1, { peers: [member2.address] });
   await vi.waitFor(() => expect(member1.handlers.wasRemoved).toBe(true), WAIT_OPTIONS);
 });
 
-test("a 410 from another cluster does not remove anybody", async () => {
+test("a 410 response from another cluster does not count as a removal", async () => {
   let dials = 0;
   const foreign = createServer((_request, response) => {
     dials++;
@@ -388,7 +388,7 @@ test("a 410 from another cluster does not remove anybody", async () => {
   expect(member1.handlers.wasRemoved).toBe(false);
 });
 
-test("two members that share a URL are told apart by their ids", async () => {
+test("two members that share a URL are distinguished by their IDs", async () => {
   const member1 = await TestMember.start(N1);
   const member2 = await TestMember.start(N2, { peers: [member1.address] });
   member1.network.addPeer(member2.address);
@@ -402,7 +402,7 @@ test("two members that share a URL are told apart by their ids", async () => {
   expect(member1.handlers.wasRemoved).toBe(false);
 });
 
-test("after a standstill a peer has to be heard again", async () => {
+test("after a process pause, a peer counts as seen only once it sends a message", async () => {
   const [member1, member2] = await connectedPair();
   expect(member1.network.isSeenSincePause(N2)).toBe(true);
   member1.network.afterPause();
@@ -427,7 +427,7 @@ test("a snapshot arrives whole, is reported once and released once", async () =>
   expect(member2.handlers.received).toEqual([]);
 });
 
-test("a receiver that takes its time holds the sender back", async () => {
+test("a slow snapshot receiver applies backpressure to the sender", async () => {
   const [member1, member2] = await connectedPair();
   let read = 0;
   const body = {
@@ -461,7 +461,7 @@ test("a receiver that takes its time holds the sender back", async () => {
 
 test.each([
   [
-    "the database turns out shorter than announced",
+    "the data is shorter than announced",
     (member1: TestMember, _member2: TestMember) => {
       const body = snapshotBody([new Uint8Array(1000)], 2000);
       member1.network.sendSnapshot(snapshotMessage(), body);
@@ -469,7 +469,7 @@ test.each([
     },
   ],
   [
-    "the receiver cuts the connection in the middle",
+    "the receiver closes the connection during the transfer",
     (member1: TestMember, member2: TestMember) => {
       member2.handlers.onSnapshot = async (_message, chunks) => {
         for await (const _ of chunks) await member2.cut();
@@ -520,7 +520,7 @@ test.each([
   expect(member2.bugs).toEqual([]);
 });
 
-test("a receiver never takes the part of a snapshot that arrived for the whole", async () => {
+test("a receiver never mistakes a truncated snapshot for a complete one", async () => {
   const [member1, member2] = await connectedPair();
   const outcome = Promise.withResolvers<string>();
   member2.handlers.onSnapshot = async (_message, chunks) => {
@@ -536,7 +536,7 @@ test("a receiver never takes the part of a snapshot that arrived for the whole",
   expect(await outcome.promise).toBe("cut");
 });
 
-test("an unknown sender is answered over its own URLs", async () => {
+test("replies to an unknown sender go to the URLs that it advertised", async () => {
   const member2 = await TestMember.start(N2);
   const member1 = await TestMember.start(N1, { peers: [member2.address] });
   member2.handlers.unknownIds.add(N1);
@@ -552,15 +552,15 @@ test.each([
   ["comes from a local target", { ...heartbeat(1), from: 0xffff_ffff_ffff_ffffn }],
   ["is for another member", heartbeat(1, N3)],
   ["comes from a removed member", heartbeat(1, N2, N3)],
-  ["is a snapshot without its database", snapshotMessage()],
-])("a message that %s is refused", async (_name, invalidMessage) => {
+  ["is a snapshot without its data", snapshotMessage()],
+])("a message that %s is rejected", async (_name, invalidMessage) => {
   const member2 = await TestMember.start(N2);
   member2.handlers.removedIds.add(N3);
   expect(member2.network.deliver(invalidMessage)).toBeDefined();
   expect(member2.handlers.received).toEqual([]);
 });
 
-test("closing ends all streams and lets the process go", async () => {
+test("closing the network closes all streams, and a peer that is added later stays inactive", async () => {
   const [member1, member2] = await connectedPair();
   await member1.network.close();
   await vi.waitFor(() => expect(member2.network.streamsTo(N1)).toEqual([]), WAIT_OPTIONS);
@@ -569,7 +569,7 @@ test("closing ends all streams and lets the process go", async () => {
   expect(member1.network.activeSinceMs(N2)).toBeUndefined();
 });
 
-test("the request of a stream is etcd's, byte for byte in its headers", async () => {
+test("a stream request has exactly the same headers as etcd's", async () => {
   const requestLines: string[] = [];
   const server = createServer((request, response) => {
     requestLines.push(`${request.method} ${request.url}`);

@@ -14,17 +14,20 @@ const identity = { selfId: SELF, clusterId: 0xc1n, etcdVersion: "3.6.16", localP
 
 test.each<[string, boolean, { readonly status?: number; readonly cluster?: string; readonly from?: bigint }]>([
   ["of this member's own message", true, {}],
-  ["of a message that it has passed on for another member", false, { from: OTHER }],
+  ["of a message that it forwarded for another member", false, { from: OTHER }],
   ["by another cluster", false, { cluster: "c2" }],
   ["for another reason", false, { status: 412 }],
-])("a refusal %s is this member's removal: %s", (_, expected, { status = 403, cluster = "c1", from = SELF }) => {
-  const response = { status, headers: { "x-etcd-cluster-id": cluster }, body: Buffer.from("") };
-  const message = makeMessage({ type: MessageType.Prop, from, to: 3n });
-  expect(isRemovalReport(response, message, identity)).toBe(expected);
-});
+])(
+  "a rejection %s counts as a report of this member's removal: %s",
+  (_, expected, { status = 403, cluster = "c1", from = SELF }) => {
+    const response = { status, headers: { "x-etcd-cluster-id": cluster }, body: Buffer.from("") };
+    const message = makeMessage({ type: MessageType.Prop, from, to: 3n });
+    expect(isRemovalReport(response, message, identity)).toBe(expected);
+  },
+);
 
 test.each(["Prop", "ReadIndex"] as const)(
-  "a %s is not posted again when a kept connection breaks after the peer has taken it",
+  "a %s is not posted again when a keep-alive connection breaks after the peer has received it",
   async (name) => {
     let posts = 0;
     const peer = createServer((request, response) => {

@@ -37,35 +37,35 @@ const commit = (index: number): WalItem => ({
 });
 const marker = (index: number): WalItem => ({ kind: "snapshot", snapshot: { index, term: 1, confState: undefined } });
 
-test("an entry that was replaced before it was committed is not handed on", () => {
+test("does not emit an entry that was replaced before it was committed", () => {
   const items = [put(1, 1), put(2, 1), put(3, 1), commit(1), put(2, 2), commit(2)];
   expect(collect(items)).toEqual({ entries: ["1.1", "2.2"], gaps: [], lost: undefined, uncommitted: 0 });
 });
 
-test("what is not committed at the end stays behind", () => {
+test("holds back entries that are still uncommitted at the end of the log", () => {
   expect(collect([put(1, 1), put(2, 1), commit(1)])).toMatchObject({ entries: ["1.1"], uncommitted: 1 });
 });
 
-test("a snapshot beyond the log is a gap, one within it is not", () => {
+test("reports a gap for a snapshot beyond the log, but not for one within it", () => {
   const items = [put(1, 1), commit(1), marker(1), put(2, 1), marker(7), put(8, 3), commit(8)];
   expect(collect(items)).toEqual({ entries: ["1.1", "8.3"], gaps: ["2-7"], lost: undefined, uncommitted: 0 });
 });
 
-test("a log whose beginning was released begins with a gap", () => {
+test("reports an initial gap if the start of the log was released", () => {
   expect(collect([commit(4), put(5, 1), commit(5)])).toMatchObject({ entries: ["5.1"], gaps: ["1-4"] });
 });
 
-test("committed entries that are not there are told", () => {
+test("reports committed entries that are missing", () => {
   expect(collect([put(1, 1), commit(3)]).lost).toEqual({ from: 2, to: 3 });
 });
 
-test("reading again goes on where it was", () => {
+test("resumes after the given index", () => {
   expect(collect([put(1, 1), put(2, 1), commit(2), put(3, 1), commit(3)], 2).entries).toEqual(["3.1"]);
 });
 
 const step = fc.record({ back: fc.nat(3), count: fc.integer({ min: 1, max: 4 }), commits: fc.nat(4) });
 
-test("it equals the log as it is in the end, whatever was overwritten on the way", () => {
+test("emits the committed prefix of the final log, regardless of which entries were overwritten", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const items: WalItem[] = [];

@@ -25,7 +25,7 @@ test.each([
   ["member", "member", 0, 0],
   ["segments", "segments", 0, 0],
   ["segments", "segments-from-19", 19, 1],
-])("etcd's log %s says the same to us as to etcd: %s", async (name, expected, index, term) => {
+])("reads the same contents from etcd's log %s as etcd does: %s", async (name, expected, index, term) => {
   const { wal, ...contents } = await Wal.open(nodeDisk, copyGoldenFolder(`wal/${name}`), { from: { index, term } });
   const { snapshots, ...golden } = goldenJson(`wal/${expected}.json`);
   expect(asGoContents(contents)).toEqual(golden);
@@ -34,7 +34,7 @@ test.each([
 });
 
 // A single etcd 3.7.4 member wrote this log, with puts of the keys a and b.
-test("a log of etcd 3.7 is read, whose normal entries have no type", async () => {
+test("reads a log from etcd 3.7, whose normal entries have no type", async () => {
   const from = { index: 0, term: 0 };
   const { wal, entries, hardState } = await Wal.open(nodeDisk, copyGoldenFolder("wal/member-3.7"), { from });
   await wal.close();
@@ -47,7 +47,7 @@ test("a log of etcd 3.7 is read, whose normal entries have no type", async () =>
   expect(keys).toEqual(["a", "b"]);
 });
 
-test("a record without a type, which etcd 3.7 refuses to write, is not taken for an entry", async () => {
+test("rejects a record without a type, which etcd 3.7 refuses to write", async () => {
   const folder = copyGoldenFolder("wal/member-3.7");
   const file = join(
     folder,
@@ -61,7 +61,7 @@ test("a record without a type, which etcd 3.7 refuses to write, is not taken for
   await expect(Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } })).rejects.toThrow("unknown record type 0");
 });
 
-test("the markers of valid snapshots are those that etcd finds", async () => {
+test("finds the same valid snapshot markers as etcd", async () => {
   const markers = await readSnapshotMarkers(nodeDisk, goldenPath("wal/member"));
   expect(markers).toHaveLength(goldenJson("wal/member.json").snapshots.length);
   expect(markers[0]).toEqual({ index: 0, term: 0, confState: undefined });
@@ -72,7 +72,7 @@ test("the markers of valid snapshots are those that etcd finds", async () => {
   });
 });
 
-test("the same appends give the same bytes as etcd's package", async () => {
+test("writes the same bytes as etcd's wal package for the same appends", async () => {
   const folder = join(tempFolder(), "wal");
   await writeSampleLog(nodeDisk, folder, 40960, 40);
   const [name = ""] = readdirSync(goldenPath("wal/single"));
@@ -80,7 +80,7 @@ test("the same appends give the same bytes as etcd's package", async () => {
   expect(Buffer.compare(readFileSync(join(folder, name)), goldenFile(`wal/single/${name}`))).toBe(0);
 });
 
-test("a log can be read without changing it, item by item", async () => {
+test("reads a log item by item without opening it for writing", async () => {
   const items: WalItem[] = [];
   await readWal(nodeDisk, goldenPath("wal/segments"), (item) => items.push(item));
   const kinds = Map.groupBy(items, (item) => item.kind);
@@ -89,7 +89,7 @@ test("a log can be read without changing it, item by item", async () => {
   expect(kinds.get("snapshot")).toHaveLength(2);
 });
 
-test("appending goes on where etcd has stopped", async () => {
+test("appends to a log that etcd wrote", async () => {
   const folder = copyGoldenFolder("wal/segments");
   const from = { index: 19, term: 1 };
   const { wal, ...before } = await Wal.open(nodeDisk, folder, { from, segmentBytes: 8192 });

@@ -23,7 +23,7 @@ function entry(index: number, size: number): Entry {
 /** Batches of entry sizes, one batch per append. The last appends are in progress when the power fails. */
 const batches = fc.array(fc.array(fc.nat(1500), { minLength: 1, maxLength: 5 }), { minLength: 1, maxLength: 8 });
 
-test("a power cut at any moment loses no synced entry and invents none, again and again", async () => {
+test("repeated power cuts at any point neither lose a synced entry nor fabricate one", async () => {
   await fc.assert(
     fc.asyncProperty(batches, fc.nat(40), fc.nat(), async (sizes, operationsLeft, seed) => {
       const random = seededRandom(seed);
@@ -72,7 +72,7 @@ async function appendUntilPowerCut(
   return acknowledged;
 }
 
-test("a last write that was torn after any sector and left zeros is cut to whole records", async () => {
+test("a final write that is torn at any sector boundary is truncated to complete records", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1, 300)], sync: true });
   const path = `${folder}/${(await disk.list(folder))[0]}`;
@@ -98,7 +98,7 @@ test("a last write that was torn after any sector and left zeros is cut to whole
   }
 });
 
-test("what a torn write has left is kept beside the log, and nothing is where there was none", async () => {
+test("a torn segment is preserved in a .broken file, and an intact segment is not", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1, 300), entry(2, 2000)], sync: true });
   await wal.close();
@@ -116,7 +116,7 @@ test("what a torn write has left is kept beside the log, and nothing is where th
   expect(await (await disk.open(`${path}.broken`, "read")).read(0, segmentBytes)).toEqual(torn);
 });
 
-test("a log whose file ends anywhere is read up to the last whole record", async () => {
+test("a log that is truncated at any offset is read up to its last complete record", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1, 100), entry(2, 50), entry(3, 9)], sync: true });
   await wal.close();
@@ -137,7 +137,7 @@ test("a log whose file ends anywhere is read up to the last whole record", async
   expect(maxEntries).toBe(3);
 });
 
-test("any flipped bit is found: reading fails, or only the tail is missing", async () => {
+test("a flipped bit either fails the read or loses only the tail of the log", async () => {
   const { disk, wal } = await newWal();
   const entries = [entry(1, 100), entry(2, 50), entry(3, 9)];
   await wal.append({ entries, sync: true });

@@ -41,7 +41,7 @@ function countOperations(disk: SimulatedDisk): Map<string, number> {
   return counts;
 }
 
-test("a new log is empty and is not made twice", async () => {
+test("a new log is empty and cannot be created twice", async () => {
   const { disk, wal } = await newWal();
   await wal.close();
   expect(await walExists(disk, folder)).toBe(true);
@@ -50,7 +50,7 @@ test("a new log is empty and is not made twice", async () => {
   expect(opened).toMatchObject({ metadata, entries: [], hardState: { term: 0, vote: 0n, commit: 0 } });
 });
 
-test("a power cut while a log is made leaves none or a whole one", async () => {
+test("a power cut during creation leaves either no log or a complete one", async () => {
   for (let operations = 0; ; operations++) {
     const disk = await newDisk();
     let remaining = operations;
@@ -72,7 +72,7 @@ test("a power cut while a log is made leaves none or a whole one", async () => {
   }
 });
 
-test("what was appended is read back, the last hard state wins", async () => {
+test("appended entries are read back with the latest hard state", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1), entry(2)], hardState: hardStateAt(1), sync: true });
   await wal.append({ entries: [entry(3)], hardState: hardStateAt(2), sync: true });
@@ -82,7 +82,7 @@ test("what was appended is read back, the last hard state wins", async () => {
   expect(opened.hardState).toEqual(hardStateAt(2));
 });
 
-test("an entry replaces all from its index on", async () => {
+test("an entry replaces all entries at and after its index", async () => {
   const { disk, wal } = await newWal();
   const replacement = { ...entry(2), term: 2 };
   await wal.append({ entries: [entry(1), entry(2), entry(3)], sync: true });
@@ -91,7 +91,7 @@ test("an entry replaces all from its index on", async () => {
   expect((await Wal.open(disk, folder, { from })).entries).toEqual([entry(1), replacement]);
 });
 
-test("a lone append that wants a sync costs one write and one sync", async () => {
+test("a single synced append costs one write and one sync", async () => {
   const { disk, wal } = await newWal();
   const counts = countOperations(disk);
   await wal.append({ entries: [entry(1)], hardState: hardStateAt(0), sync: true });
@@ -119,7 +119,7 @@ test("the next segment is preallocated under large batches too", async () => {
   expect(counts.get("allocate")).toBe(1);
 });
 
-test("all that arrives during a sync shares the next one, in order", async () => {
+test("appends that arrive during a sync share the next sync and resolve in order", async () => {
   const { disk, wal } = await newWal(1_000_000);
   const counts = countOperations(disk);
   const resolved: number[] = [];
@@ -134,7 +134,7 @@ test("all that arrives during a sync shares the next one, in order", async () =>
   expect(counts.get("datasync")).toBeLessThanOrEqual(3);
 });
 
-test("an append is not answered before its sync is done", async () => {
+test("an append does not resolve before its sync completes", async () => {
   const { disk, wal } = await newWal();
   const synced = Promise.withResolvers<void>();
   disk.hook = (operation) => (operation === "datasync" ? synced.promise : undefined);
@@ -146,7 +146,7 @@ test("an append is not answered before its sync is done", async () => {
   await append;
 });
 
-test("segments are cut at their size and read back as one log", async () => {
+test("segments are rotated at their size limit and read back as one log", async () => {
   const { disk, wal } = await newWal(1024);
   const entries = Array.from({ length: 40 }, (_, i) => entry(i + 1, 100));
   for (const logEntry of entries)
@@ -160,7 +160,7 @@ test("segments are cut at their size and read back as one log", async () => {
   expect(opened.hardState).toEqual(hardStateAt(39));
 });
 
-test("released segments are gone, and reading from the snapshot still works", async () => {
+test("released segments are deleted, and reading from the snapshot still works", async () => {
   const { disk, wal } = await newWal(1024);
   for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], hardState: hardStateAt(i), sync: true });
   await wal.append({ entries: [], snapshot: { index: 15, term: 1, confState }, sync: true });
@@ -201,9 +201,9 @@ test("a snapshot that replaces the log may be far ahead of it", async () => {
 });
 
 test.each([
-  ["another term", { index: 0, term: 3 }, "the snapshot at 0 has term 0, not 3"],
-  ["no such marker", { index: 1, term: 1 }, "there is no snapshot at index 1, term 1"],
-])("reading from a snapshot with %s is refused", async (_, position, message) => {
+  ["a different term", { index: 0, term: 3 }, "the snapshot at 0 has term 0, not 3"],
+  ["no marker in the log", { index: 1, term: 1 }, "there is no snapshot at index 1, term 1"],
+])("reading from a snapshot with %s is rejected", async (_, position, message) => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], sync: true });
   await wal.close();
@@ -211,7 +211,7 @@ test.each([
 });
 
 test.each(["write", "datasync", "rename", "syncFolder"])(
-  "a failed %s is final: everything that waits and comes later rejects with it",
+  "a failed %s is permanent, and a later append rejects with the same error",
   async (operation) => {
     const { disk, wal } = await newWal(100);
     disk.hook = (currentOperation) => {
@@ -225,7 +225,7 @@ test.each(["write", "datasync", "rename", "syncFolder"])(
   },
 );
 
-test("a closed log takes nothing more", async () => {
+test("a closed log rejects appends", async () => {
   const { wal } = await newWal();
   const last = wal.append({ entries: [entry(1)], sync: true });
   await wal.close();
@@ -233,7 +233,7 @@ test("a closed log takes nothing more", async () => {
   await expect(wal.append({ entries: [entry(2)], sync: true })).rejects.toThrow("closed");
 });
 
-test("damage before the end is refused with file and offset, and nothing is changed", async () => {
+test("corruption before the tail is reported with its file and offset, and the file is not modified", async () => {
   const { disk, wal } = await newWal(1024);
   for (let i = 1; i <= 10; i++) await wal.append({ entries: [entry(i, 200)], hardState: hardStateAt(i), sync: true });
   await wal.close();
@@ -247,7 +247,7 @@ test("damage before the end is refused with file and offset, and nothing is chan
   expect(await file.read(0, 1e6)).toEqual(damaged);
 });
 
-test("a missing segment and a lost commit are refused", async () => {
+test("opening fails if a segment is missing or committed entries are lost", async () => {
   const { disk, wal } = await newWal(1024);
   for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], sync: true });
   await wal.append({ entries: [], hardState: hardStateAt(21), sync: true });
@@ -259,7 +259,7 @@ test("a missing segment and a lost commit are refused", async () => {
 });
 
 test.each(["write", "datasync"])(
-  "a disk that is full at a %s ends the log: nothing later is written either",
+  "a full disk during a %s fails the log permanently, and no later entry is written",
   async (operation) => {
     const { disk, wal } = await newWal();
     await wal.append({ entries: [entry(1)], sync: true });
@@ -279,7 +279,7 @@ test.each(["write", "datasync"])(
   },
 );
 
-test("a disk too full to reserve the next segment is found out when the segment is needed", async () => {
+test("a disk that is too full to preallocate the next segment fails the log only when that segment is needed", async () => {
   const { disk, wal } = await newWal();
   disk.hook = (operation, path) => {
     if (path.endsWith(".tmp"))
@@ -293,7 +293,7 @@ test("a disk too full to reserve the next segment is found out when the segment 
   expect(entries.map(({ index }) => index)).toEqual([1, 2]);
 });
 
-test("a disk that is too full for that only for a moment ends nothing, and loses no room to the attempt", async () => {
+test("a temporary failure to preallocate a segment does not fail the log or leave a file behind", async () => {
   const { disk, wal } = await newWal();
   disk.hook = (operation, path) => {
     if (operation !== "allocate") return;
@@ -309,7 +309,7 @@ test("a disk that is too full for that only for a moment ends nothing, and loses
   expect(entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
 });
 
-test("a deferred hard state costs no write, and is written with whatever comes next", async () => {
+test("a deferred hard state costs no write of its own and is written with the next append", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], hardState: hardStateAt(0), sync: true });
   const counts = countOperations(disk);
@@ -320,7 +320,7 @@ test("a deferred hard state costs no write, and is written with whatever comes n
   expect((await Wal.open(disk, folder, { from })).hardState).toEqual(hardStateAt(1));
 });
 
-test("a synced append also brings to the disk what was written before it without a sync", async () => {
+test("a synced append also persists earlier unsynced writes", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], sync: true });
   await wal.append({ entries: [entry(2)], sync: true });
@@ -332,7 +332,7 @@ test("a synced append also brings to the disk what was written before it without
   expect(opened).toMatchObject({ entries: [1, 2, 3, 4].map((index) => entry(index)), hardState: hardStateAt(2) });
 });
 
-test("on a real disk, the zeros ahead of the log never cover a record", async () => {
+test("on a real disk, the zeros written ahead of the log never overwrite a record", async () => {
   const realFolder = join(tempFolder(), "wal");
   const wal = await Wal.create(nodeDisk, realFolder, { metadata, segmentBytes: 1_500_000 });
   // Some entries are larger than the range that is zero-filled at a time.

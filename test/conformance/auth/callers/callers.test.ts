@@ -59,7 +59,7 @@ ${DELIBERATE_DIFFERENCES.map(({ reason }) => `  ${reason}`).join("\n")}
 
 Answers:`;
 
-test("there is a request for each method of each service", async () => {
+test("the request list covers every method of every service", async () => {
   const coveredPaths = new Set(METHOD_REQUESTS.map(({ method }) => pathOf(method)));
   const missing = (await serviceMethods()).map(pathOf).filter((path) => !coveredPaths.has(path));
   expect(missing).toEqual([]);
@@ -122,7 +122,7 @@ async function collectFromServers(...binaries: readonly string[]): Promise<(read
   return Promise.all(binaries.map(collectFromServer));
 }
 
-test("every caller gets etcd's answer from every method and page, and the table says which", async () => {
+test("every caller gets the same response as from etcd for every method and HTTP endpoint, and the recorded table is up to date", async () => {
   const [theirs = [], ours = []] = await collectFromServers("etcd", "source");
   expect(findDifferences(theirs, ours, DELIBERATE_DIFFERENCES)).toEqual([]);
   const text = `${TABLE_HEADER}\n${formatTables(ours)}\n`;
@@ -130,7 +130,7 @@ test("every caller gets etcd's answer from every method and page, and the table 
   expect(text).toBe(readFileSync(TABLE_FILE, "utf8"));
 });
 
-test("so it is beside etcd 3.7, with RangeStream too", async () => {
+test("every caller gets the same responses as from etcd 3.7, including for RangeStream", async () => {
   const [theirs = [], ours = []] = await collectFromServers("etcd-3.7", "source-3.7");
   const deliberate = DELIBERATE_DIFFERENCES.filter((difference) => difference !== NEW_IN_3_7);
   expect(findDifferences(theirs, ours, deliberate)).toEqual([]);

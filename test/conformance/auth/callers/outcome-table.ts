@@ -61,11 +61,11 @@ export function findDifferences(
           (difference) => difference.request.test(request) && (difference.caller ?? caller) === caller,
         );
         if (known) unused.delete(known);
-        return known ? [] : [`${request}, asked by ${caller}: ${outcome}, at etcd ${String(expected)}`];
+        return known ? [] : [`${request}, sent by ${caller}: ${outcome}, at etcd ${String(expected)}`];
       }),
     ),
   );
-  return [...unexplained, ...[...unused].map(({ reason }) => `there is no such difference any more: ${reason}`)];
+  return [...unexplained, ...[...unused].map(({ reason }) => `declared difference did not occur: ${reason}`)];
 }
 
 /** Formats the tables as text, preceded by a legend of the abbreviations that they use. */
@@ -88,7 +88,7 @@ function formatTable({ title, callers, rows }: OutcomeTable): string {
     ...headerLines,
     ...rows.map(({ request, outcomes }) => [request, ...outcomes.map((outcome) => ABBREVIATIONS[outcome] ?? outcome)]),
   ];
-  const widths = must(lines[0], "a table has a head").map((_, column) =>
+  const widths = must(lines[0], "a table has a header").map((_, column) =>
     Math.max(...lines.map((cells) => cells[column]?.length ?? 0)),
   );
   return lines

@@ -105,7 +105,7 @@ function printLine(line) {
 
 function withTimeout(work) {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error("no answer in time")), TIMEOUT_MS);
+    const timer = setTimeout(() => reject(new Error("timed out")), TIMEOUT_MS);
     work.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }

@@ -18,7 +18,7 @@ const TIMEOUT_MS = 300_000;
 const RULES: Rules = { ...rotation };
 
 test(
-  "no order of events and writes cuts anybody off, and every change of authority ends",
+  "no order of events and writes breaks trust between certificate holders, and every CA rotation completes",
   { timeout: TIMEOUT_MS },
   () => {
     const { states, found } = exploreTrust(RULES, EVENTS);
@@ -31,30 +31,34 @@ const SIGNED_TOO_EARLY = "an authority signs before it is trusted";
 const DROPPED_TOO_EARLY = "an authority leaves while it is in use";
 
 test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
-  ["the new authority signs at once", SIGNED_TOO_EARLY, { activeSigner: ({ current }) => current }],
+  ["the new CA signs immediately", SIGNED_TOO_EARLY, { activeSigner: ({ current }) => current }],
   [
-    "the introduction counts from when the authority was made",
+    "the introduction period starts when the CA is created",
     SIGNED_TOO_EARLY,
     { isAnnouncementComplete: ({ current }) => current.trustedSinceMs === Infinity },
   ],
   [
-    "only the members' Secret is waited for",
+    "the announcement waits only for the members' Secret",
     SIGNED_TOO_EARLY,
     {
       isAnnouncementComplete: (cas, leaves, nowMs) => rotation.isAnnouncementComplete(cas, leaves.slice(0, 1), nowMs),
     },
   ],
   [
-    "members that are away get half the time",
+    "offline members get only half of the introduction period",
     SIGNED_TOO_EARLY,
     {
       activeSigner: (cas, nowMs) =>
         nowMs >= cas.current.trustedSinceMs + INTRODUCTION_MS / 2 ? cas.current : rotation.activeSigner(cas, nowMs),
     },
   ],
-  ["a new host does not wait for the mounts", SIGNED_TOO_EARLY, { replaceableFromMs: () => -Infinity }],
   [
-    "an overdue renewal does not wait for the mounts",
+    "adding a host name does not wait for mounted Secrets to update",
+    SIGNED_TOO_EARLY,
+    { replaceableFromMs: () => -Infinity },
+  ],
+  [
+    "an overdue renewal does not wait for mounted Secrets to update",
     SIGNED_TOO_EARLY,
     {
       renewalMs: (cas, leaf, nowMs) =>
@@ -65,7 +69,7 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     },
   ],
   [
-    "an authority leaves as soon as no Secret shows it",
+    "a CA is dropped as soon as no Secret holds a certificate that it signed",
     DROPPED_TOO_EARLY,
     {
       trustBundle: (cas, knownCAs, leaves, nowMs) =>
@@ -78,7 +82,7 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     },
   ],
   [
-    "only authorities with a key are trusted",
+    "only CAs that still have a key are trusted",
     DROPPED_TOO_EARLY,
     {
       trustBundle: (cas, _, leaves, nowMs) =>
@@ -86,16 +90,16 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     },
   ],
   [
-    "a former authority never leaves",
+    "a former CA is never dropped",
     "the change never ends",
     {
       trustBundle: (cas, knownCAs, leaves, nowMs) =>
         rotation.trustBundle(cas, knownCAs, leaves, nowMs).concat(knownCAs.filter(({ id }) => id === "0").slice(0, 1)),
     },
   ],
-  ["an authority gets no successor", "the cluster does not come back", { caRenewalMs: () => Infinity }],
+  ["an expiring CA is never replaced", "the cluster does not come back", { caRenewalMs: () => Infinity }],
   [
-    "renewals wait for the whole introduction",
+    "renewals wait for the whole introduction period",
     "a certificate expires",
     {
       renewalMs: (cas, leaf, nowMs) =>
@@ -104,12 +108,8 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
           : rotation.renewalMs(cas, leaf, nowMs),
     },
   ],
-  [
-    "a certificate outlasts its authority",
-    DROPPED_TOO_EARLY,
-    { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_LIFETIME_MS },
-  ],
-])("a planted bug is found: %s", (_, violation, planted) => {
+  ["a certificate outlives its CA", DROPPED_TOO_EARLY, { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_LIFETIME_MS }],
+])("finds the planted bug: %s", (_, violation, planted) => {
   const { states, found } = exploreTrust({ ...RULES, ...planted }, 3);
   expect(found).toContain(violation);
   expect(states).toBeLessThan(MAX_STATES);

@@ -53,7 +53,7 @@ export function exploreTrust(rules: Rules, maxEvents: number): { readonly states
  */
 function checkLiveness(rules: Rules, from: TrustWorld): string | undefined {
   let world = applyDueWrites(rules, advanceTime(applyDueWrites(rules, from), DELIVERY_MS));
-  if (world.needsHost) return "a host is never named";
+  if (world.needsHost) return "a host name is never added to the certificate";
   while (world.cas && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_LIFETIME_MS) {
     const { cas, nowMs } = world;
     if (!rules.caRotation(cas, existingSecrets(world), nowMs)) return undefined;
@@ -77,7 +77,7 @@ function applyDueWrites(rules: Rules, from: TrustWorld): TrustWorld {
     if (!write) return areSecretsValid(world) ? world : { violation: "the cluster does not come back", ...world };
     world = write[1];
   }
-  return { violation: "the writes never end", ...world };
+  return { violation: "the operator never stops writing", ...world };
 }
 
 function areSecretsValid({ secrets, nowMs }: TrustWorld): boolean {

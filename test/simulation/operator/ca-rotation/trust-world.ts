@@ -62,9 +62,9 @@ export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transi
     withSecret(world, index, undefined),
   ]);
   return [
-    ["another authority is brought", withNewCA(rules, world)],
-    ["the authority's key is lost", { ...world, cas: undefined }],
-    ["the members get a host", { ...world, needsHost: true }],
+    ["the user provides another CA", withNewCA(rules, world)],
+    ["the CA's key is lost", { ...world, cas: undefined }],
+    ["the members get a new host name", { ...world, needsHost: true }],
     // The last Secret is never deleted, because deleting all of them is how a user deliberately revokes all trust.
     ...(existingSecrets(world).length > 1 ? deletions : []),
     ["ten minutes pass", advanceTime(world, DELIVERY_MS)],
@@ -78,14 +78,14 @@ export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transi
 /** Returns the writes that are due. Any of them can be next, because the API server may reject the others. */
 export function pendingWrites(rules: Rules, world: TrustWorld): readonly Transition[] {
   const { cas, nowMs } = world;
-  if (!cas) return [["an authority is made", withNewCA(rules, world)]];
+  if (!cas) return [["a CA is created", withNewCA(rules, world)]];
   const leafWrites = world.secrets.flatMap((_, index) => leafWrite(rules, world, cas, index));
   if (rules.isAnnouncementComplete(cas, existingSecrets(world), nowMs)) {
     const current = { ...cas.current, trustedSinceMs: nowMs };
-    return [["the announcement ends", { ...world, cas: { ...cas, current } }], ...leafWrites];
+    return [["the announcement completes", { ...world, cas: { ...cas, current } }], ...leafWrites];
   }
   if (nowMs < rules.caRenewalMs(cas.current)) return leafWrites;
-  return [["a successor is made", withNewCA(rules, world)], ...leafWrites];
+  return [["a successor CA is created", withNewCA(rules, world)], ...leafWrites];
 }
 
 /** Advances the time without any writes. */
@@ -140,7 +140,7 @@ function leafWrite(rules: Rules, world: TrustWorld, cas: ClusterCAs, index: numb
     checkDroppedCA(world, leaf, former) ?? (reused ? undefined : checkEarlySigning(world, leaf, former));
   const needsHost = world.needsHost && (index !== 0 || reused !== undefined);
   const next = { ...withSecret(world, index, leaf), needsHost, ...(violation !== undefined && { violation }) };
-  return [[`Secret ${String(index)} is ${reused ? "told" : "signed"}`, next]];
+  return [[`Secret ${String(index)} is ${reused ? "given the current CAs" : "signed"}`, next]];
 }
 
 function withSecret(world: TrustWorld, index: number, leaf: SecretVersion | undefined): TrustWorld {

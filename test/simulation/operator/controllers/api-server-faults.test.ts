@@ -13,7 +13,7 @@ let originalPods: readonly string[];
 beforeEach(async () => {
   operator = await OperatorHarness.start();
   operator.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await operator.until("the cluster is founded", () => operator.isHealthy);
+  await operator.until("the cluster is bootstrapped", () => operator.isHealthy);
   originalPods = podUids();
 });
 afterEach(() => operator.stop());
@@ -36,7 +36,7 @@ function expectScaledToFive(): void {
   expect(operator.members.rafts.size).toBe(1);
 }
 
-test("the API server is away for a minute: the members go on, and so does the operator afterwards", async () => {
+test("members keep running during a one-minute API server outage, and the operator resumes afterward", async () => {
   await operator.kube.down();
   await operator.advance(30_000);
   // The operator gets no watch event for a change that is made during the outage.
@@ -44,17 +44,17 @@ test("the API server is away for a minute: the members go on, and so does the op
   await operator.advance(30_000);
   expect(new Set([...operator.members.processes.values()].map(({ podUid }) => podUid))).toEqual(new Set(originalPods));
   await operator.kube.up();
-  await operator.until("five members are there", () => operator.isHealthy);
+  await operator.until("there are five members", () => operator.isHealthy);
   expectScaledToFive();
 });
 
-test("the API server forgets what happened: everything is listed again", async () => {
+test("lists all objects again after the API server compacts its watch history", async () => {
   operator.kube.mute();
   scaleToFive();
   operator.kube.store.compact();
   operator.kube.endWatches();
   await operator.advance(1000);
-  await operator.until("five members are there", () => {
+  await operator.until("there are five members", () => {
     // Keep compacting the history on every poll.
     operator.kube.store.compact();
     return operator.isHealthy;
@@ -62,17 +62,17 @@ test("the API server forgets what happened: everything is listed again", async (
   expectScaledToFive();
 });
 
-test("the API server has no time for every other call", async () => {
+test("scales up although the API server throttles every other request", async () => {
   let calls = 0;
   const busy = { kind: "status", code: 429, reason: "TooManyRequests", retryAfterSeconds: 1 } as const;
   operator.kube.fail(() => (calls++ % 2 === 0 ? busy : undefined));
   scaleToFive();
-  await operator.until("five members are there", () => operator.isHealthy);
+  await operator.until("there are five members", () => operator.isHealthy);
   expectScaledToFive();
   expect(calls).toBeGreaterThan(20);
 });
 
-test("every write meets a conflict at its first try", async () => {
+test("scales up although every write hits a conflict on its first attempt", async () => {
   const attempted = new Set<string>();
   operator.kube.fail(({ verb, resource, name, subresource, body }: FakeCall) => {
     const isWrite = verb === "patch" || verb === "update" || verb === "delete" || verb === "apply";
@@ -82,15 +82,15 @@ test("every write meets a conflict at its first try", async () => {
     return { kind: "status", code: 409, reason: "Conflict" };
   });
   scaleToFive();
-  await operator.until("five members are there", () => operator.isHealthy);
+  await operator.until("there are five members", () => operator.isHealthy);
   expectScaledToFive();
   expect(attempted.size).toBeGreaterThan(10);
 });
 
-test("two operators act at once, as they do when one does not know yet that it leads no more", async () => {
+test("scales correctly with two active operators, as when one has not yet noticed that it lost leadership", async () => {
   await operator.startProcess();
   scaleToFive();
-  await operator.until("five members are there", () => operator.isHealthy);
+  await operator.until("there are five members", () => operator.isHealthy);
   expectScaledToFive();
   operator.objects.patch("clusters", "x", { spec: { replicas: 1 } });
   await operator.until("one member is left", () => operator.isHealthy && podUids().length === 1);
@@ -98,7 +98,7 @@ test("two operators act at once, as they do when one does not know yet that it l
   expect([...operator.members.rafts.values()][0]?.membersCreated).toBe(5);
 });
 
-test("an admission webhook hangs at each write of one object: it is told within a minute, and the rest goes on", async () => {
+test("reports within a minute that an admission webhook hangs on every write of one object, and continues other work", async () => {
   operator.kube.fail(({ verb, resource }) =>
     verb === "apply" && resource === "v1/services" ? { kind: "hang" } : undefined,
   );
@@ -106,11 +106,11 @@ test("an admission webhook hangs at each write of one object: it is told within 
   scaleToFive();
   const startMs = operator.nowMs;
   const progressing = () => findCondition(operator.cluster().status?.conditions, "Progressing");
-  await operator.until("it is told", () => progressing()?.reason === "ObjectRefused");
+  await operator.until("the status reports the refusal", () => progressing()?.reason === "ObjectRefused");
   expect(operator.nowMs - startMs).toBeLessThan(60_000);
-  await operator.until("five members are there", () => operator.cluster().status?.readyReplicas === 5);
+  await operator.until("there are five members", () => operator.cluster().status?.readyReplicas === 5);
   expect(progressing()?.reason).toBe("ObjectRefused");
   operator.kube.heal();
-  await operator.until("all is as wanted", () => operator.isHealthy);
+  await operator.until("the cluster is healthy", () => operator.isHealthy);
   expectScaledToFive();
 });

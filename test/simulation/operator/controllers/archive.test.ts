@@ -46,7 +46,7 @@ async function createArchivingSchedule(spec = {}) {
   await simulation.settle();
 }
 
-test("an archive without a backup gets one out of turn, and at most one in 15 minutes", async () => {
+test("takes an unscheduled backup for an archive that has none, at most once in 15 minutes", async () => {
   await createArchivingSchedule();
   expect(archiving().reason).toBe("ArchiverNotRunning");
   await reportArchiveState({}, { backupCause: "a gap" });
@@ -58,7 +58,7 @@ test("an archive without a backup gets one out of turn, and at most one in 15 mi
   expect([archiving().status, schedule().archive.revision]).toEqual(["True", 9]);
 });
 
-test("the archiver goes while the cluster is hibernated, and with the field", async () => {
+test("removes the archiver during hibernation and when spec.archive is removed", async () => {
   await createArchivingSchedule();
   await simulation.settle({ replicas: 0 });
   expect([hasArchiver(), archiving().reason, schedule().archive.lagSeconds]).toEqual([false, "Hibernated", undefined]);
@@ -69,7 +69,7 @@ test("the archiver goes while the cluster is hibernated, and with the field", as
   expect([hasArchiver(), archiving(), schedule().archive]).toEqual([false, undefined, undefined]);
 });
 
-test("a volume that only one node can mount is refused", async () => {
+test("rejects a volume that only one node can mount", async () => {
   simulation.objects.create("stores", etcdBackupStore(VOLUME, "v"));
   simulation.objects.create("claims", {
     kind: "PersistentVolumeClaim",
@@ -92,7 +92,7 @@ test("a backup from the archive needs no cluster, and never counts as the cluste
 
 const WINDOW = { recoverableFrom: "2026-11-01T10:00:00.000Z", time: "2026-11-01T11:00:00.000Z", revision: 9 };
 
-test("a gap turns Archiving off, raises one event, and gets its backup although the start has just had one", async () => {
+test("a gap sets Archiving to False, raises one event, and triggers a backup even right after the initial one", async () => {
   const events = collectEvents(simulation);
   await createArchivingSchedule();
   await reportArchiveState({}, { backupCause: "a start", isInterrupted: true });
@@ -108,7 +108,7 @@ test("a gap turns Archiving off, raises one event, and gets its backup although 
   ]);
 });
 
-test("the archiver stays during a restore in place, and the status keeps the end of the previous archive", async () => {
+test("keeps the archiver during an in-place restore, and records the end of the previous archive in the status", async () => {
   await createArchivingSchedule();
   await reportArchiveState({ ...WINDOW, lastGap: "revisions 2 to 3" });
   const { clusterID } = simulation.cluster().status;
@@ -125,7 +125,7 @@ test("the archiver stays during a restore in place, and the status keeps the end
   expect([schedule().archive.previous, schedule().archive.lastGap]).toEqual([{ clusterID, revision: 9 }, undefined]);
 });
 
-test("the Job that checks a backup for a restore in place needs a node of the first claim, and does not mount it", async () => {
+test("the Job that checks a backup for an in-place restore references the first claim without mounting it", async () => {
   simulation.objects.create("backups", etcdBackup());
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
   await simulation.settle();
@@ -135,7 +135,7 @@ test("the Job that checks a backup for a restore in place needs a node of the fi
   expect(spec.containers[0].volumeMounts.map((mount) => mount.name)).not.toContain(name);
 });
 
-test("a rehearsal rebuilds the revision that the status offers, and a failure names the archive", async () => {
+test("a rehearsal rebuilds the revision in status.archive, and a failure message names the archive", async () => {
   await createArchivingSchedule({ immediate: true });
   await reportArchiveState(WINDOW);
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@hourly" } } });
@@ -151,7 +151,7 @@ test("a rehearsal rebuilds the revision that the status offers, and a failure na
   });
 });
 
-test("the window of a suspended schedule shrinks with the backups that are deleted", async () => {
+test("the recovery window of a suspended schedule shrinks as its backups are deleted", async () => {
   await createArchivingSchedule({ schedule: "@hourly", immediate: true });
   const timeFromNow = (ms) => new Date(simulation.clock.nowMs + ms).toISOString();
   const recoverableFrom = timeFromNow(5000);

@@ -27,13 +27,16 @@ function enableAuthManually(): void {
 
 const isAuthEnabled = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
 
-test("a healthy cluster on which somebody turns authentication on serves and says what is wanted, and goes on without it", async () => {
-  const scaleUp = SCENARIOS.find(({ name }) => name === "three become five");
+test("stays available and reports LoginRequired when authentication is enabled manually, and resumes once it is disabled", async () => {
+  const scaleUp = SCENARIOS.find(({ name }) => name === "a cluster scales from three to five members");
   await scaleUp?.prepare(simulation);
   const [raft] = simulation.members.rafts.values();
   if (!raft) throw new Error("there is no cluster");
   enableAuthManually();
-  await simulation.runUntil("it is told", () => conditionState("Degraded") === "True LoginRequired");
+  await simulation.runUntil(
+    "the status reports LoginRequired",
+    () => conditionState("Degraded") === "True LoginRequired",
+  );
   expect([conditionState("Available"), conditionState("QuorumHealthy"), conditionState("Progressing")]).toEqual([
     "True ClusterAvailable",
     "True QuorumHealthy",
@@ -48,17 +51,20 @@ test("a healthy cluster on which somebody turns authentication on serves and say
 });
 
 test.each([1, 3])(
-  "data with authentication on in %i members without TLS: with it the operator can log in",
+  "the operator can log in to a %i-member cluster that has authentication but no TLS, once TLS is enabled",
   async (replicas) => {
     await createHealthyCluster(simulation, { replicas, storage: { size: "1Gi" }, ...PLAIN });
     enableAuthManually();
-    await simulation.runUntil("it is told", () => conditionState("Degraded") === "True LoginRequired");
+    await simulation.runUntil(
+      "the status reports LoginRequired",
+      () => conditionState("Degraded") === "True LoginRequired",
+    );
     await simulation.settle({ tls: { mode: "Optional" }, auth: { enabled: false } });
     expect([isAuthEnabled(), conditionState("Ready")]).toEqual([false, "True ClusterAvailable"]);
   },
 );
 
-test("a cluster goes over to TLS with authentication on", async () => {
+test("migrates a cluster to TLS while authentication is enabled", async () => {
   await createHealthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, ...PLAIN });
   enableAuthManually();
   await simulation.settle({ tls: { mode: "Required" } });
@@ -72,7 +78,7 @@ test("a cluster goes over to TLS with authentication on", async () => {
 describe("spec.auth", () => {
   const SPEC = { replicas: 1, storage: { size: "1Gi" }, tls: { mode: "Required" } } as const;
 
-  test("turns authentication on, and the operator goes on, and off again before TLS goes", async () => {
+  test("enables authentication, still scales the cluster, and disables authentication before TLS", async () => {
     await createHealthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
     expect([isAuthEnabled(), simulation.cluster().status?.auth]).toEqual([true, { enabled: true }]);
     await simulation.settle({ replicas: 2 });
@@ -82,7 +88,7 @@ describe("spec.auth", () => {
     expect(simulation.cluster().status?.tls?.mode).toBe("Disabled");
   });
 
-  test("that says nothing leaves it as it is, and TLS stays as long as it is on", async () => {
+  test("leaves authentication unchanged when unset, and keeps TLS while authentication is enabled", async () => {
     await createHealthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
     await simulation.settle({ auth: null });
     expect([isAuthEnabled(), simulation.cluster().status?.auth]).toEqual([true, undefined]);
@@ -98,7 +104,7 @@ describe("spec.auth", () => {
   });
 });
 
-describe("the Secret of a user whose cluster sleeps", () => {
+describe("the Secret of a user whose cluster is hibernated", () => {
   beforeEach(async () => {
     await createHealthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, auth: { enabled: true } });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
@@ -113,7 +119,7 @@ describe("the Secret of a user whose cluster sleeps", () => {
     );
   });
 
-  test("is made anew", async () => {
+  test("is re-created after it is deleted", async () => {
     simulation.objects.delete("secrets", "shop");
     await simulation.advanceDays(1);
     expect(simulation.objects.find("secrets", "shop")).toBeDefined();

@@ -20,19 +20,22 @@ async function mountedByBackup(): Promise<readonly string[]> {
   return JSON.stringify(simulation.objects.get("jobs", "b-upload")).match(/x-kvorum-\w+/g) ?? [];
 }
 
-test("a backup's Job has a key of its own, and never sees the operator's", async () => {
+test("a backup Job has its own key, and does not mount the operator's", async () => {
   expect(await mountedByBackup()).toEqual(["x-kvorum-backup"]);
   const [backup, operator] = [simulation.readSecret("x-kvorum-backup"), simulation.readSecret("x-kvorum-operator")];
   expect(backup["tls.key"]).not.toBe(operator["tls.key"]);
   expect(backup["ca.crt"]).toBe(operator["ca.crt"]);
 });
 
-test("a paused cluster without that Secret is backed up all the same, and gets it later without a restart", async () => {
+test("backs up a paused cluster that lacks the backup Secret, and later re-creates the Secret without a restart", async () => {
   const { podsCreated } = simulation.environment;
   simulation.objects.patch("clusters", "x", { spec: { paused: true } });
   simulation.objects.delete("secrets", "x-kvorum-backup");
   expect(await mountedByBackup()).toEqual(["x-kvorum-operator"]);
   simulation.objects.patch("clusters", "x", { spec: { paused: false } });
-  await simulation.runUntil("it is there", () => simulation.objects.find("secrets", "x-kvorum-backup") !== undefined);
+  await simulation.runUntil(
+    "the Secret exists",
+    () => simulation.objects.find("secrets", "x-kvorum-backup") !== undefined,
+  );
   expect(simulation.environment.podsCreated).toBe(podsCreated);
 });

@@ -65,7 +65,7 @@ const EVENTS = {
 const NAMES = ["authority", "host", "loss", "months"] as const;
 
 test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as const)))(
-  "a member that has missed up to 80 days is never cut off, and the first authority leaves: authority, %s, %s",
+  "a member that was offline for up to 80 days stays trusted, and the original CA is dropped: authority, %s, %s",
   async (...events) => {
     const original = secretCertificate(simulation.readSecret("x-kvorum-authority"))?.toString();
     await simulation.advanceDays(200);
@@ -84,7 +84,7 @@ test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as cons
   },
 );
 
-test("when the authority's key is lost, a new host waits until the members can know the next one", async () => {
+test("after the CA's key is lost, a new host name waits until the members have had time to load the new CA", async () => {
   const before = secrets();
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.settle({ tls: { names: ["new.example"] } });
@@ -95,7 +95,7 @@ test("when the authority's key is lost, a new host waits until the members can k
   expect(acceptEachOther([...updated, ...secrets()])).toBe(true);
 });
 
-test("a new authority signs only after all Secrets trust it, however long that takes, and the status tells how far it is", async () => {
+test("a new CA signs only after all Secrets trust it, however long that takes, and the status shows the rotation's phase", async () => {
   const phase = () => simulation.cluster().status?.tls?.authorityChange;
   const refusal = new KubeError({ kind: "Forbidden" }, "a policy", { status: 403 });
   simulation.kube.refuse = ({ name }) => (name === "x-connection" ? refusal : undefined);
@@ -112,7 +112,7 @@ test("a new authority signs only after all Secrets trust it, however long that t
   expect(phases).toEqual(["Announcing", "Introducing", "Introducing", "Retiring", "Retiring", undefined, undefined]);
 });
 
-test("when the authority's key is lost, an overdue renewal waits until the members can know the next one", async () => {
+test("after the CA's key is lost, an overdue renewal waits until the members have had time to load the new CA", async () => {
   const before = secrets();
   await simulation.settle({ paused: true });
   await simulation.advanceDays(350);
@@ -125,7 +125,7 @@ test("when the authority's key is lost, an overdue renewal waits until the membe
   expect(acceptEachOther(secrets())).toBe(true);
 });
 
-test("a cluster that slept past every expiry date gets certificates by itself", async () => {
+test("a cluster that was hibernated past every expiry date gets new certificates automatically", async () => {
   await simulation.settle({ replicas: 0 });
   await simulation.settle({ paused: true });
   await simulation.advanceDays(4000);
@@ -135,7 +135,7 @@ test("a cluster that slept past every expiry date gets certificates by itself", 
   expect(simulation.cluster().status?.readyReplicas).toBe(3);
 });
 
-test("status and metric have the first certificate's end, and the chart's alert fires only if renewals stop", async () => {
+test("the status and the metric show the earliest certificate expiry, and the chart's alert fires only if renewals stop", async () => {
   const rule = readFileSync("charts/kvorum/files/alerts.yaml", "utf8");
   const [, metric = "", days = ""] = /expr: (\w+) - time\(\) < (\d+) \* 86400\n/.exec(rule) ?? [];
   const isAlertFiring = async (): Promise<boolean> => {

@@ -12,12 +12,12 @@ afterEach(() => simulation.stop());
 
 const connectionData = (): unknown => simulation.objects.find("configMaps", "x-connection")?.["data"];
 
-test("applications are told where a plain cluster is, then that it wants TLS, and whom to trust", async () => {
+test("the connection ConfigMap has a plaintext endpoint at first, and an HTTPS endpoint and the CA once TLS is required", async () => {
   await createHealthyCluster(simulation);
   const location = { address: "x-client.ns.svc:2379", host: "x-client.ns.svc", port: "2379" };
   expect(connectionData()).toEqual({ ...location, endpoints: "http://x-client.ns.svc:2379" });
   simulation.objects.patch("clusters", "x", { spec: { tls: { mode: "Required" } } });
-  await simulation.runUntil("that is all", () => true);
+  await simulation.runUntil("the simulation settles", () => true);
   const secret = simulation.objects.get("secrets", "x-connection")["data"] as Readonly<Record<string, string>>;
   expect(connectionData()).toEqual({
     ...location,

@@ -18,7 +18,7 @@ afterEach(() => simulation.stop());
 async function createCluster(replicas: number): Promise<void> {
   simulation.objects.create("clusters", etcdCluster({ replicas, ...PLAIN }));
   simulation.eventsPerReconcile = Infinity;
-  await simulation.runUntil("the cluster is well", () => isHealthy(replicas));
+  await simulation.runUntil("the cluster is healthy", () => isHealthy(replicas));
   simulation.eventsPerReconcile = 1;
 }
 
@@ -52,10 +52,10 @@ function drainAll(): Set<string> {
 }
 
 // After every event, the simulation checks that a cluster of three or more voters still has its quorum.
-test.each([1, 2, 3, 4, 5, 6, 7])("all nodes of %i members are drained at once: it ends", async (size) => {
+test.each([1, 2, 3, 4, 5, 6, 7])("draining all nodes of a %i-member cluster at once completes", async (size) => {
   await createCluster(size);
   const remaining = drainAll();
-  await simulation.runUntil("all are elsewhere", () => remaining.size === 0 && isHealthy(size));
+  await simulation.runUntil("all pods are replaced", () => remaining.size === 0 && isHealthy(size));
   expect(simulation.environment.podsCreated).toBe(2 * size);
 });
 
@@ -65,21 +65,21 @@ test.each([
   [5, 3],
   [4, 2],
   [3, 1],
-])("all nodes are drained while %i members become %i", async (before, after) => {
+])("draining all nodes completes while the cluster scales from %i to %i members", async (before, after) => {
   await createCluster(before);
   simulation.objects.patch("clusters", "x", { spec: { replicas: after } });
   const remaining = drainAll();
-  await simulation.runUntil("all are elsewhere", () => remaining.size === 0 && isHealthy(after));
+  await simulation.runUntil("all pods are replaced", () => remaining.size === 0 && isHealthy(after));
 });
 
-test("a drain and a rollout in the same second do not take two members of three", async () => {
+test("a simultaneous drain and rollout do not take down two of three members", async () => {
   await createCluster(3);
   simulation.objects.patch("clusters", "x", { spec: { server: { snapshotCount: 20_000 } } });
   const remaining = drainAll();
-  await simulation.runUntil("all are elsewhere, with the new flag", () => remaining.size === 0 && isHealthy(3));
+  await simulation.runUntil("all pods are replaced and have the new flag", () => remaining.size === 0 && isHealthy(3));
 });
 
-test("a pod that cannot start is deleted when the budget refuses its eviction", async () => {
+test("deletes a pod that cannot start if the disruption budget rejects its eviction", async () => {
   await createCluster(3);
   const disruption = { unhealthyPodEvictionPolicy: "IfHealthyBudget" };
   await simulation.settle({ disruption, image: { repository: `localhost/${BAD_IMAGE}` } });

@@ -26,15 +26,15 @@ const condition = (type: string) => findCondition(simulation.cluster().status.co
 const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
 const template = () => structuredClone(simulation.objects.get("statefulSets", "x").spec.template);
 const memory = () => template().spec.containers[0].resources.limits.memory;
-const waitUntilHealthy = () => simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
 function expectBlocked(reason: string, message: string, pods = 1): void {
   expect(condition("Ready")).toMatchObject({ reason, message: expect.stringContaining(message) });
   expect([simulation.environment.podsCreated, condition("Available").status]).toEqual([pods, "True"]);
 }
 
-describe("limits that the data or the volumes do not fit", () => {
-  test("a quota below the data changes neither a pod nor the template, until the data fits", async () => {
+describe("limits that do not fit the data or the volumes", () => {
+  test("a quota below the data size changes neither a pod nor the template until the data fits", async () => {
     await createHealthyCluster(simulation, SPEC);
     simulation.members.space.store(50 * MEBIBYTE);
     const before = template();
@@ -48,7 +48,7 @@ describe("limits that the data or the volumes do not fit", () => {
     expect([quotas(), simulation.members.space.defragmented.length]).toEqual([[16], 1]);
   });
 
-  test("a quota above half of a volume waits for its expansion", async () => {
+  test("a quota above half the volume size waits for the volume's expansion", async () => {
     await createHealthyCluster(simulation, {
       ...SPEC,
       storage: { size: "256Mi", storageClassName: NON_EXPANDING_CLASS },
@@ -71,10 +71,13 @@ describe("limits that the data or the volumes do not fit", () => {
     expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
 
-  test.each([64, 128, 256, 512, 8192])("the operator knows the server's index limit for %i MiB", (mebibytes) => {
-    const bytes = mebibytes * MEBIBYTE;
-    expect(indexLimitBytes(bytes)).toBe(storeLimits(bytes, true).dataMemoryBytes * INDEX_SHARE);
-  });
+  test.each([64, 128, 256, 512, 8192])(
+    "the operator computes the same index limit as the server for %i MiB",
+    (mebibytes) => {
+      const bytes = mebibytes * MEBIBYTE;
+      expect(indexLimitBytes(bytes)).toBe(storeLimits(bytes, true).dataMemoryBytes * INDEX_SHARE);
+    },
+  );
 });
 
 describe("lower limits while the members' sizes are unknown", () => {
@@ -97,7 +100,7 @@ describe("lower limits while the members' sizes are unknown", () => {
     expectBlocked("RolloutBlocked", "key index", 2);
   });
 
-  test("a restore in place keeps the old limits", async () => {
+  test("an in-place restore keeps the old limits", async () => {
     await blockedCluster();
     simulation.objects.create("backups", etcdBackup());
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
@@ -106,7 +109,7 @@ describe("lower limits while the members' sizes are unknown", () => {
     expect([phase, quotas(), memory()]).toEqual(["Completed", [512], "512Mi"]);
   });
 
-  test("another image still repairs the cluster, and the limits follow if the data fits", async () => {
+  test("a new image still repairs the cluster, and the new limits follow if the data fits", async () => {
     await createHealthyCluster(simulation, SPEC);
     await simulation.settle({ image: { repository: CRASHING_IMAGE } });
     expect(condition("Available").status).toBe("False");
@@ -114,7 +117,7 @@ describe("lower limits while the members' sizes are unknown", () => {
     expect([isClusterHealthy(simulation), quotas(), memory()]).toEqual([true, [16], "256Mi"]);
   });
 
-  test("a pod that no node has the memory for gets the lower limit", async () => {
+  test("a pod that is unschedulable for lack of memory gets the lower limit", async () => {
     await createHealthyCluster(simulation, SPEC);
     await simulation.settle({ image: { repository: CRASHING_IMAGE } });
     const message = "0/1 nodes are available: 1 Insufficient memory";
@@ -151,12 +154,12 @@ describe("the dry run of a replacement", () => {
     ["a LimitRange", LIMIT_RANGE, 403],
     ["a webhook that is down", "failed calling webhook", 500],
     [
-      "a quota without room for a larger pod",
+      "a quota that is too small for a larger pod",
       quota("limits.memory=1Gi", "limits.memory=512Mi", "limits.memory=600Mi"),
       403,
     ],
-    ["a quota that is exceeded already", quota("pods=1", "pods=3", "pods=2"), 403],
-  ])("%s blocks a rollout until it is gone", async (_label, message, status) => {
+    ["a quota that is already exceeded", quota("pods=1", "pods=3", "pods=2"), 403],
+  ])("%s blocks a rollout until the rejection stops", async (_label, message, status) => {
     await createHealthyCluster(simulation, SPEC);
     refuse("Pod", message, status);
     await simulation.settle({ server: { snapshotCount: 500 } });
@@ -172,8 +175,8 @@ describe("the dry run of a replacement", () => {
       "a quota that is exactly full",
       quota("limits.cpu=300m,pods=1", "limits.cpu=700m,pods=3", "limits.cpu=700m,pods=3"),
     ],
-    ["a Role that allows no dry run", 'User "operator" cannot create resource "pods" in API group ""'],
-  ])("%s blocks no rollout", async (_label, message) => {
+    ["a Role that does not allow the dry run", 'User "operator" cannot create resource "pods" in API group ""'],
+  ])("%s does not block a rollout", async (_label, message) => {
     await createHealthyCluster(simulation, SPEC);
     refuse("Pod", message);
     await simulation.settle({ server: { snapshotCount: 500 } });
@@ -183,14 +186,14 @@ describe("the dry run of a replacement", () => {
   test.each([
     new KubeError({ kind: "Invalid", causes: [] }, 'admission webhook "w" does not support dry run', { status: 400 }),
     new KubeError({ kind: "Timeout" }, "the API server did not respond for 12 s"),
-  ])("an error that says nothing about the pod blocks no rollout: $message", async (error) => {
+  ])("an error that is unrelated to the pod does not block a rollout: $message", async (error) => {
     await createHealthyCluster(simulation, SPEC);
     simulation.kube.refuse = ({ verb }) => (verb === "dry-run" ? error : undefined);
     await simulation.settle({ server: { snapshotCount: 500 } });
     expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
 
-  test("no member leaves for a renewal while its new pod or claim would be refused", async () => {
+  test("no member is removed for a renewal while its new pod or claim would be rejected", async () => {
     await createHealthyCluster(simulation, { ...SPEC, replicas: 3 });
     const [raft] = simulation.members.rafts.values();
     refuse("Pod", LIMIT_RANGE);
@@ -206,7 +209,7 @@ describe("the dry run of a replacement", () => {
     expect(raft.membersCreated).toBe(4);
   });
 
-  test("no pod stops for a restore in place while the first new one would be refused", async () => {
+  test("no pod stops for an in-place restore while the first new pod would be rejected", async () => {
     await createHealthyCluster(simulation, SPEC);
     simulation.objects.create("backups", etcdBackup());
     refuse("Pod", LIMIT_RANGE);

@@ -29,15 +29,15 @@ export function endState({ objects, members, environment, objectNamesByUid }: Si
     for (const { id, peerUrl } of raft.members) names.set(id, `<member at ${peerUrl}>`);
     const ordered = raft.members.toSorted((a, b) => (a.peerUrl < b.peerUrl ? -1 : 1));
     const rows = ordered.map(
-      ({ id, isLearner }) => `${id}${id === raft.leader ? " leads" : ""}${isLearner ? " learns" : ""}`,
+      ({ id, isLearner }) => `${id}${id === raft.leader ? " (leader)" : ""}${isLearner ? " (learner)" : ""}`,
     );
-    lines.push(`cluster ${clusterUid}: ${rows.join(", ")}; ${String(raft.membersCreated)} members ever`);
+    lines.push(`cluster ${clusterUid}: ${rows.join(", ")}; ${String(raft.membersCreated)} members created`);
   }
   for (const [claimUid, { memberId }] of members.disks) lines.push(`disk ${claimUid}: ${memberId ?? "empty"}`);
   lines.push(
-    `stored: ${[...environment.jobs.stored].join(", ")}; ${String(environment.jobs.snapshotsUploaded)} snapshots ever`,
+    `stored: ${[...environment.jobs.stored].join(", ")}; ${String(environment.jobs.snapshotsUploaded)} snapshots uploaded`,
   );
-  lines.push(`${String(environment.podsCreated)} pods ever`);
+  lines.push(`${String(environment.podsCreated)} pods created`);
   return lines.map((line) => normalize(line, names)).toSorted();
 }
 

@@ -23,13 +23,13 @@ async function recreateStatefulSet(): Promise<void> {
   await simulation.settle({ replicas: 1 });
 }
 
-test("a new cluster stands in for etcd 3.7, whatever becomes of its StatefulSet", async () => {
+test("a new cluster is compatible with etcd 3.7, even after its StatefulSet is re-created", async () => {
   await createHealthyCluster(simulation, SPEC);
   await recreateStatefulSet();
   expect([...observedReleases]).toEqual(["v3.7"]);
 });
 
-test("a cluster of 3.6 rises only when its spec says so, and does not fall when that is taken out", async () => {
+test("a 3.6 cluster upgrades only when the spec requests it, and does not downgrade when the field is removed", async () => {
   await createHealthyCluster(simulation, { ...SPEC, server: { compatibility: "v3.6" } });
   await simulation.settle({ server: { compatibility: null } });
   await recreateStatefulSet();

@@ -16,7 +16,7 @@ const subjectAltNames = (): string =>
 const externalEndpoint = (): string | undefined => simulation.cluster().status?.endpoints?.external;
 const podUids = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
 
-test("the members' certificate names their load balancer as soon as there is one, and no pod restarts for it", async () => {
+test("adds the load balancer's host name to the members' certificate once it is assigned, without a pod restart", async () => {
   await simulation.settle({ tls: { mode: "Required" }, service: { type: "LoadBalancer" } });
   const before = podUids();
   expect(externalEndpoint()).toBeUndefined();
@@ -27,7 +27,7 @@ test("the members' certificate names their load balancer as soon as there is one
   expect(podUids()).toEqual(before);
 });
 
-test("what a cloud writes into the Service stays, and what somebody takes out of it comes back", async () => {
+test("keeps the fields that a cloud provider adds to the Service, and restores a removed annotation", async () => {
   await simulation.settle({ service: { type: "NodePort", annotations: { team: "a" } } });
   const [port] = (simulation.objects.get("services", "x-client")["spec"] as { ports: readonly object[] }).ports;
   simulation.objects.patch("services", "x-client", {

@@ -7,14 +7,14 @@ import { SCENARIOS } from "./scenarios.ts";
 const reached = new Set<string>();
 
 for (const scenario of SCENARIOS) {
-  test(`${scenario.name}: wherever the operator is killed, the next one comes to the same end`, async () => {
+  test(`${scenario.name}: reaches the same final state wherever the operator is killed`, async () => {
     const baseline = await runScenario(scenario);
     for (const killPoint of baseline.killPoints) reached.add(killPoint.split(" ")[0] ?? "");
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
-    process.stdout.write(`${scenario.name}: killed at ${baseline.killPoints.length} moments\n`);
+    process.stdout.write(`${scenario.name}: killed at ${baseline.killPoints.length} points\n`);
   });
 }
 
-test("no failpoint is passed by", () => {
+test("the scenarios reach every failpoint", () => {
   expect(Object.keys(FAILPOINTS).filter((name) => !reached.has(name))).toEqual([]);
 });

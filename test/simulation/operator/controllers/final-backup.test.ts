@@ -17,7 +17,7 @@ beforeEach(async () => {
     if (resource === "events.k8s.io/v1/events" && type === "ADDED")
       notes.push(`${String(object["reason"])}: ${String(object["note"])}`);
   });
-  await SCENARIOS.find(({ name }) => name === "a cluster is deleted after a last backup")?.prepare(simulation);
+  await SCENARIOS.find(({ name }) => name === "a cluster is deleted after a final backup")?.prepare(simulation);
 });
 afterEach(() => simulation.stop());
 
@@ -26,7 +26,7 @@ async function deleteCluster(): Promise<void> {
   simulation.objects.delete("clusters", "x");
   const isGone = (): boolean => simulation.objects.list("clusters").length === 0;
   for (let poll = 0; poll < MAX_POLLS && !isGone(); poll++) {
-    await simulation.runUntil("it waits, or is gone", () => true);
+    await simulation.runUntil("the simulation settles", () => true);
     if (!isGone()) simulation.passTime(MINUTE_MS / 2);
   }
   expect(isGone()).toBe(true);
@@ -37,7 +37,7 @@ test.each([
   ["an admission policy", "ValidatingAdmissionPolicy 'none-by-robots' denied request", 10],
   ["a namespace that is being deleted", "unable to create new content because it is being terminated", 0],
 ])(
-  "%s refuses the last backup: the cluster goes, its claims stay, and an event says why",
+  "if %s rejects the final backup, the cluster is deleted, its claims are kept, and an event gives the reason",
   async (_, message, minutes) => {
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "create" && kind === "EtcdBackup"
@@ -55,7 +55,7 @@ test.each([
   },
 );
 
-test("a refusal that passes in time costs nothing: the backup is taken, and the claims go", async () => {
+test("if the rejection stops in time, the backup is taken and the claims are deleted", async () => {
   const untilMs = simulation.clock.nowMs + 5 * MINUTE_MS;
   simulation.kube.refuse = ({ verb, kind }) =>
     verb === "create" && kind === "EtcdBackup" && simulation.clock.nowMs < untilMs

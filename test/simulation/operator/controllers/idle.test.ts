@@ -9,18 +9,18 @@ let operator: OperatorHarness;
 beforeEach(async () => {
   operator = await OperatorHarness.start();
   operator.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await operator.until("the cluster is founded", () => operator.isHealthy);
+  await operator.until("the cluster is bootstrapped", () => operator.isHealthy);
   await operator.advance(QUIET_MS);
 });
 afterEach(() => operator.stop());
 
-test("a cluster that is as wanted causes neither a write nor a question", async () => {
+test("a cluster in its desired state causes no API requests other than lists and watches", async () => {
   const before = operator.kube.calls.length;
   await operator.advance(QUIET_MS);
   expect(operator.kube.calls.slice(before).filter(({ verb }) => verb !== "watch" && verb !== "list")).toEqual([]);
 });
 
-test("another operator applies each object once, and the status stays as it is", async () => {
+test("a new operator applies each object once, and does not write the status", async () => {
   const before = operator.kube.writes.length;
   await operator.startProcess();
   await operator.advance(QUIET_MS);

@@ -33,10 +33,10 @@ export function checkMembershipInvariants({ objects, members, disturb, lostIncar
       changing.map(({ peerUrl }) => ordinalOfPeerUrl({ ...metadata, namespace: NAMESPACE }, peerUrl)),
     );
     if (raft.secondLearnerRequests > 0)
-      throw new InvariantViolation("a second learner was asked for while one is on its way");
+      throw new InvariantViolation("a second learner was requested while one is still joining");
     if (ordinals.size > 1 && !disturb)
       throw new InvariantViolation(`two changes are in flight, at ${[...ordinals].join(" and ")}`);
     if (!raft.isQuorate && raft.voters.length > 2 && !isSourceDown)
-      throw new InvariantViolation("the quorum is lost, and nobody else took it");
+      throw new InvariantViolation("the quorum is lost although the test did not break it");
   }
 }

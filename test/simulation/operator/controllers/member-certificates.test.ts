@@ -74,14 +74,14 @@ async function revertToSharedCertificate(): Promise<void> {
   expect([secrets(), layouts()]).toEqual(["members", ["Shared", "Shared", "Shared"]]);
 }
 
-test("each member has a key of its own, and a certificate for itself and the Service that no other member's name fits", () => {
+test("each member has its own key, and a certificate that is valid for itself and the Service but not for other members", () => {
   expect(new Set([0, 1, 2].map((ordinal) => memberSecret(ordinal)["tls.key"])).size).toBe(3);
   for (const host of ["x-1.x-peers.ns.svc", "x-1.x-peers.ns.svc.cluster.local"])
     expect(ordinalsValidFor(host)).toEqual([1]);
   for (const host of ["x-client", "x-client.ns.svc", "localhost"]) expect(ordinalsValidFor(host)).toEqual([0, 1, 2]);
 });
 
-test("the certificates name the configured cluster domain, and no pod restarts for it", async () => {
+test("the certificates include the configured cluster domain without a pod restart", async () => {
   const { podsCreated } = simulation.environment;
   simulation.platform = { ...PLATFORM, clusterDomain: "corp.example" };
   await simulation.upgrade(PLATFORM.image);
@@ -91,7 +91,7 @@ test("the certificates name the configured cluster domain, and no pod restarts f
   expect(simulation.environment.podsCreated).toBe(podsCreated);
 });
 
-test("a certificate comes before its pod and goes after it, no other pod restarts, and whoever comes next has another key", async () => {
+test("a member's Secret is created before its pod and deleted after it, no other pod restarts, and a later member gets a new key", async () => {
   const { podsCreated } = simulation.environment;
   await simulation.settle({ replicas: 5 });
   expect(secrets()).toBe(`${THREE_SECRETS},member-3,member-4`);
@@ -103,7 +103,7 @@ test("a certificate comes before its pod and goes after it, no other pod restart
   expect([...podsWithoutSecret]).toEqual([]);
 });
 
-test("members that sleep keep theirs", async () => {
+test("members keep their certificates during hibernation", async () => {
   const before = memberSecret(2);
   await simulation.settle({ replicas: 0 });
   expect(memberSecret(2)).toEqual(before);
@@ -111,7 +111,7 @@ test("members that sleep keep theirs", async () => {
   expect([secrets(), [...podsWithoutSecret]]).toEqual(["member-0", []]);
 });
 
-test("no pod is made whose certificate is refused, and the status says why", async () => {
+test("creates no pod whose Secret is rejected, and reports the reason in the status", async () => {
   refuse("x-kvorum-member-4");
   await simulation.settle({ replicas: 5 });
   expect([layouts().length, [...podsWithoutSecret]]).toEqual([4, []]);
@@ -121,7 +121,7 @@ test("no pod is made whose certificate is refused, and the status says why", asy
   expect(simulation.cluster().status?.readyReplicas).toBe(5);
 });
 
-test("a new member answers to a name that the others still have", async () => {
+test("a new member's certificate includes a removed host name that the other certificates still have", async () => {
   await simulation.settle({ tls: { names: ["former.example"] } });
   await simulation.settle({ tls: { names: null } });
   await simulation.settle({ replicas: 4 });
@@ -132,7 +132,7 @@ test("a new member answers to a name that the others still have", async () => {
   ]);
 });
 
-test("a new authority waits for the Secret of every member", async () => {
+test("a new CA waits for the Secret of every member", async () => {
   refuse("x-kvorum-member-2");
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.advanceDays(1);
@@ -142,7 +142,7 @@ test("a new authority waits for the Secret of every member", async () => {
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Introducing");
 });
 
-test("members that share a certificate get their own by one rollout, and the shared one goes last", async () => {
+test("members that share a certificate get their own in one rollout, and the shared one is deleted last", async () => {
   await revertToSharedCertificate();
   const { podsCreated } = simulation.environment;
   await simulation.settle({ paused: false });
@@ -150,7 +150,7 @@ test("members that share a certificate get their own by one rollout, and the sha
   expect([simulation.environment.podsCreated, [...podsWithoutSecret]]).toEqual([podsCreated + 3, []]);
 });
 
-test("they go on sharing it while one cannot have its own, and it is renewed meanwhile", async () => {
+test("members keep sharing a certificate while one member's Secret is rejected, and the shared one is still renewed", async () => {
   await revertToSharedCertificate();
   const before = simulation.readSecret("x-kvorum-members")["tls.crt"];
   refuse("x-kvorum-member-1");
@@ -160,7 +160,7 @@ test("they go on sharing it while one cannot have its own, and it is renewed mea
   expect(simulation.readSecret("x-kvorum-members")["tls.crt"]).not.toBe(before);
 });
 
-test("and while the only authority that can sign is one that running applications do not know", async () => {
+test("members keep sharing a certificate while running applications may not trust the only CA that can sign", async () => {
   await revertToSharedCertificate();
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.settle({ paused: false });
@@ -170,7 +170,7 @@ test("and while the only authority that can sign is one that running application
   expect([secrets(), [...podsWithoutSecret]]).toEqual([THREE_SECRETS, []]);
 });
 
-test("under a quota the Secrets that are in use come before those that no pod mounts yet", async () => {
+test("under a quota, creates the Secrets that are in use before those that no pod mounts yet", async () => {
   await revertToSharedCertificate();
   const { objects, kube } = simulation;
   const maxSecrets = objects.list("secrets").length;
@@ -182,7 +182,7 @@ test("under a quota the Secrets that are in use come before those that no pod mo
   expect([secrets(), objects.list("secrets").length]).toEqual(["members", maxSecrets]);
 });
 
-describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is made anew", (podBehavior) => {
+describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods %s is re-created", (podBehavior) => {
   async function deleteStatefulSet(): Promise<void> {
     const { objects } = simulation;
     await simulation.settle({ paused: true });
@@ -196,7 +196,7 @@ describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is ma
   }
 
   test.each(["x-kvorum-member-3", "x-kvorum-backup"])(
-    "though %s is refused, which none of them reads",
+    "although the Secret %s, which no pod reads, is rejected",
     async (name) => {
       refuse(name);
       if (name === "x-kvorum-backup") simulation.objects.delete("secrets", name);
@@ -206,7 +206,7 @@ describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is ma
     },
   );
 
-  test("with the shared certificate, while a member cannot have its own", async () => {
+  test("with the shared certificate while a member's own Secret is rejected", async () => {
     await revertToSharedCertificate();
     refuse("x-kvorum-member-1");
     await deleteStatefulSet();

@@ -23,21 +23,21 @@ function clearRestrictedStatus(): void {
   simulation.objects.setStatus("clusters", "x", { restricted: null });
 }
 
-test("a new cluster has a policy, which comes back if somebody deletes it", async () => {
+test("a new cluster has a policy, which is re-created if it is deleted", async () => {
   expect(hasPolicy()).toBe(true);
   simulation.objects.delete("networkPolicies", "x-kvorum");
   await simulation.settle({});
   expect(hasPolicy()).toBe(true);
 });
 
-test("a policy outlives an operator of an older release, which knows nothing of it", async () => {
+test("keeps the policy after an older operator release drops status.restricted", async () => {
   clearRestrictedStatus();
   await simulation.settle({});
   expect(hasPolicy()).toBe(true);
   expect(simulation.cluster().status?.restricted).toBe(true);
 });
 
-test("an older cluster gets one when clients are named, and keeps it when they no longer are", async () => {
+test("an older cluster gets a policy when the spec lists clients, and keeps it when the list is removed", async () => {
   await simulation.settle({ access: { networkPolicy: "None" } });
   expect(hasPolicy()).toBe(false);
   clearRestrictedStatus();
@@ -49,13 +49,13 @@ test("an older cluster gets one when clients are named, and keeps it when they n
   expect(hasPolicy()).toBe(true);
 });
 
-test("metrics that somebody opens by hand are closed again", async () => {
+test("closes a metrics port that was opened manually", async () => {
   simulation.objects.patch("networkPolicies", "x-kvorum", { spec: OPEN_METRICS });
   await simulation.settle();
   expect(isPortOpen(2381)).toBe(false);
 });
 
-test("metrics that an older release has opened to everybody stay so until the monitoring is named", async () => {
+test("a metrics port that an older release opened to all pods stays open until spec.access.metrics is set", async () => {
   expect(isPortOpen(2381)).toBe(false);
   simulation.objects.patch("networkPolicies", "x-kvorum", { metadata: { annotations: null }, spec: OPEN_METRICS });
   await simulation.settle({});

@@ -18,7 +18,7 @@ async function collectOutput(name: string, onEvent: (event: RecordedEvent, simul
   const simulation = await Simulation.start();
   try {
     const scenario = SCENARIOS.find((candidate) => candidate.name === name);
-    if (!scenario) throw new Error(`there is no situation "${name}"`);
+    if (!scenario) throw new Error(`there is no scenario "${name}"`);
     await scenario.prepare(simulation);
     const events: RecordedEvent[] = [];
     simulation.kube.store.onChange(({ resource, type, object }) => {
@@ -42,10 +42,10 @@ async function collectOutput(name: string, onEvent: (event: RecordedEvent, simul
 }
 
 test.each(SCENARIOS.map(({ name }) => name).filter((name) => !name.includes("deleted")))(
-  "%s: nobody is warned of what goes well",
+  "%s: raises no unexpected warning and logs no warning or error",
   async (name) => {
     const { events, log } = await collectOutput(name);
-    const isOutage = ["sleeps", "disk is lost", "disks are lost", "in place", "full"].some((word) =>
+    const isOutage = ["hibernates", "disk is lost", "disks are lost", "in place", "full"].some((word) =>
       name.includes(word),
     );
     const warnings = events.filter(({ type }) => type === "Warning").map(({ reason, note }) => `${reason}: ${note}`);
@@ -54,9 +54,9 @@ test.each(SCENARIOS.map(({ name }) => name).filter((name) => !name.includes("del
   },
 );
 
-test("a learner is said to be added when it is there, and once", async () => {
+test("emits LearnerAdded once per learner, after the learner has been added", async () => {
   const learners: number[] = [];
-  const { events } = await collectOutput("three become five", ({ reason }, { members }) => {
+  const { events } = await collectOutput("a cluster scales from three to five members", ({ reason }, { members }) => {
     if (reason === "LearnerAdded") learners.push([...members.rafts.values()][0]?.members.length ?? 0);
   });
   expect(learners).toEqual([4, 5]);
@@ -76,8 +76,8 @@ test("a learner is said to be added when it is there, and once", async () => {
   ]);
 });
 
-test("what the members do not take yet is logged once, and the condition says why", async () => {
-  const { log, messages } = await collectOutput("three become five");
+test("logs a change that the members do not accept yet only once, and gives the reason in the condition", async () => {
+  const { log, messages } = await collectOutput("a cluster scales from three to five members");
   const refused = log.filter((line) => line.includes("does not accept the change yet"));
   expect(refused.length).toBeGreaterThan(0);
   expect(new Set(refused.map((line) => line.replace(/^\S+ /, ""))).size).toBe(refused.length);
@@ -85,7 +85,7 @@ test("what the members do not take yet is logged once, and the condition says wh
   expect(log.length).toBeLessThan(20);
 });
 
-test("a rollout that hangs says what the kubelet says, and goes on when the image is taken back", async () => {
+test("a stalled rollout reports the kubelet's error, and resumes when the image is reverted", async () => {
   const simulation = await Simulation.start();
   try {
     await SCENARIOS.find(({ name }) => name === "a flag changes")?.prepare(simulation);

@@ -80,7 +80,7 @@ describe("an expansion that the provider does not perform", () => {
     expect(requestedSize()).toBe("20Gi");
   });
 
-  test("names FileSystemResizePending, and holds up neither a restart nor a defragmentation", async () => {
+  test("names FileSystemResizePending, and blocks neither a restart nor a defragmentation", async () => {
     await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
     await simulation.settle({ storage: { size: "1Gi" } });
     setClaimCondition("FileSystemResizePending", "");
@@ -93,7 +93,7 @@ describe("an expansion that the provider does not perform", () => {
     expect(simulation.members.space.defragmented).toHaveLength(1);
   });
 
-  test("is taken back by removing autoGrow, if that began it", async () => {
+  test("is reverted by removing autoGrow, if autoGrow started it", async () => {
     await createHealthyCluster(simulation, {
       ...NON_EXPANDING_SPEC,
       storage: { ...NON_EXPANDING_SPEC.storage, autoGrow: { limit: "1Gi" } },
@@ -129,7 +129,7 @@ test("a first claim that never binds is named, has no size, and degrades the clu
 describe("a crash loop", () => {
   const CRASH = "CrashLoopBackOff, exit code 1: cannot open the data directory";
 
-  test("of a new cluster's only pod degrades it and needs attention", async () => {
+  test("of a new cluster's only pod degrades the cluster and is reported as a problem", async () => {
     simulation.objects.create(
       "clusters",
       etcdCluster({ ...NON_EXPANDING_SPEC, image: { repository: CRASHING_IMAGE } }),
@@ -159,7 +159,7 @@ describe("a crash loop", () => {
   });
 });
 
-test("neither a lost quorum nor hibernation adds a member, and neither has a leader", async () => {
+test("a lost quorum and hibernation both clear the leader in the status, and emit no membership events", async () => {
   await createHealthyCluster(simulation);
   const added = notes("MemberAdded");
   expect(added).toHaveLength(3);
@@ -172,7 +172,7 @@ test("neither a lost quorum nor hibernation adds a member, and neither has a lea
   await simulation.settle();
   expect([conditionState("QuorumHealthy"), status().leader]).toEqual(["False QuorumLost", ""]);
   simulation.environment.crashing.clear();
-  await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+  await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
   await simulation.settle({ replicas: 0 });
   expect(status().leader).toBe("");
   await simulation.settle({ replicas: 3 });
@@ -187,7 +187,7 @@ test("neither a lost quorum nor hibernation adds a member, and neither has a lea
   ]);
 });
 
-test("a restore that an alarm holds up names the alarm and its runbook, and completes without it", async () => {
+test("a restore that an alarm blocks names the alarm and its runbook, and completes once the alarm is cleared", async () => {
   await createHealthyCluster(simulation, { ...NON_EXPANDING_SPEC, maintenance: { defragment: "Disabled" } });
   simulation.objects.create("backups", etcdBackup());
   await simulation.settle();
@@ -201,7 +201,7 @@ test("a restore that an alarm holds up names the alarm and its runbook, and comp
   await simulation.runUntil("it has completed", () => restore().status.phase === "Completed");
 });
 
-test("an EtcdUser whose Secret is refused says so, and becomes ready when it is accepted", async () => {
+test("an EtcdUser reports that its Secret is rejected, and becomes ready once it is accepted", async () => {
   await createHealthyCluster(simulation, { replicas: 1, tls: { mode: "Required" } });
   const refusal = new KubeError({ kind: "Forbidden" }, "create secrets: exceeded quota", { status: 403 });
   simulation.kube.refuse = ({ kind }) => (kind === "Secret" ? refusal : undefined);

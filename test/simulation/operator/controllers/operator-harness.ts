@@ -116,7 +116,7 @@ export class OperatorHarness {
 
   async until(description: string, predicate: () => boolean): Promise<void> {
     for (const endMs = this.nowMs + TIMEOUT_MS; this.nowMs < endMs; await this.#tick()) if (predicate()) return;
-    throw new Error(`it never came to be that ${description}: ${JSON.stringify(this.cluster().status, undefined, 1)}`);
+    throw new Error(`timed out waiting until ${description}: ${JSON.stringify(this.cluster().status, undefined, 1)}`);
   }
 
   async stop(): Promise<void> {

@@ -27,7 +27,7 @@ const backup = (name = "b") => simulation.objects.get("backups", name) as unknow
 const restore = (name = "r") => simulation.objects.get("restores", name) as unknown as EtcdRestore;
 const uidsOf = (kind: Resource) => simulation.objects.list(kind).map(({ metadata }) => metadata.uid);
 const eventsOf = (reason: string) => events.filter((event) => event.startsWith(`${reason}: `));
-const waitUntilHealthy = () => simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
 async function start(spec: EtcdClusterSpecInput): Promise<string> {
   await createHealthyCluster(simulation, { ...SPEC, ...spec });
@@ -44,7 +44,7 @@ async function takeBackup(manifest = etcdBackup()): Promise<void> {
 async function restoreInPlace(name = "r", spec: object = {}): Promise<string | undefined> {
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true, ...spec }, name));
   await simulation.runUntil(
-    "it ends",
+    "the restore completes",
     () => restore(name).status?.phase === "Completed" && isClusterHealthy(simulation),
   );
   return findCondition(restore(name).status?.conditions, "Complete")?.reason;
@@ -73,7 +73,7 @@ describe("an in-place restore that is created again", () => {
   test.each([
     ["backupRef", {}],
     ["latest", { source: { latest: { storeRef: { name: "s" } } } }],
-  ])("does nothing with source.%s, and another name runs", async (_, spec) => {
+  ])("does nothing with source.%s, but runs under another name", async (_, spec) => {
     expect(await restoreInPlace("r", spec)).toBe("RestoreCompleted");
     const [{ clusterID } = {}, pods] = [simulation.cluster().status, uidsOf("pods")];
     simulation.objects.delete("restores", "r");
@@ -111,7 +111,7 @@ describe("an in-place restore that is created again", () => {
 
 describe("a deletion", () => {
   test.each(["background", "foreground"] as const)(
-    "with --cascade=%s takes the last backup after the pods have stopped, and then deletes the claims",
+    "with --cascade=%s takes the final backup after the pods have stopped, and then deletes the claims",
     async (cascade) => {
       const name = finalBackupName("x", await start({ ...PLAIN, ...WITH_FINAL_BACKUP }));
       await deleteCluster(cascade);
@@ -127,7 +127,7 @@ describe("a deletion", () => {
   );
 
   test.each(["VolumeUnreadable", "StoreRefused"] as const)(
-    "keeps the claims after %s, and says so",
+    "keeps the claims after %s, and reports that in an event",
     async (failure) => {
       await start({ ...PLAIN, ...WITH_FINAL_BACKUP });
       const claims = uidsOf("claims");
@@ -138,7 +138,7 @@ describe("a deletion", () => {
     },
   );
 
-  test("ends and keeps the claims if a quota refuses the Job", async () => {
+  test("completes and keeps the claims if a quota rejects the Job", async () => {
     await start({ ...PLAIN, ...WITH_FINAL_BACKUP });
     const quota = new KubeError({ kind: "Forbidden" }, "exceeded quota: count/jobs.batch", { status: 403 });
     simulation.kube.refuse = ({ kind }) => (kind === "Job" ? quota : undefined);
@@ -149,7 +149,7 @@ describe("a deletion", () => {
   });
 
   test.each([{ deletionPolicy: "Delete" } as const, WITH_FINAL_BACKUP])(
-    "with --cascade=orphan and $deletionPolicy deletes nothing, and the same manifest takes everything back",
+    "with --cascade=orphan and $deletionPolicy deletes nothing, and the same manifest adopts all objects",
     async (policy) => {
       const formerUid = await start(policy);
       const kinds = ["claims", "secrets", "services", "serviceAccounts", "disruptionBudgets"] as const;
@@ -169,7 +169,7 @@ describe("a deletion", () => {
     },
   );
 
-  test("of an EtcdUser with --cascade=orphan keeps the user, and a new one takes back the Secret", async () => {
+  test("of an EtcdUser with --cascade=orphan keeps the user, and a new EtcdUser adopts the Secret", async () => {
     await start({ replicas: 1 });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await simulation.settle();
@@ -203,7 +203,7 @@ async function deleteAndAdopt(before: EtcdClusterSpecInput, after: EtcdClusterSp
 }
 
 describe("adopted volumes", () => {
-  test("keep Required, and the status says that clients need the new Secret", async () => {
+  test("keep the TLS mode Required, and the status reports that clients need the new Secret", async () => {
     const tls = await deleteAndAdopt({ tls: { mode: "Required" } }, {});
     expect(tls).toMatchObject({
       mode: "Required",
@@ -214,7 +214,7 @@ describe("adopted volumes", () => {
     expect(simulation.cluster().status?.tls?.notice).toBeUndefined();
   });
 
-  test("keep etcd 3.6 and an open network", async () => {
+  test("keep etcd 3.6 compatibility and get no NetworkPolicy", async () => {
     const formerUid = await start({ ...PLAIN, replicas: 1, server: { compatibility: "v3.6" } });
     // Make the cluster look as if an earlier release had created it.
     simulation.objects.setStatus("clusters", "x", { restricted: null });
@@ -228,22 +228,22 @@ describe("adopted volumes", () => {
     expect(uidsOf("networkPolicies")).toEqual([]);
   });
 
-  test("keep Disabled", async () => {
+  test("keep the TLS mode Disabled", async () => {
     expect(await deleteAndAdopt(PLAIN, {})).toEqual({ mode: "Disabled" });
   });
 
-  test("take the mode that the spec names", async () => {
+  test("get the TLS mode that the spec sets", async () => {
     expect((await deleteAndAdopt({}, { tls: { mode: "Optional" } }))?.mode).toBe("Optional");
   });
 
-  test("without a record get Optional, and a warning", async () => {
+  test("get Optional and a warning if no TLS mode is recorded", async () => {
     expect((await deleteAndAdopt({}, {}, removeClaimAnnotations))?.mode).toBe("Optional");
     expect(eventsOf("TlsChanged")).toEqual([expect.stringContaining("set spec.tls.mode")]);
   });
 });
 
 describe("objects that are created again with new UIDs", () => {
-  test("are taken back by one step, and no backup or restore runs twice", async () => {
+  test("are adopted in one step, and no backup or restore runs twice", async () => {
     const formerUid = await start({});
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await takeBackup();
@@ -263,7 +263,7 @@ describe("objects that are created again with new UIDs", () => {
     expect(findCondition(restore().status?.conditions, "Complete")?.reason).toBe("AlreadyRestored");
   });
 
-  test("a cluster that a restore made adopts its volumes, although its spec names the snapshot", async () => {
+  test("a cluster that was created by a restore adopts its volumes, although its spec names the snapshot", async () => {
     const formerUid = await start({ ...PLAIN, bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } });
     const { clusterID } = simulation.cluster().status ?? {};
     await recreateAll(simulation);
@@ -280,22 +280,25 @@ describe("objects that are created again with new UIDs", () => {
     expect(simulation.environment.jobs.stored.size).toBe(2);
   });
 
-  test.each([false, true])("a copy deletes the snapshot only if it was given it: %s", async (ownsSnapshot) => {
-    await start({ ...PLAIN, replicas: 1 });
-    await takeBackup();
-    const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
-    simulation.objects.delete("backups", "b");
-    const { uid } = simulation.objects.create("backups", {
-      ...copy,
-      spec: { ...copy.spec, deletionPolicy: "Delete" },
-    }).metadata;
-    if (ownsSnapshot)
-      simulation.objects.patch("backups", "b", { metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: uid } } });
-    await simulation.settle();
-    simulation.objects.delete("backups", "b");
-    await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
-    expect(simulation.environment.jobs.stored.size).toBe(ownsSnapshot ? 0 : 1);
-  });
+  test.each([false, true])(
+    "a copy of a backup deletes the snapshot only if it is annotated as the owner: %s",
+    async (ownsSnapshot) => {
+      await start({ ...PLAIN, replicas: 1 });
+      await takeBackup();
+      const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
+      simulation.objects.delete("backups", "b");
+      const { uid } = simulation.objects.create("backups", {
+        ...copy,
+        spec: { ...copy.spec, deletionPolicy: "Delete" },
+      }).metadata;
+      if (ownsSnapshot)
+        simulation.objects.patch("backups", "b", { metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: uid } } });
+      await simulation.settle();
+      simulation.objects.delete("backups", "b");
+      await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
+      expect(simulation.environment.jobs.stored.size).toBe(ownsSnapshot ? 0 : 1);
+    },
+  );
 
   test("deleting the copy of another namespace's backup keeps that snapshot", async () => {
     await start({ ...PLAIN, replicas: 1 });

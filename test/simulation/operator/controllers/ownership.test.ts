@@ -35,10 +35,10 @@ function progressing() {
 
 const isHealthy = (): boolean => progressing()?.reason === "AsWanted" && simulation.cluster().status?.voters === 3;
 
-test("an application's ServiceAccount and budget of the same name are nobody's concern", async () => {
+test("ignores an application's ServiceAccount and PodDisruptionBudget that have the cluster's name", async () => {
   const foreign = [createForeignObject("serviceAccounts", "x"), createForeignObject("disruptionBudgets", "x")];
   simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await simulation.runUntil("the cluster is well", isHealthy);
+  await simulation.runUntil("the cluster is healthy", isHealthy);
   simulation.objects.delete("clusters", "x");
   await simulation.runUntil("it is gone", () => simulation.objects.list("clusters").length === 0);
   expect([simulation.objects.get("serviceAccounts", "x"), simulation.objects.get("disruptionBudgets", "x")]).toEqual(
@@ -46,10 +46,10 @@ test("an application's ServiceAccount and budget of the same name are nobody's c
   );
 });
 
-test("an application's ConfigMap with the name of ours stays as it is: that is an event, and the cluster is well", async () => {
+test("leaves an application's ConfigMap with a conflicting name unchanged, raises an event, and stays healthy", async () => {
   createForeignObject("configMaps", "x-connection", { data: { mine: "1" } });
   simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await simulation.runUntil("the cluster is well", isHealthy);
+  await simulation.runUntil("the cluster is healthy", isHealthy);
   expect(simulation.objects.get("configMaps", "x-connection")["data"]).toEqual({ mine: "1" });
   const { note } = events.find(({ reason }) => reason === "ForeignObject") ?? {};
   expect(note).toContain("ConfigMap x-connection already exists and does not belong to this EtcdCluster");
@@ -62,34 +62,31 @@ test.each<[kind: Resource, name: string, objectName: string]>([
   ["services", "x-client", "Service x-client"],
   ["services", "x-peers", "Service x-peers"],
   ["statefulSets", "x", "StatefulSet x"],
-])(
-  "%s %s of an application are not touched: the cluster says what clashes, and waits",
-  async (kind, name, objectName) => {
-    const foreign = createForeignObject(kind, name, kind === "statefulSets" ? { spec: { replicas: 0 } } : {});
-    simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-    const expectedMessage = `${objectName} already exists and does not belong to this EtcdCluster, so the operator leaves it unchanged`;
-    await simulation.runUntil("it is told", () => progressing()?.reason === "ForeignObject");
-    expect(progressing()).toMatchObject({
-      status: "False",
-      message: expect.stringContaining(expectedMessage) as string,
-    });
-    expect(events.find(({ reason }) => reason === "ForeignObject")?.note).toContain(expectedMessage);
-    expect(simulation.objects.list("pods")).toEqual([]);
-    expect(simulation.objects.get(kind, name).metadata).toEqual({
-      ...foreign.metadata,
-      // The StatefulSet controller has written its status.
-      ...(kind === "statefulSets" && {
-        managedFields: expect.anything() as unknown,
-        resourceVersion: expect.anything() as unknown,
-      }),
-    });
-    // Once the application's object is deleted, the cluster bootstraps.
-    simulation.objects.delete(kind, name);
-    await simulation.runUntil("the cluster is well", isHealthy);
-  },
-);
+])("leaves an application's %s %s unchanged, reports the conflict, and waits", async (kind, name, objectName) => {
+  const foreign = createForeignObject(kind, name, kind === "statefulSets" ? { spec: { replicas: 0 } } : {});
+  simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
+  const expectedMessage = `${objectName} already exists and does not belong to this EtcdCluster, so the operator leaves it unchanged`;
+  await simulation.runUntil("the status reports the conflict", () => progressing()?.reason === "ForeignObject");
+  expect(progressing()).toMatchObject({
+    status: "False",
+    message: expect.stringContaining(expectedMessage) as string,
+  });
+  expect(events.find(({ reason }) => reason === "ForeignObject")?.note).toContain(expectedMessage);
+  expect(simulation.objects.list("pods")).toEqual([]);
+  expect(simulation.objects.get(kind, name).metadata).toEqual({
+    ...foreign.metadata,
+    // The StatefulSet controller has written its status.
+    ...(kind === "statefulSets" && {
+      managedFields: expect.anything() as unknown,
+      resourceVersion: expect.anything() as unknown,
+    }),
+  });
+  // Once the application's object is deleted, the cluster bootstraps.
+  simulation.objects.delete(kind, name);
+  await simulation.runUntil("the cluster is healthy", isHealthy);
+});
 
-test("a cluster that was made before keeps the names of its objects, and its pods", async () => {
+test("a cluster from an earlier release keeps its object names and its pods", async () => {
   const { metadata } = simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
   const cluster = { ...etcdCluster({ replicas: 3, ...PLAIN }), metadata: { ...metadata, namespace: NAMESPACE } };
   // Create the objects as an earlier operator release did.
@@ -97,7 +94,7 @@ test("a cluster that was made before keeps the names of its objects, and its pod
   simulation.objects.create("statefulSets", set);
   simulation.objects.create("serviceAccounts", serviceAccount(cluster, "x"));
   simulation.objects.create("disruptionBudgets", podDisruptionBudget(cluster, "x", 3) ?? {});
-  await simulation.runUntil("the cluster is well", isHealthy);
+  await simulation.runUntil("the cluster is healthy", isHealthy);
   const namesOf = (kind: Resource): readonly string[] =>
     simulation.objects.list(kind).map((object) => object.metadata.name);
   expect(namesOf("serviceAccounts")).toEqual(["x"]);

@@ -35,11 +35,11 @@ vi.mock("../../../../operator/resources/backup/requested-backup.ts", async (orig
 });
 
 test.each([
-  ["a cluster of three is founded", "after-latch-seed"],
+  ["a cluster of three members is bootstrapped", "after-latch-seed"],
   ["a schedule takes backups, and deletes old ones", "after-create-backup"],
-])("%s: a planted bug that shows only after a kill is found at %s", async (name, failpoint) => {
+])("%s: finds a planted bug by killing the operator at %s", async (name, failpoint) => {
   const scenario = SCENARIOS.find((candidate) => candidate.name === name);
-  if (!scenario) throw new Error(`there is no situation "${name}"`);
+  if (!scenario) throw new Error(`there is no scenario "${name}"`);
   const diverging = await findDivergingKillPoints(scenario, await runScenario(scenario));
   expect(diverging.map(({ killPoint }) => killPoint.split(" ")[0])).toContain(failpoint);
 });

@@ -23,7 +23,7 @@ async function provideCA(
   extraMetadata: object = {},
 ): Promise<string | undefined> {
   const [desired] = clusterCertificates(etcdCluster({}, "elsewhere"));
-  if (!desired) throw new Error("a cluster has an authority");
+  if (!desired) throw new Error("the cluster has no CA certificate");
   const data = await issueSecret(desired, { caSecret: undefined, former: undefined, nowMs: Date.now() });
   simulation.objects.create("secrets", { metadata: { name: "mine", namespace: "ns", labels, ...extraMetadata }, data });
   return secretCertificate(data)?.fingerprint256;
@@ -33,19 +33,19 @@ const clusterSecretData = (purpose: string): SecretData =>
   simulation.objects.get("secrets", `x-kvorum-${purpose}`)["data"] as SecretData;
 const conditionsText = (): string => JSON.stringify(simulation.cluster().status?.conditions);
 
-test("a cluster waits for the authority that it is to have, and takes none that is not meant for it", async () => {
+test("a cluster waits for the provided CA, and does not use one that is labeled for another cluster", async () => {
   const caFingerprint = await provideCA({ "kvorum.io/authority-of": "y" });
   await simulation.settle({ tls: TLS });
   expect(conditionsText()).toContain("Secret mine does not exist or lacks the label kvorum.io/authority-of=x");
   expect(simulation.objects.find("secrets", "x-kvorum-authority")).toBeUndefined();
   simulation.objects.patch("secrets", "mine", { metadata: { labels: { "kvorum.io/authority-of": "x" } } });
-  await simulation.runUntil("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  await simulation.runUntil("members require TLS", () => simulation.cluster().status?.tls?.mode === "Required");
   expect(secretTrustedCAs(clusterSecretData("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([
     caFingerprint,
   ]);
 });
 
-test("a cluster goes over to another authority without a restart: all trust both, and show what they have", async () => {
+test("a cluster switches to another CA without a restart: Secrets trust both CAs, and a member keeps its certificate", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const [formerCAFingerprint, memberFingerprint] = [clusterSecretData("authority"), clusterSecretData("member-0")].map(
@@ -76,13 +76,13 @@ function issue(uid: string): Promise<string | undefined> {
   return provideCA({ "kvorum.io/authority-of": "x" }, { name: ISSUED, annotations });
 }
 
-test("an issuer is asked for an authority, and one that was left by a former cluster is not taken", async () => {
+test("requests a CA from the issuer, and ignores one that a former cluster left behind", async () => {
   await issue("former");
   await simulation.settle({ tls: BY_ISSUER });
   expect(conditionsText()).toContain("Issuer company has not signed the cluster's CA yet");
   simulation.objects.delete("secrets", ISSUED);
   const caFingerprint = await issue(simulation.cluster().metadata.uid);
-  await simulation.runUntil("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  await simulation.runUntil("members require TLS", () => simulation.cluster().status?.tls?.mode === "Required");
   expect(secretTrustedCAs(clusterSecretData("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([
     caFingerprint,
   ]);
@@ -90,14 +90,14 @@ test("an issuer is asked for an authority, and one that was left by a former clu
   expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
 });
 
-test("cert-manager is not sent to overwrite somebody else's Secret", async () => {
+test("creates no Certificate that would make cert-manager overwrite a foreign Secret", async () => {
   await provideCA({}, { name: ISSUED });
   await simulation.settle({ tls: BY_ISSUER });
   expect(conditionsText()).toContain(`Secret ${ISSUED} already exists`);
   expect(simulation.objects.list("certificates")).toEqual([]);
 });
 
-test("without cert-manager the status says so, and the cluster is still looked after", async () => {
+test("reports in the status that cert-manager is missing, and still scales the cluster", async () => {
   simulation.kube.refuse = ({ kind }) =>
     kind === "Certificate" ? new KubeError({ kind: "NotFound" }, "no such kind") : undefined;
   await simulation.settle({ tls: BY_ISSUER, replicas: 5 });

@@ -26,8 +26,8 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 const progressingMessage = () => findCondition(simulation.cluster().status?.conditions, "Progressing")?.message;
-const settle = () => simulation.runUntil("that is all", () => true);
-const waitUntilHealthy = () => simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+const settle = () => simulation.runUntil("the simulation settles", () => true);
+const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
 async function provideSecret(
   name: SecretName,
@@ -44,7 +44,7 @@ async function createCluster(): Promise<void> {
   await createHealthyCluster(simulation, { ...SPEC, tls: { secrets: PROVIDED_SECRETS } });
 }
 
-test("a new cluster waits for Secrets that are meant for it, and then has those alone", async () => {
+test("a new cluster waits for Secrets that are labeled for it, and then uses only those", async () => {
   await provideSecret("operator");
   await provideSecret("members");
   simulation.objects.patch("secrets", "members", { metadata: { labels: { "kvorum.io/certificate-of": "y" } } });
@@ -64,15 +64,15 @@ test("a new cluster waits for Secrets that are meant for it, and then has those 
   expect(JSON.stringify(simulation.objects.get("configMaps", "x-connection"))).toContain("BEGIN CERTIFICATE");
 });
 
-test("a plain cluster goes over to them, also without one for applications", async () => {
+test("a plaintext cluster migrates to provided certificates, even without one for applications", async () => {
   await createHealthyCluster(simulation);
   for (const name of SECRET_NAMES) await provideSecret(name);
   const { members, operator } = PROVIDED_SECRETS;
   simulation.objects.patch("clusters", "x", { spec: { tls: { mode: "Required", secrets: { members, operator } } } });
-  await simulation.runUntil("members want TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  await simulation.runUntil("members require TLS", () => simulation.cluster().status?.tls?.mode === "Required");
 });
 
-test("what is unfit is told and reaches no pod; what is renewed is taken without a restart", async () => {
+test("reports an invalid certificate without passing it to pods, and accepts a renewed one without a restart", async () => {
   await createCluster();
   const [before, { podsCreated }] = [simulation.readSecret("x-kvorum-members"), simulation.environment];
   const rows: readonly (readonly [SecretName, Partial<CertificateRequest>, message: string])[] = [
@@ -103,18 +103,18 @@ test("what is unfit is told and reaches no pod; what is renewed is taken without
   ]);
 });
 
-test("a certificate that expires in use is told", async () => {
+test("reports a certificate that expires while in use", async () => {
   await createCluster();
   await provideSecret("backup", firstCA, { notAfter: new Date(Date.now() + 3_600_000) });
   await waitUntilHealthy();
   simulation.passTime(3_600_000);
   await simulation.runUntil(
-    "it is told",
+    "the status reports the expiry",
     () => progressingMessage()?.includes("Secret backup cannot be used: it expired") === true,
   );
 });
 
-test("another root is taken in three rounds, and never at one stroke", async () => {
+test("accepts a new root CA in three steps, but not in one", async () => {
   await createCluster();
   const [before, secondCA] = [simulation.readSecret("x-kvorum-members"), await createCompanyCA("second")];
   await provideSecret("members", secondCA);
@@ -129,7 +129,7 @@ test("another root is taken in three rounds, and never at one stroke", async () 
   expect(simulation.readSecret("x-connection")).toMatchObject(secretData({ "ca.crt": secondCA.root }));
 });
 
-test("a cluster with the operator's certificates keeps them until somebody deletes them", async () => {
+test("a cluster with operator-issued certificates keeps them until they are deleted", async () => {
   await createHealthyCluster(simulation, SPEC);
   const { podsCreated } = simulation.environment;
   const before = simulation.readSecret("x-kvorum-member-0");

@@ -16,9 +16,9 @@ afterEach(() => simulation.stop());
 const condition = (type: string) => findCondition(simulation.cluster().status?.conditions, type);
 const volumeBackups = () =>
   (simulation.objects.list("backups") as unknown as EtcdBackup[]).filter(({ spec }) => spec.fromVolume === true);
-const waitUntilHealthy = () => simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
-test("the volume of a member that crashes is backed up between the last pod and the restore; an empty one is not", async () => {
+test("backs up a crashing member's volume after its pod is deleted and before the restore, and skips an empty volume", async () => {
   requestRecovery(simulation);
   await waitUntilHealthy();
   expect(volumeBackups()).toMatchObject([{ spec: { member: "x-1" }, status: { phase: "Verified", member: "x-1" } }]);
@@ -29,7 +29,7 @@ test("the volume of a member that crashes is backed up between the last pod and 
   expect(simulation.cluster().status?.lastBackup?.name).toMatch(/-2$/);
 });
 
-test("a volume that cannot be read is told, and holds nothing up", async () => {
+test("reports an unreadable volume, and completes the recovery", async () => {
   const events: object[] = [];
   simulation.kube.store.onChange(({ object }) => void (object.kind === "Event" && events.push(object)));
   simulation.environment.jobs.volumeFailure = "VolumeUnreadable";
@@ -52,7 +52,7 @@ test.each<readonly [label: string, repair: () => unknown, phases: readonly strin
     ["Failed", "Verified"],
   ],
   ["the deletion of the claim", () => simulation.objects.delete("claims", "data-x-1"), ["Failed"]],
-])("a volume whose backup the store refuses stays as it is, until %s", async (_, repair, phases) => {
+])("keeps a volume whose backup the store rejects until %s", async (_, repair, phases) => {
   const { uid } = simulation.objects.get("claims", "data-x-1").metadata;
   simulation.environment.jobs.volumeFailure = "StoreRefused";
   requestRecovery(simulation);

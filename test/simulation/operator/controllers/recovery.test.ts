@@ -20,10 +20,10 @@ const condition = (type: string) => findCondition(status().conditions, type);
 
 async function recover(): Promise<void> {
   requestRecovery(simulation);
-  await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+  await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 }
 
-test("a request that is left in the spec does nothing in the next outage, and a new one does", async () => {
+test("ignores a request that is left in the spec during the next outage, and accepts a new one", async () => {
   await recover();
   const { clusterID, quorumLostAt } = status();
   expect(quorumLostAt).toBeUndefined();
@@ -35,7 +35,7 @@ test("a request that is left in the spec does nothing in the next outage, and a 
   expect(simulation.environment.jobs.stored.size).toBe(2);
 });
 
-test("a recovery that fails can be withdrawn, which gives the survivor back, and asked for again", async () => {
+test("withdrawing a failed recovery brings the survivor back, and the recovery can be requested again", async () => {
   const { clusterID } = status();
   simulation.environment.jobs.isFetchDamaged = true;
   requestRecovery(simulation);
@@ -49,13 +49,13 @@ test("a recovery that fails can be withdrawn, which gives the survivor back, and
   expect(status().life).not.toBe(life);
 });
 
-test("the highest revision is recorded from members and from a restore, and outlasts all pods", async () => {
+test("records the highest revision from members and from a restore, and keeps it during hibernation", async () => {
   const members = status().members?.map((row) => Object.assign({}, row, { revision: 500 }));
   simulation.objects.setStatus("clusters", "x", { ...status(), members });
   await simulation.runUntil("it is recorded", () => status().highestRevision === 500);
   await recover();
   simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
-  await simulation.runUntil("it sleeps", () => condition("Hibernated")?.status === "True");
+  await simulation.runUntil("the cluster is hibernated", () => condition("Hibernated")?.status === "True");
   expect(status().highestRevision).toBe(900);
 });
 
@@ -64,7 +64,7 @@ function selectedPods(pods: readonly StoredObject[]): readonly string[] {
   return pods.filter(({ metadata }) => covers(metadata.labels, selector)).map(({ metadata }) => metadata.name);
 }
 
-test("the client Service selects the pods of the new life and none of the former one", async () => {
+test("the client Service selects the pods of the new incarnation and none of the former one", async () => {
   const former = simulation.objects.list("pods");
   expect(selectedPods(former)).toHaveLength(3);
   await recover();
@@ -72,30 +72,33 @@ test("the client Service selects the pods of the new life and none of the former
   expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
-test("a pod that an earlier release made without the label of its life keeps its clients", async () => {
+test("the client Service still selects a pod that an earlier release created without the incarnation label", async () => {
   await recover();
   simulation.objects.patch("pods", "x-1", { metadata: { labels: { "kvorum.io/life": null } } });
-  await simulation.runUntil("it is seen", () => true);
+  await simulation.runUntil("the simulation settles", () => true);
   expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
-test.each(["EtcdBackup", "Job"])(
-  "a webhook that holds up the %s is named, and nothing is stopped",
-  async (blockedKind) => {
-    const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
-    simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === blockedKind ? timeout : undefined);
-    requestRecovery(simulation);
-    await simulation.runUntil("it is told", () => condition("Ready")?.message.includes(timeout.message) === true);
-    expect(status().restoring).toBeUndefined();
-    simulation.kube.refuse = () => undefined;
-    await recover();
-  },
-);
+test.each(["EtcdBackup", "Job"])("reports a webhook that blocks the %s, and stops nothing", async (blockedKind) => {
+  const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
+  simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === blockedKind ? timeout : undefined);
+  requestRecovery(simulation);
+  await simulation.runUntil(
+    "the status reports the problem",
+    () => condition("Ready")?.message.includes(timeout.message) === true,
+  );
+  expect(status().restoring).toBeUndefined();
+  simulation.kube.refuse = () => undefined;
+  await recover();
+});
 
-test("somebody else's Job with the name of ours is named, and not touched", async () => {
+test("reports a foreign Job with a conflicting name, and does not replace it", async () => {
   const { uid } = simulation.objects.create("jobs", { metadata: { name: "x-restore", namespace: "ns" } }).metadata;
   simulation.objects.setStatus("jobs", "x-restore", { conditions: [{ type: "Complete", status: "True" }] });
   requestRecovery(simulation);
-  await simulation.runUntil("it is told", () => condition("Progressing")?.reason === "ForeignObject");
+  await simulation.runUntil(
+    "the status reports the problem",
+    () => condition("Progressing")?.reason === "ForeignObject",
+  );
   expect(simulation.objects.get("jobs", "x-restore").metadata.uid).toBe(uid);
 });

@@ -19,11 +19,11 @@ function progressing(simulation: Simulation) {
 
 const findScenario = (name: string): Scenario => {
   const found = SCENARIOS.find((candidate) => candidate.name === name);
-  if (!found) throw new Error(`there is no situation "${name}"`);
+  if (!found) throw new Error(`there is no scenario "${name}"`);
   return found;
 };
 
-describe("a StorageClass that cannot expand, and a larger size in the same edit as two more members", () => {
+describe("a rejected volume expansion in the same edit as a scale-up by two members", () => {
   let simulation: Simulation;
   let events: string[];
 
@@ -33,7 +33,7 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
     simulation.kube.store.onChange(({ resource, type, object }) => {
       if (resource === "events.k8s.io/v1/events" && type === "ADDED") events.push(String(object["reason"]));
     });
-    await findScenario("three become five").prepare(simulation);
+    await findScenario("a cluster scales from three to five members").prepare(simulation);
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "patch" && kind === "PersistentVolumeClaim" && simulation.cluster().spec.storage.size === "2Gi"
         ? forbidden()
@@ -47,9 +47,12 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
     return voters === 5 && readyReplicas === 5 && operation === undefined;
   };
 
-  test("is told within seconds, and everything else goes on", async () => {
-    await simulation.runUntil("it is told", () => progressing(simulation)?.reason === "ObjectRefused");
-    await simulation.runUntil("five members are there", hasFiveMembers);
+  test("is reported, and does not block the scale-up", async () => {
+    await simulation.runUntil(
+      "the status reports the refusal",
+      () => progressing(simulation)?.reason === "ObjectRefused",
+    );
+    await simulation.runUntil("there are five members", hasFiveMembers);
     expect(progressing(simulation)).toMatchObject({
       status: "False",
       reason: "ObjectRefused",
@@ -59,24 +62,24 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
     expect(events).not.toContain("StepFailed");
   });
 
-  test("does not keep a lost disk from being replaced", async () => {
-    await simulation.runUntil("five members are there", hasFiveMembers);
+  test("does not block the replacement of a lost disk", async () => {
+    await simulation.runUntil("there are five members", hasFiveMembers);
     simulation.objects.delete("claims", "data-x-1");
     simulation.objects.delete("pods", "x-1");
     const [raft] = simulation.members.rafts.values();
     await simulation.runUntil("the member is replaced", () => raft?.membersCreated === 6 && hasFiveMembers());
   });
 
-  test("can be taken back", async () => {
-    await simulation.runUntil("five members are there", hasFiveMembers);
+  test("can be reverted", async () => {
+    await simulation.runUntil("there are five members", hasFiveMembers);
     simulation.objects.patch("clusters", "x", { spec: { storage: { size: "1Gi" } } });
-    await simulation.runUntil("all is as wanted", () => progressing(simulation)?.reason === "AsWanted");
+    await simulation.runUntil("the cluster matches its spec", () => progressing(simulation)?.reason === "AsWanted");
   });
 
-  test("restarts no pod, neither refused nor done", async () => {
-    await simulation.runUntil("five members are there", hasFiveMembers);
+  test("restarts no pod, either while it is rejected or once it is accepted", async () => {
+    await simulation.runUntil("there are five members", hasFiveMembers);
     simulation.kube.refuse = () => undefined;
-    await simulation.runUntil("all is as wanted", () => progressing(simulation)?.reason === "AsWanted");
+    await simulation.runUntil("the cluster matches its spec", () => progressing(simulation)?.reason === "AsWanted");
     expect(simulation.environment.podsCreated).toBe(5);
   });
 });
@@ -111,7 +114,7 @@ async function runWithRefusedWrite({ prepare, run }: Scenario, refusedWrite: str
       return simulation.clock.nowMs < untilMs ? forbidden() : undefined;
     };
     await run(simulation);
-    if (untilMs === 0) throw new Error(`nobody wanted to ${refusedWrite}`);
+    if (untilMs === 0) throw new Error(`the operator never tried to ${refusedWrite}`);
     return endState(simulation);
   } finally {
     simulation.stop();
@@ -139,7 +142,7 @@ async function collectWrites({ prepare, run }: Scenario): Promise<readonly strin
 }
 
 test.each(CLUSTER_SCENARIOS)(
-  "$name: whatever write is refused for a while, the status says so and the end is the same",
+  "$name: reports any write that is temporarily rejected, and reaches the same final state",
   async (scenario) => {
     const { finalState } = await runScenario(scenario);
     const mismatches: string[] = [];

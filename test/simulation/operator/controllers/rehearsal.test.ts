@@ -40,7 +40,7 @@ async function createRehearsingSchedule(spec = {}) {
   await advanceAndPoll(0);
 }
 
-test("the first backup is rehearsed at once, the Job is deleted, and the status goes with the field", async () => {
+test("rehearses the first backup immediately, deletes the Job, and clears the status when spec.rehearsal is removed", async () => {
   await createRehearsingSchedule();
   expect([restorable().status, schedule().status.lastRehearsal.backup, await metric()]).toEqual([
     "True",
@@ -53,7 +53,7 @@ test("the first backup is rehearsed at once, the Job is deleted, and the status 
   expect([restorable(), schedule().status.lastRehearsal, await metric()]).toEqual([undefined, undefined, undefined]);
 });
 
-test("a backup that fails is tried again until it passes, and the retention keeps the last one that passed", async () => {
+test("retries a failed rehearsal until it passes, and retention keeps the last backup that passed", async () => {
   await createRehearsingSchedule({ retention: { keepLast: 2 } });
   const [first] = backups();
   await advanceAndPoll(HOUR_IN_DAYS);
@@ -70,7 +70,7 @@ test("a backup that fails is tried again until it passes, and the retention keep
   expect([restorable().status, backups().length]).toEqual(["True", 2]);
 });
 
-test("a Job that cannot be created or run gives Unknown, which does not replace False", async () => {
+test("a Job that cannot run sets Restorable to Unknown, which does not replace False", async () => {
   simulation.environment.jobs.rehearsalFailure = "NoSpace";
   await createRehearsingSchedule();
   expect([restorable().status, restorable().reason, await metric()]).toEqual(["Unknown", "NoSpace", -1]);
@@ -95,7 +95,7 @@ test("an external etcd is backed up and rehearsed without a cluster, once its Se
   expect(restorable().status).toBe("True");
 });
 
-test("an external etcd has the series that the alerts about backups read, until its schedule is gone", async () => {
+test("an external etcd has the metrics that the backup alerts read, until its schedule is deleted", async () => {
   const shop = 'cluster="shop"';
   simulation.environment.jobs.rehearsalFailure = "Damaged";
   await createRehearsingSchedule({

@@ -24,7 +24,7 @@ const renewedCount = () => raft().membersCreated - 3;
 const setStorage = (storage) => simulation.objects.patch("clusters", "x", { spec: { storage } });
 const requestRenewal = (ordinal) =>
   simulation.objects.patch("claims", `data-x-${ordinal}`, { metadata: { annotations: { "kvorum.io/renew": "true" } } });
-const waitUntilHealthy = () => simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
 /** Bootstraps the cluster. From then on, the deletion of a voter's claim fails the test. */
 async function start(newSimulation, spec = SPEC) {
@@ -61,7 +61,7 @@ describe("renewal", () => {
   });
   afterEach(() => simulation.stop());
 
-  test("another class replaces each volume once, the leader's last, and restarts nothing else", async () => {
+  test("a new StorageClass replaces each volume once, the leader's last, and causes no other restart", async () => {
     await start(simulation);
     const observed = { orders: new Set(), reasons: new Set(), budgets: new Set() };
     simulation.beforeReconcile = () => {
@@ -77,7 +77,7 @@ describe("renewal", () => {
     expect([[...observed.reasons], [...observed.budgets]]).toEqual([["AllMembersHealthy"], [true]]);
   });
 
-  test("allowing it restarts no pod, even if the quota is older than the volumes' size", async () => {
+  test("enabling renewal restarts no pod, even if the quota dates from a smaller volume size", async () => {
     await start(simulation, { ...SPEC, tls: { mode: "Required" } });
     await simulation.settle({ storage: { size: "4Gi" } });
     await simulation.settle({ storage: { renewal: "Automatic" } });
@@ -88,7 +88,7 @@ describe("renewal", () => {
     ]);
   });
 
-  test("a higher generation renews all volumes, and its revert renews back those that were", async () => {
+  test("a higher generation renews all volumes, and reverting it renews only those that were already replaced", async () => {
     await start(simulation);
     await simulation.settle({ storage: { renewal: "Automatic", generation: 2 } });
     expect(renewedCount()).toBe(3);
@@ -100,7 +100,7 @@ describe("renewal", () => {
     expect([renewedCount(), isClusterHealthy(simulation)]).toEqual([5, true]);
   });
 
-  test("the annotation renews one volume without the field, also that of a member that cannot run", async () => {
+  test("the annotation renews one volume without spec.storage.renewal, even if its member cannot run", async () => {
     await start(simulation);
     await simulation.settle({ storage: { size: "4Gi" } });
     simulation.environment.crashing.add(claims()[2].metadata.uid);
@@ -189,7 +189,7 @@ describe("renewal", () => {
     ]);
   });
 
-  test("a size that the data does not fit into changes nothing", async () => {
+  test("a size that is too small for the data changes nothing", async () => {
     await start(simulation);
     simulation.members.space.store(410 * MEBIBYTE);
     const before = structuredClone(simulation.objects.get("statefulSets", "x").spec);
@@ -198,7 +198,7 @@ describe("renewal", () => {
     expect([simulation.objects.get("statefulSets", "x").spec, renewedCount()]).toEqual([before, 0]);
   });
 
-  test("a volume within the limit of autoGrow is not too large, and one beyond it is", async () => {
+  test("keeps a grown volume within the autoGrow limit, and shrinks it once autoGrow is removed", async () => {
     await start(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic", autoGrow: { limit: "2Gi" } } });
     simulation.members.space.store(420 * MEBIBYTE);
     await simulation.advanceDays(0.001);
@@ -235,7 +235,7 @@ describe("renewal", () => {
     expect(renewedCount()).toBe(3);
   });
 
-  test("a single member is told to scale up, and the new members get the new class", async () => {
+  test("a single-member cluster reports that it must scale up, and the new members get the new class", async () => {
     await start(simulation, { ...SPEC, replicas: 1 });
     await simulation.settle({ storage: FAST });
     expect(ready()).toMatchObject({ reason: "RenewalBlocked", message: expect.stringContaining("spec.replicas to 3") });
@@ -251,7 +251,7 @@ describe("renewal", () => {
     ["the class", { storageClassName: "slow" }],
     ["the whole change", REVERTED],
     ["to no class", { storageClassName: null, renewal: null }],
-  ])("a class that never binds halts it, and reverting %s heals the cluster", async (_label, storage) => {
+  ])("a class that never binds blocks the renewal, and reverting %s heals the cluster", async (_label, storage) => {
     await start(simulation);
     await simulation.settle({ storage: { ...FAST, storageClassName: BAD_CLASS } });
     await simulation.advanceDays(0.01);
@@ -305,7 +305,7 @@ const scaleTo = async (replicas) => {
 
 /** Scenarios in which the operator is killed at every step. They take minutes, so only `npm run verify` runs them. */
 const KILL_SCENARIOS = [
-  { name: "another class", run: changeStorage(FAST) },
+  { name: "a new StorageClass", run: changeStorage(FAST) },
   { name: "a smaller size", run: changeStorage(SMALLER) },
   {
     name: "a revert after the first removal",
@@ -333,14 +333,14 @@ const KILL_SCENARIOS = [
       await changeStorage(REVERTED)();
     },
   },
-  { name: "an autoscaler's 3, 5 and 3", run: () => scaleTo(5).then(() => scaleTo(3)) },
+  { name: "scaling from 3 to 5 and back to 3, as an autoscaler does", run: () => scaleTo(5).then(() => scaleTo(3)) },
 ];
 
 for (const { name, run } of process.env["KVORUM_RENEWAL"] === "all" ? KILL_SCENARIOS : []) {
-  test(`${name}: wherever the operator is killed, the next one comes to the same end`, async () => {
+  test(`${name}: reaches the same final state wherever the operator is killed`, async () => {
     const scenario = { name, prepare: (newSimulation) => start(newSimulation), run };
     const baseline = await runScenario(scenario);
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
-    process.stdout.write(`${name}: killed at ${baseline.killPoints.length} moments\n`);
+    process.stdout.write(`${name}: killed at ${baseline.killPoints.length} points\n`);
   });
 }

@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const waitUntilHealthy = () => simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
 const restartedAt = (time: string) => ({
   spec: { template: { metadata: { annotations: { [ANNOTATIONS.restartedAt]: time } } } },
@@ -30,7 +30,7 @@ describe("kubectl rollout restart", () => {
     expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({ updateStrategy: { type: "OnDelete" } });
   });
 
-  test("from before the upgrade restarts nothing, and a later one does", async () => {
+  test("restarts nothing if it predates the operator upgrade, but a later one restarts every member", async () => {
     await createHealthyCluster(simulation);
     const metadata = { annotations: { [ANNOTATIONS.restartBaseline]: null } };
     simulation.objects.patch("statefulSets", "x", { metadata, ...restartedAt("2026-10-01T00:00:00Z") });
@@ -53,7 +53,7 @@ function selectedPods(): readonly string[] {
 
 describe("the client Service", () => {
   test.each([false, true])(
-    "drops a member seconds before it is removed (pods from before the label: %s)",
+    "drops a member seconds before it is removed (pods predate the label: %s)",
     async (isOld) => {
       await createHealthyCluster(simulation);
       const [raft] = simulation.members.rafts.values();
@@ -69,7 +69,7 @@ describe("the client Service", () => {
     },
   );
 
-  test("takes a member back if the scale-down is reverted in time", async () => {
+  test("selects a member again if the scale-down is reverted in time", async () => {
     await createHealthyCluster(simulation);
     simulation.disturb = () => {
       if (selectedPods().length === 2) simulation.objects.patch("clusters", "x", { spec: { replicas: 3 } });

@@ -16,7 +16,7 @@ export async function runScenario({ name, prepare, run }: Scenario, killAt?: Kil
     await prepare(simulation);
     simulation.watchFailpoints();
     await run(simulation);
-    if (simulation.wasKilled !== (killAt !== undefined)) throw new Error(`${name} never came to ${String(killAt)}`);
+    if (simulation.wasKilled !== (killAt !== undefined)) throw new Error(`${name} never reached ${String(killAt)}`);
     return { finalState: endState(simulation), killPoints: [...simulation.killPoints] };
   } finally {
     simulation.stop();

@@ -42,7 +42,7 @@ export async function createHealthyCluster(simulation: Simulation, spec: EtcdClu
   simulation.objects.create("stores", etcdBackupStore(BUCKET));
   simulation.objects.create("clusters", etcdCluster(spec));
   simulation.eventsPerReconcile = Infinity;
-  await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+  await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
   simulation.eventsPerReconcile = 1;
 }
 
@@ -86,7 +86,7 @@ function moveLeader({ members }: Simulation, ordinal: number): void {
 function patchAndWait(spec: object): Scenario["run"] {
   return async (simulation) => {
     simulation.objects.patch("clusters", "x", { spec });
-    await simulation.runUntil("the cluster is as its spec says", () => isClusterHealthy(simulation));
+    await simulation.runUntil("the cluster matches its spec", () => isClusterHealthy(simulation));
   };
 }
 
@@ -103,18 +103,22 @@ function isUserReady(simulation: Simulation): boolean {
 /** The shared scenarios. The failpoint tests kill the operator at every step of each one. */
 export const SCENARIOS: readonly Scenario[] = [
   {
-    name: "a cluster of three is founded",
+    name: "a cluster of three members is bootstrapped",
     prepare: async () => {},
     run: async (simulation) => {
       // Slow down the environment, so that the operator observes every intermediate state.
       simulation.eventsPerReconcile = 1 / 3;
       simulation.objects.create("clusters", etcdCluster(SPEC));
-      await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+      await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     },
   },
-  { name: "three become five", prepare: createHealthyCluster, run: patchAndWait({ replicas: 5 }) },
   {
-    name: "three become one, and the leader leaves",
+    name: "a cluster scales from three to five members",
+    prepare: createHealthyCluster,
+    run: patchAndWait({ replicas: 5 }),
+  },
+  {
+    name: "a cluster scales from three members to one, which removes the leader",
     prepare: async (simulation) => {
       await createHealthyCluster(simulation);
       moveLeader(simulation, 2);
@@ -149,18 +153,18 @@ export const SCENARIOS: readonly Scenario[] = [
       await simulation.runUntil("the alarm is disarmed", () => space.alarms.length === 0);
       // The status shows the new sizes within a minute.
       simulation.passTime(60_000);
-      await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+      await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     },
   },
   { name: "a flag changes", prepare: createHealthyCluster, run: patchAndWait({ server: { snapshotCount: 20_000 } }) },
   {
-    name: "the cluster sleeps and wakes up",
+    name: "a cluster hibernates and resumes",
     prepare: createHealthyCluster,
     run: async (simulation) => {
       simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
       const isHibernated = (): boolean =>
         findCondition(simulation.cluster().status?.conditions, "Hibernated")?.status === "True";
-      await simulation.runUntil("the cluster sleeps", isHibernated);
+      await simulation.runUntil("the cluster is hibernated", isHibernated);
       await patchAndWait({ replicas: 3 })(simulation);
     },
   },
@@ -185,7 +189,7 @@ export const SCENARIOS: readonly Scenario[] = [
           .list("backups")
           .every((backup) => phaseOf(simulation, "backups", backup.metadata.name) === "Verified");
       for (const count of [1, 2]) {
-        await simulation.runUntil("the schedule is seen", () => true);
+        await simulation.runUntil("the schedule is reconciled", () => true);
         simulation.passTime(HOUR_MS);
         await simulation.runUntil(`backup ${String(count)} is taken`, () => isTaken(count));
       }
@@ -231,15 +235,15 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "a restore in place fails, and the cluster goes on",
+    name: "a restore in place fails, and the cluster resumes with its former data",
     prepare: clusterWithBackup,
     run: async (simulation) => {
       simulation.environment.jobs.isFetchDamaged = true;
       simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
       const isRolledBack = (): boolean =>
         phaseOf(simulation, "restores", "r") === "Failed" && isClusterHealthy(simulation);
-      await simulation.runUntil("the former data serve", isRolledBack);
-      if (simulation.cluster().status?.life !== undefined) throw new Error("the cluster has another life");
+      await simulation.runUntil("the cluster serves its former data", isRolledBack);
+      if (simulation.cluster().status?.life !== undefined) throw new Error("the cluster has a new incarnation");
     },
   },
   {
@@ -250,37 +254,38 @@ export const SCENARIOS: readonly Scenario[] = [
     },
     run: async (simulation) => {
       requestRecovery(simulation);
-      await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+      await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     },
   },
   {
-    name: "a cluster is deleted by mistake, and its manifest applied again",
+    name: "a cluster is deleted by mistake, and its manifest is applied again",
     prepare: async (simulation) => {
       await createHealthyCluster(simulation);
       simulation.objects.delete("clusters", "x");
       const isGone = (): boolean =>
         simulation.objects.list("clusters").length + simulation.objects.list("pods").length === 0;
-      await simulation.runUntil("the cluster is gone, and its claims are there", isGone);
+      await simulation.runUntil("the cluster is gone, and only its claims remain", isGone);
     },
     run: async (simulation) => {
       const [formerUid = ""] = simulation.members.rafts.keys();
       simulation.objects.create("clusters", etcdCluster(SPEC));
       const degradedMessage = (): string =>
         findCondition(simulation.cluster().status?.conditions, "Degraded")?.message ?? "";
-      await simulation.runUntil("it says what to write", () =>
+      await simulation.runUntil("the status explains how to adopt the volumes", () =>
         degradedMessage().includes(`set spec.bootstrap.adopt to ${formerUid}`),
       );
       simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: formerUid } } });
-      await simulation.runUntil("the cluster is well", () => isClusterHealthy(simulation));
+      await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
       const [raft, ...others] = simulation.members.rafts.values();
-      if (others.length > 0 || raft?.membersCreated !== 3) throw new Error("they are not the members that were left");
+      if (others.length > 0 || raft?.membersCreated !== 3)
+        throw new Error("the adopted cluster does not have the original members");
       // The leader depends on which member started first, so choose one to make the final state deterministic.
       moveLeader(simulation, 0);
       await simulation.runUntil("x-0 leads", () => simulation.cluster().status?.leader === "x-0");
     },
   },
   {
-    name: "authentication goes on and off, and a user comes and goes",
+    name: "authentication is enabled and disabled, and a user is created and removed",
     prepare: (simulation) => createHealthyCluster(simulation, { ...SPEC, replicas: 1, tls: { mode: "Required" } }),
     run: async (simulation) => {
       const [raft] = simulation.members.rafts.values();
@@ -295,7 +300,7 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "a cluster is deleted after a last backup",
+    name: "a cluster is deleted after a final backup",
     prepare: (simulation) =>
       createHealthyCluster(simulation, {
         ...SPEC,
@@ -306,7 +311,7 @@ export const SCENARIOS: readonly Scenario[] = [
       simulation.objects.delete("clusters", "x");
       const isGone = (): boolean =>
         simulation.objects.list("clusters").length + simulation.objects.list("claims").length === 0;
-      await simulation.runUntil("all is gone", isGone);
+      await simulation.runUntil("the cluster and its claims are gone", isGone);
     },
   },
 ];

@@ -25,15 +25,15 @@ function recordReadyValues(): readonly boolean[] {
   return values;
 }
 
-describe.each([0.25, 1, 20])("with %d happenings between two turns of the operator", (pace) => {
+describe.each([0.25, 1, 20])("with %d environment events per reconcile", (pace) => {
   test.each([
     ["fewer members", { replicas: 1 }],
     ["more members", { replicas: 5 }],
     ["no members", { replicas: 0 }],
-    ["plain clients too", { tls: { mode: "Optional" } }],
+    ["optional TLS", { tls: { mode: "Optional" } }],
     ["no TLS", { tls: { mode: "Disabled" } }],
     ["authentication", { auth: { enabled: true } }],
-  ])("a cluster that says Ready after it was asked for %s stays so", async (_, spec) => {
+  ])("a cluster stays Ready once it reports Ready after a change to %s", async (_, spec) => {
     simulation.eventsPerReconcile = pace;
     const values = recordReadyValues();
     await simulation.settle(spec);
@@ -41,12 +41,12 @@ describe.each([0.25, 1, 20])("with %d happenings between two turns of the operat
   });
 });
 
-test("the log calls a deletion a deletion", async () => {
+test("logs the deletion of a Secret as a deletion", async () => {
   await simulation.settle({ replicas: 2 });
   expect(simulation.log.join("\n")).toContain("deleting Secret x-kvorum-member-2");
 });
 
-test("a new operator does not call a cluster ready whose objects it has yet to change", async () => {
+test("a new operator does not report Ready while it still has objects to change", async () => {
   await simulation.upgrade(simulation.platform.image);
   const values = recordReadyValues();
   await simulation.settle({ server: { snapshotCount: 20_000 } });
@@ -56,7 +56,7 @@ test("a new operator does not call a cluster ready whose objects it has yet to c
 test.each([
   [250, [true]],
   [400, [true, false, true]],
-])("a renewal takes Ready back only if the certificates have expired: after %i days", async (days, expected) => {
+])("a renewal sets Ready to False only if the certificates have expired: after %i days", async (days, expected) => {
   const before = simulation.readSecret("x-connection")["tls.crt"];
   const values = recordReadyValues();
   await simulation.advanceDays(days);
@@ -64,7 +64,7 @@ test.each([
   expect(values).toEqual(expected);
 });
 
-test("a member that loses its claim as the cluster falls asleep keeps its Secret, and Ready stays", async () => {
+test("a member that loses its claim as hibernation starts keeps its Secret, and Ready does not flap", async () => {
   const before = simulation.readSecret("x-kvorum-member-2");
   simulation.eventsPerReconcile = 20;
   simulation.objects.delete("claims", "data-x-2");

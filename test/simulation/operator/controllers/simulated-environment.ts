@@ -207,12 +207,12 @@ export class SimulatedEnvironment {
       .findLast(({ metadata }) => (ordinalOfPod(name, metadata.name) ?? -1) >= replicas && !isTerminating(metadata));
     if (condemned) {
       this.#objects.delete("pods", condemned.metadata.name);
-      return `${condemned.metadata.name} is told to go`;
+      return `${condemned.metadata.name} is marked for deletion`;
     }
     for (let ordinal = 0; ordinal < replicas; ordinal++) {
       if (this.#objects.find("pods", podName(name, ordinal))) continue;
       this.#createPod(set, ordinal);
-      return `${podName(name, ordinal)} is made`;
+      return `${podName(name, ordinal)} is created`;
     }
     return undefined;
   }

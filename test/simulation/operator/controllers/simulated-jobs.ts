@@ -72,7 +72,7 @@ export class SimulatedJobs {
       const owner = { apiVersion: "batch/v1", kind: "Job", name, uid, controller: true };
       const metadata = { name: `${name}-abcde`, labels: template.metadata.labels, ownerReferences: [owner] };
       this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata, spec: template.spec });
-      return `a pod of ${name} is made`;
+      return `a pod of ${name} is created`;
     }
     const lastTransitionTime = timestamp(this.#nowMs());
     const { phase } = (pod["status"] ?? {}) as { readonly phase?: string };
@@ -87,7 +87,7 @@ export class SimulatedJobs {
         containerStatuses: [{ name: container.name, state }],
       };
       this.#objects.setStatus("pods", pod.metadata.name, status);
-      return `${pod.metadata.name} has done its work`;
+      return `${pod.metadata.name} has exited`;
     }
     const complete = { type: "Complete", status: "True", reason: "Completed", message: "", lastTransitionTime };
     this.#objects.setStatus("jobs", name, { succeeded: 1, conditions: [complete] });

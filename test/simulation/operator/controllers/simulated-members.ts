@@ -183,14 +183,14 @@ export class SimulatedMembers {
     if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
     const raft = this.rafts.get(clusterUid);
     if (permit.mode !== "Join") {
-      if (raft) throw new InvariantViolation(`${name} founds ${cluster} a second time`);
+      if (raft) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
       disk.memberId = this.#bootstrap(clusterUid, peerUrl({ name: cluster, namespace: NAMESPACE }, 0));
       return true;
     }
     const member = permit.memberId === undefined ? undefined : raft?.find(permit.memberId);
     if (!member) return false;
     if (!member.isLearner || member.hasRun)
-      throw new InvariantViolation(`${name} gets the id of a member that has run`);
+      throw new InvariantViolation(`${name} gets the ID of a member that has run`);
     member.hasRun = true;
     disk.memberId = member.id;
     return true;

@@ -22,7 +22,7 @@ export interface RaftMember {
 
 /** Thrown when the operator breaks a safety rule, for example during a bootstrap or a membership change. */
 export class InvariantViolation extends Error {
-  override readonly name = "Breach";
+  override readonly name = "InvariantViolation";
 }
 
 /** The committed membership of one cluster. Each change is atomic. */

@@ -61,7 +61,8 @@ export class SimulatedSpace {
   }
 
   defragment(id: HexId): object {
-    if (this.#running) throw new InvariantViolation(`${id} is to defragment while ${this.#running.id} does`);
+    if (this.#running)
+      throw new InvariantViolation(`${id} starts to defragment at the same time as ${this.#running.id}`);
     this.#running = { id, steps: DEFRAGMENT_STEPS };
     this.defragmented.push(id);
     return {};

@@ -134,7 +134,7 @@ export class Simulation {
   /** Patches the spec of cluster x, and runs the simulation until nothing changes. */
   async settle(spec: object = {}): Promise<void> {
     this.objects.patch("clusters", "x", { spec });
-    await this.runUntil("that is all", () => true);
+    await this.runUntil("the simulation settles", () => true);
   }
 
   /**
@@ -164,7 +164,7 @@ export class Simulation {
     }
     if (quietRounds >= QUIET_ROUNDS) return;
     throw new Error(
-      `it never came to be that ${description}; the last that happened:\n${this.trace.slice(-60).join("\n")}`,
+      `timed out waiting until ${description}; the most recent events:\n${this.trace.slice(-60).join("\n")}`,
     );
   }
 

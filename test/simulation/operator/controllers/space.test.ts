@@ -61,7 +61,7 @@ describe("defragmentation", () => {
     expect(notes("DefragmentationStarted")).toContain("defragmenting x-1 to free unused space");
   });
 
-  test("NOSPACE ends once the data is below 90% of the quota, and CORRUPT stays", async () => {
+  test("disarms NOSPACE once the data is below 90% of the quota, and keeps CORRUPT", async () => {
     await createHealthyCluster(simulation, SPEC);
     space().raise(AlarmType.CORRUPT);
     await exhaustQuota();
@@ -72,7 +72,7 @@ describe("defragmentation", () => {
     expect(notes("AlarmDisarmed")).toHaveLength(1);
   });
 
-  test("an alarm that memory caused stays, and the condition names the memory limit", async () => {
+  test("keeps an alarm that was caused by memory, and names the memory limit in the condition", async () => {
     await createHealthyCluster(simulation, SPEC);
     space().isMemoryFull = true;
     space().raise(AlarmType.NOSPACE);
@@ -103,9 +103,12 @@ describe("defragmentation", () => {
   test.each([
     ["is set to Disabled", () => simulation.settle({ maintenance: { defragment: "Disabled" } })],
     ["is paused", () => simulation.settle({ paused: true })],
-    ["an earlier operator stored", () => simulation.objects.setStatus("clusters", "x", { maintenance: null })],
-    ["runs a release without the report", () => (space().isReported = false)],
-  ])("a cluster that %s is left alone", async (_label, change) => {
+    [
+      "was last reconciled by an earlier operator release",
+      () => simulation.objects.setStatus("clusters", "x", { maintenance: null }),
+    ],
+    ["runs a release that does not report its space", () => (space().isReported = false)],
+  ])("a cluster that %s is not defragmented", async (_label, change) => {
     await createHealthyCluster(simulation, SPEC);
     await Promise.resolve(change());
     await exhaustQuota();
@@ -124,14 +127,14 @@ describe("defragmentation", () => {
     simulation.objects.create("clusters", etcdCluster(SPEC));
     await simulation.runUntil("it finds the volumes", () => condition("Progressing")?.reason === "ForeignVolume");
     await simulation.settle({ bootstrap: { adopt: formerUid } });
-    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     await simulation.settle({ bootstrap: null });
     expect(mode()).toBe("Disabled");
   });
 });
 
 describe("the SpaceLow condition", () => {
-  test("it warns once at 80%, and ends below 75%", async () => {
+  test("warns once at 80%, and clears below 75%", async () => {
     await createHealthyCluster(simulation, SPEC);
     const observed = [];
     for (const share of [0.79, 0.81, 0.77, 0.82, 0.74]) {
@@ -145,13 +148,13 @@ describe("the SpaceLow condition", () => {
     expect(notes("ActionNeeded")[0]).not.toContain("autoCompaction");
   });
 
-  test("it has the real figure", async () => {
+  test("shows the actual percentage, even above 100", async () => {
     await createHealthyCluster(simulation, SPEC);
     await setDataSize(3.155 * QUOTA);
     expect(condition("SpaceLow")?.message).toContain("uses 315% of its quota of 512Mi");
   });
 
-  test("it names autoCompaction if history is the cause", async () => {
+  test("names autoCompaction if old revisions are the cause", async () => {
     await createHealthyCluster(simulation, SPEC);
     space().oldRevisions = 1000;
     await setDataSize(0.85 * QUOTA);
@@ -164,7 +167,7 @@ describe("the SpaceLow condition", () => {
 describe("autoGrow", () => {
   const GROWING = { ...SPEC, storage: { size: "1Gi", autoGrow: { limit: "2Gi" } } } as const;
 
-  test("the volumes and the quota grow by half, up to the limit, and the spec stays", async () => {
+  test("grows the volumes and the quota by half, up to the limit, without changing the spec", async () => {
     await createHealthyCluster(simulation, GROWING);
     expect([quotas(), notes("VolumesGrowing")]).toEqual([[512, 512, 512], []]);
     await setDataSize(420 * MEBIBYTE);
@@ -202,21 +205,21 @@ describe("autoGrow", () => {
     expect(quotas()).toEqual([768, 768, 768]);
   });
 
-  test("the grown quota outlasts autoGrow, a new member, another template and the StatefulSet", async () => {
+  test("the grown quota survives removing autoGrow, adding a member, changing the template and deleting the StatefulSet", async () => {
     await createHealthyCluster(simulation, { ...SPEC, storage: { size: "20Gi", autoGrow: { limit: "30Gi" } } });
     await setDataSize(9000 * MEBIBYTE);
     const observed = new Set<number>();
     simulation.disturb = () => quotas().forEach((quota) => observed.add(quota));
     await simulation.settle({ storage: { autoGrow: null }, replicas: 4, server: { snapshotCount: 500 } });
-    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     await simulation.settle({ replicas: 0 });
     simulation.objects.delete("statefulSets", "x");
     await simulation.settle({ replicas: 4 });
-    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     expect([[...observed], new Set(claimSizes())]).toEqual([[15 * 1024], new Set(["30Gi"])]);
   });
 
-  test("a claim that an administrator has enlarged enlarges no other", async () => {
+  test("enlarging one claim manually does not enlarge the others", async () => {
     await createHealthyCluster(simulation, GROWING);
     simulation.objects.patch("claims", "data-x-0", { spec: { resources: { requests: { storage: "9Gi" } } } });
     await simulation.settle();
@@ -241,11 +244,11 @@ describe("autoGrow", () => {
     simulation.objects.delete("clusters", "x");
     await simulation.runUntil("it is gone", () => simulation.objects.list("pods").length === 0);
     simulation.objects.create("clusters", etcdCluster({ ...SPEC, bootstrap: { adopt: formerUid } }));
-    await simulation.runUntil("it is well", () => isClusterHealthy(simulation));
+    await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     expect(quotas()).toEqual([768, 768, 768]);
   });
 
-  test("a growth that some claims refuse is reported, and ends with autoGrow", async () => {
+  test("reports a growth that some claims reject, and cancels it when autoGrow is removed", async () => {
     await createHealthyCluster(simulation, GROWING);
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "patch" &&

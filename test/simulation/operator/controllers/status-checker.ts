@@ -33,7 +33,7 @@ export class StatusChecker {
 }
 
 function findMismatch({ objects, members }: Simulation, { metadata, spec, status }: EtcdCluster): string | undefined {
-  if (!status) return "there is none";
+  if (!status) return "it is missing";
   const { observedGeneration, readyReplicas, conditions } = status;
   if (observedGeneration !== metadata.generation) return `observedGeneration ${String(observedGeneration)}`;
   const pods = objects.list("pods").filter(({ metadata: { labels } }) => {

@@ -46,7 +46,7 @@ describe("a takeover", () => {
   });
   afterEach(() => simulation.stop());
 
-  test("holds with a majority and the leader, and removes the source's members only once they have stopped", async () => {
+  test("holds once it has a majority and the leader, and removes the source's members only after they have stopped", async () => {
     await startAndHold({ size: 3 });
     expect([hosts().length, leader(), ready().status]).toEqual([7, "x-0", "True"]);
     const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
@@ -62,7 +62,7 @@ describe("a takeover", () => {
     expect(simulation.objects.find("configMaps", "x-takeover")).toBeUndefined();
   });
 
-  test("gives back, but not to members that are down, and can then begin again", async () => {
+  test("gives the cluster back only while the source's members are up, and can then start again", async () => {
     await startAndHold();
     setSourceUp(false);
     setGoal("GiveBack");
@@ -80,7 +80,7 @@ describe("a takeover", () => {
     expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
   });
 
-  test("gives back before a deletion and before hibernation", async () => {
+  test("gives the cluster back before a deletion and before hibernation", async () => {
     await startAndHold();
     await simulation.settle({ replicas: 0 });
     await waitForPhase("GivenBack");
@@ -93,7 +93,7 @@ describe("a takeover", () => {
   });
 
   test.each(["Retain", "SnapshotThenDelete"])(
-    "a deletion under %s leaves no claims, so it can be applied again",
+    "a deletion under %s leaves no claims, so the manifest can be applied again",
     async (deletionPolicy) => {
       await startAndHold({ deletionPolicy, finalBackup: { storeRef: { name: "s" } } });
       simulation.objects.delete("clusters", "x");
@@ -116,7 +116,7 @@ describe("a takeover", () => {
     },
   );
 
-  test("with Finish, a deletion still gives back to a source that was only briefly down", async () => {
+  test("with Finish, a deletion still gives the cluster back to a source that was only briefly down", async () => {
     await startAndHold();
     setGoal("Finish");
     await waitForPhase("Finishing");
@@ -128,7 +128,7 @@ describe("a takeover", () => {
     expect(hosts()).toEqual(["etcd-0"]);
   });
 
-  test("stops when something else removes its member, and goes on when that member's claim is deleted", async () => {
+  test("is blocked when another tool removes one of its members, and resumes when that member's claim is deleted", async () => {
     await startAndHold();
     raft.remove(raft.members.find((member) => hostOf(member) === "x-1").id);
     await waitUntilBlocked();
@@ -151,7 +151,7 @@ describe("a takeover", () => {
     ],
     ["too few members", { size: 3, replicas: 3 }, "set spec.replicas to at least 4"],
     ["required TLS", { tls: { mode: "Required" } }, "set spec.tls.mode to Optional"],
-    ["another release", { server: { compatibility: "v3.7" } }, "set spec.server.compatibility to v3.6"],
+    ["a different etcd release", { server: { compatibility: "v3.7" } }, "set spec.server.compatibility to v3.6"],
     [
       "a missing Secret",
       { bootstrap: { takeOver: { endpoints: ENDPOINTS, userSecretRef: { name: "root" } } } },
@@ -177,7 +177,7 @@ test.each([
   ["http://[::1]:2379", undefined],
   ["http://localhost:2379", undefined],
   ["https://etcd:2379", undefined],
-])("the operator calls %s as %s", (url, normalized) => {
+])("the operator resolves %s to %s", (url, normalized) => {
   expect(namespaceUrl(url, "ns")).toBe(normalized);
 });
 
@@ -194,10 +194,10 @@ const ENDINGS = {
 };
 
 for (const [name, end] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(ENDINGS) : []) {
-  test(`${name} ends the same wherever the operator is killed`, { timeout: 900_000 }, async () => {
+  test(`${name} reaches the same final state wherever the operator is killed`, { timeout: 900_000 }, async () => {
     const scenario = { name, prepare, run: () => startAndHold().then(end) };
     const baseline = await runScenario(scenario);
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
-    process.stdout.write(`${name}: killed at ${baseline.killPoints.length} moments\n`);
+    process.stdout.write(`${name}: killed at ${baseline.killPoints.length} points\n`);
   });
 }

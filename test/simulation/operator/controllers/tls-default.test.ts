@@ -21,7 +21,7 @@ afterEach(() => simulation.stop());
 
 const progressing = () => findCondition(simulation.cluster().status?.conditions, "Progressing");
 
-test("a cluster whose spec says nothing has TLS from its first pod on, and keeps it", async () => {
+test("a cluster without spec.tls requires TLS from its first pod on, and keeps it", async () => {
   await createHealthyCluster(simulation, { ...SPEC, replicas: 1 });
   await simulation.settle({ replicas: 0 });
   simulation.objects.delete("statefulSets", "x");
@@ -31,7 +31,7 @@ test("a cluster whose spec says nothing has TLS from its first pod on, and keeps
   expect(simulation.objects.find("secrets", "x-connection")).toBeDefined();
 });
 
-test("a cluster that an earlier release made stays without TLS, whatever becomes of its StatefulSet", async () => {
+test("a cluster from an earlier release stays without TLS, even after its StatefulSet is re-created", async () => {
   await createHealthyCluster(simulation, { ...SPEC, ...PLAIN });
   const pods = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const before = pods();
@@ -45,7 +45,7 @@ test("a cluster that an earlier release made stays without TLS, whatever becomes
   expect(simulation.cluster().status?.tls).toEqual({ mode: "Disabled" });
 });
 
-test("one that adopts volumes without a record takes clients of both kinds, for it does not know what theirs were", async () => {
+test("a cluster that adopts volumes without a recorded TLS mode accepts both plaintext and TLS clients", async () => {
   await createHealthyCluster(simulation, { ...SPEC, ...PLAIN });
   const formerUid = simulation.cluster().metadata.uid;
   simulation.objects.delete("clusters", "x");
@@ -54,13 +54,13 @@ test("one that adopts volumes without a record takes clients of both kinds, for 
     simulation.objects.patch("claims", metadata.name, { metadata: { annotations: null } });
   observedModes.clear();
   simulation.objects.create("clusters", etcdCluster(SPEC));
-  await simulation.runUntil("it says what was left", () => progressing()?.reason === "ForeignVolume");
+  await simulation.runUntil("the status reports the foreign volumes", () => progressing()?.reason === "ForeignVolume");
   simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: formerUid } } });
-  await simulation.runUntil("it is well", () => progressing()?.reason === "AsWanted");
+  await simulation.runUntil("the cluster is healthy", () => progressing()?.reason === "AsWanted");
   expect([...observedModes]).toEqual(["Optional"]);
 });
 
-test("a new cluster of a name has TLS alone from its first pod on, whatever is left of the one before", async () => {
+test("a new cluster requires TLS from the start, even while pods of a plaintext cluster with the same name remain", async () => {
   await createHealthyCluster(simulation, { ...SPEC, ...PLAIN, deletionPolicy: "Delete" });
   const formerUid = simulation.cluster().metadata.uid;
   const modes = new Set<string>();
@@ -78,13 +78,13 @@ test("a new cluster of a name has TLS alone from its first pod on, whatever is l
     simulation.objects.create("clusters", etcdCluster(SPEC));
   };
   simulation.objects.delete("clusters", "x");
-  await simulation.runUntil("the new one is well", () => {
+  await simulation.runUntil("the new cluster is healthy", () => {
     return simulation.cluster().metadata.uid !== formerUid && progressing()?.reason === "AsWanted";
   });
   expect([hadFormerPods, ...modes]).toEqual([true, "Required"]);
 });
 
-test("authentication needs no word about TLS in a new cluster, and says what is missing in one without TLS", async () => {
+test("enabling authentication on a cluster without TLS reports TlsNeeded, and succeeds once TLS is required", async () => {
   const isAuthEnabled = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
   await createHealthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, ...PLAIN });
   await simulation.settle({ tls: null, auth: { enabled: true } });

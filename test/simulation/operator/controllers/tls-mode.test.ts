@@ -15,7 +15,7 @@ afterEach(() => simulation.stop());
 const modes = (): readonly string[] => simulation.objects.list("pods").map((pod) => podTlsMode(pod as never));
 const secrets = (): readonly string[] => simulation.objects.list("secrets").map(({ metadata }) => metadata.name);
 
-test("members go over to TLS by way of both, and back", async () => {
+test("members migrate to TLS and back, and Disabled and Required pods never coexist", async () => {
   const combinations = new Set<string>();
   simulation.kube.store.onChange(() => combinations.add([...new Set(modes())].toSorted().join()));
   await simulation.settle({ tls: { mode: "Required" } });
@@ -44,7 +44,7 @@ test("members go over to TLS by way of both, and back", async () => {
   ).toEqual([]);
 });
 
-test("members that are on their way back go on when the wish is taken out of the spec", async () => {
+test("a migration to Disabled continues when spec.tls is removed", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   const template = (): string => {
     const { spec } = simulation.objects.get("statefulSets", "x") as { readonly spec?: { readonly template: never } };
@@ -60,7 +60,7 @@ test("members that are on their way back go on when the wish is taken out of the
   expect(new Set(modes())).toEqual(new Set(["Disabled"]));
 });
 
-test("a lost certificate is made anew, and no pod restarts for it", async () => {
+test("re-creates a deleted certificate without a pod restart", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const connection = simulation.objects.get("secrets", "x-connection");
@@ -70,7 +70,7 @@ test("a lost certificate is made anew, and no pod restarts for it", async () => 
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
 });
 
-test("without a wish it stays as it is, also when an older release has forgotten the status", async () => {
+test("keeps the mode when spec.tls is removed, even if an older release has dropped it from the status", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   simulation.objects.setStatus("clusters", "x", { tls: null });
@@ -79,17 +79,17 @@ test("without a wish it stays as it is, also when an older release has forgotten
   expect(simulation.cluster().status?.tls?.mode).toBe("Required");
 });
 
-test("certificates are made as long as a pod uses them", async () => {
+test("keeps issuing certificates as long as a pod uses them", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   // Prevent pod restarts, so that the pods keep using TLS.
   simulation.kube.refuse = ({ kind }) =>
     kind === "Pod" ? new KubeError({ kind: "Forbidden" }, "no", { status: 403 }) : undefined;
   simulation.objects.patch("clusters", "x", { spec: { tls: { mode: "Disabled" } } });
   simulation.objects.delete("secrets", "x-kvorum-operator");
-  await simulation.runUntil("it is there again", () => secrets().includes("x-kvorum-operator"));
+  await simulation.runUntil("the Secret is re-created", () => secrets().includes("x-kvorum-operator"));
 });
 
-test("a StatefulSet that is made anew has the TLS that was there", async () => {
+test("a re-created StatefulSet keeps the previous TLS mode", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   await simulation.settle({ tls: null });
   simulation.objects.delete("statefulSets", "x");
@@ -97,7 +97,7 @@ test("a StatefulSet that is made anew has the TLS that was there", async () => {
   expect(new Set(modes())).toEqual(new Set(["Required"]));
 });
 
-test("a Secret that has lost the operator's label gets it back, and is used as it is", async () => {
+test("restores the operator's label on a Secret that lost it, and keeps the Secret's data", async () => {
   await simulation.settle({ tls: { mode: "Required" } });
   const { data } = simulation.objects.get("secrets", "x-kvorum-member-2");
   const labels = { "app.kubernetes.io/managed-by": "somebody" };
@@ -108,14 +108,14 @@ test("a Secret that has lost the operator's label gets it back, and is used as i
   expect(after).toEqual(data);
 });
 
-test("members go on taking plain clients while applications cannot be told of TLS", async () => {
+test("members keep accepting plaintext clients while the connection Secret cannot be written", async () => {
   simulation.objects.create("secrets", { apiVersion: "v1", kind: "Secret", metadata: { name: "x-connection" } });
   await simulation.settle({ tls: { mode: "Required" } });
   expect(new Set(modes())).toEqual(new Set(["Optional"]));
 });
 
 test.each(["authority", "member-0", "member-2", "operator"])(
-  "somebody else's Secret x-kvorum-%s is not touched, and the members go on as they are",
+  "leaves a foreign Secret x-kvorum-%s unchanged, and keeps the members without TLS",
   async (purpose) => {
     const name = `x-kvorum-${purpose}`;
     const data = { password: "c2VjcmV0" };

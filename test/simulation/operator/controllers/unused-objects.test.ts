@@ -30,17 +30,20 @@ test.each([
   ["secrets", UNUSED_SECRET, { replicas: 2 }],
   ["networkPolicies", "x-kvorum", { access: { networkPolicy: "None" } }],
   ["disruptionBudgets", "x-kvorum", { disruption: { podDisruptionBudget: "None" } }],
-] as const)("one of the %s that somebody's finalizer keeps holds nothing up", async (kind, name, spec) => {
-  simulation.objects.patch(kind, name, WITH_FINALIZER);
-  await simulation.settle(spec);
-  expect(simulation.objects.get(kind, name).metadata.deletionTimestamp).toBeDefined();
-  simulation.objects.delete("services", "x-client");
-  await simulation.settle({ tls: { mode: "Optional" } });
-  expect(simulation.objects.find("services", "x-client")).toBeDefined();
-  expect(simulation.cluster().status?.tls?.mode).toBe("Optional");
-});
+] as const)(
+  "an unused object in %s that a foreign finalizer keeps does not block other changes",
+  async (kind, name, spec) => {
+    simulation.objects.patch(kind, name, WITH_FINALIZER);
+    await simulation.settle(spec);
+    expect(simulation.objects.get(kind, name).metadata.deletionTimestamp).toBeDefined();
+    simulation.objects.delete("services", "x-client");
+    await simulation.settle({ tls: { mode: "Optional" } });
+    expect(simulation.objects.find("services", "x-client")).toBeDefined();
+    expect(simulation.cluster().status?.tls?.mode).toBe("Optional");
+  },
+);
 
-test("a spare Secret that cannot be deleted holds up neither a new authority nor the certificates of users", async () => {
+test("an unused Secret that cannot be deleted blocks neither a CA rotation nor the certificates of users", async () => {
   refuseToDeleteSecrets();
   await simulation.settle({ replicas: 2 });
   simulation.objects.delete("secrets", "x-kvorum-authority");
@@ -53,7 +56,7 @@ test("a spare Secret that cannot be deleted holds up neither a new authority nor
   expect(trustedCAs("x-kvorum-member-0")).toEqual(trustedCAs("x-kvorum-authority"));
 });
 
-test("a stolen authority does not come back from a spare Secret that a finalizer keeps", async () => {
+test("a compromised CA does not return from an unused Secret that a finalizer keeps", async () => {
   simulation.objects.patch("secrets", UNUSED_SECRET, WITH_FINALIZER);
   await simulation.settle({ replicas: 2 });
   for (const name of ["x-kvorum-authority", "x-kvorum-member-0", "x-kvorum-member-1", ...CLIENT_SECRETS])
@@ -63,7 +66,7 @@ test("a stolen authority does not come back from a spare Secret that a finalizer
     expect(trustedCAs(name)).toEqual(trustedCAs("x-kvorum-authority"));
 });
 
-test("Secrets that members had before TLS went off do not stand in the way of those that are brought", async () => {
+test("member Secrets from before TLS was disabled do not block user-provided certificates", async () => {
   await simulation.settle({ tls: { mode: "Disabled" } });
   const issuer = await createCompanyCA("first");
   for (const name of Object.keys(PROVIDED_SECRETS) as (keyof typeof PROVIDED_SECRETS)[])

@@ -21,7 +21,9 @@ beforeEach(async () => {
   changing = [];
   simulation.eventsPerReconcile = Infinity;
   for (const name of NAMES) simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }, name));
-  await simulation.runUntil("all are founded", () => NAMES.every((name) => reasonOf(name) === "AsWanted"));
+  await simulation.runUntil("all clusters are bootstrapped", () =>
+    NAMES.every((name) => reasonOf(name) === "AsWanted"),
+  );
   simulation.eventsPerReconcile = 1;
   simulation.kube.store.onChange(({ resource }) => {
     if (resource !== "v1/pods") return;
@@ -69,7 +71,7 @@ test("an upgrade of the operator rolls one cluster at a time", async () => {
   expect(upgradeOrder()).toEqual(["x", "y", "z"]);
 });
 
-test("a release that does not start harms one cluster; the others say what they wait for", async () => {
+test("a release that cannot start affects only one cluster, and the others report what they are waiting for", async () => {
   await simulation.upgrade(`localhost/${BAD_IMAGE}:new`);
   await simulation.runUntil("the first is stalled", () => reasonOf("x") === "RolloutStalled");
   expect(upgradeOrder()).toEqual(["x"]);
@@ -81,11 +83,13 @@ test("a release that does not start harms one cluster; the others say what they 
     });
   // Roll back to the old release. Cluster x recovers, and the others are never touched.
   await simulation.upgrade("localhost/kvorum:dev");
-  await simulation.runUntil("all are well", () => NAMES.every((name) => isRunningImage(name, "localhost/kvorum:dev")));
+  await simulation.runUntil("all clusters are healthy", () =>
+    NAMES.every((name) => isRunningImage(name, "localhost/kvorum:dev")),
+  );
   expect(upgradeOrder()).toEqual(["x"]);
 });
 
-test("what a spec asks for waits for nobody, and neither does a cluster's size", async () => {
+test("a stalled upgrade blocks neither scaling nor an image change in another cluster's spec", async () => {
   await simulation.upgrade(`localhost/${BAD_IMAGE}:new`);
   await simulation.runUntil("the first is stalled", () => reasonOf("x") === "RolloutStalled");
   simulation.objects.patch("clusters", "y", { spec: { replicas: 1 } });
@@ -96,7 +100,7 @@ test("what a spec asks for waits for nobody, and neither does a cluster's size",
   expect(imagesOf("y")).toEqual(["localhost/kvorum:dev"]);
 });
 
-test("nobody waits for a cluster that is paused", async () => {
+test("a paused cluster does not block the upgrade of the others", async () => {
   simulation.objects.patch("clusters", "x", { spec: { paused: true } });
   await simulation.upgrade(NEW_IMAGE);
   await simulation.runUntil(
@@ -108,7 +112,7 @@ test("nobody waits for a cluster that is paused", async () => {
   await simulation.runUntil("x is upgraded", () => isRunningImage("x", NEW_IMAGE));
 });
 
-test("nobody waits for a cluster that does not get on", async () => {
+test("a cluster that cannot make progress does not block the upgrade of the others", async () => {
   let isTemplateRefused = false;
   simulation.kube.refuse = ({ verb, kind, name }) => {
     const belongsToX = kind === "PersistentVolumeClaim" ? name === "data-x-0" : isTemplateRefused && name === "x";
@@ -117,7 +121,7 @@ test("nobody waits for a cluster that does not get on", async () => {
   };
   // The API server rejects the larger size of x, and later also its new template.
   simulation.objects.patch("clusters", "x", { spec: { storage: { size: "20Gi" } } });
-  await simulation.runUntil("it is told", () => reasonOf("x") === "ObjectRefused");
+  await simulation.runUntil("the status reports the refusal", () => reasonOf("x") === "ObjectRefused");
   isTemplateRefused = true;
   await simulation.upgrade(NEW_IMAGE);
   await simulation.runUntil(

@@ -29,7 +29,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-test("who watches is told how it is, and of every change, until it leaves", async () => {
+test("a watcher receives the current status and every change until it disconnects", async () => {
   const serving = new ServingState();
   const { call, statuses, leave } = watchClient("");
   const watching = healthService(serving).watch(call);
@@ -47,13 +47,13 @@ test("who watches is told how it is, and of every change, until it leaves", asyn
   expect(statuses).toHaveLength(3);
 });
 
-test("a task that fails brings the clients back", async () => {
+test("serving resumes after a task fails during a suspension", async () => {
   const serving = new ServingState();
   await expect(serving.suspendDuring(() => Promise.reject(new Error("no")))).rejects.toThrow("no");
   expect(serving.isServing).toBe(true);
 });
 
-test("a service that nobody knows is said to be unknown, and refused where one asks once", async () => {
+test("an unknown service is reported as SERVICE_UNKNOWN by Watch and rejected by Check", async () => {
   const { call, statuses, leave } = watchClient("other");
   const watching = healthService(new ServingState()).watch(call);
   await settle();

@@ -7,23 +7,23 @@ test.each([
   "http://[::1]:2380",
   "unix://m0:1",
   "http://[fe80::1%eth0]:1",
-])("a peer may be at %s", (url) => {
+])("accepts the peer URL %s", (url) => {
   expect(() => checkPeerUrls([url])).not.toThrow();
 });
 
 test.each([
-  ["no URL at all", []],
-  ["nothing", [""]],
-  ["no scheme", ["127.0.0.1:2380"]],
-  ["a scheme that is none of peers", ["ftp://127.0.0.1:2380"]],
-  ["no port", ["http://127.0.0.1"]],
-  ["a path", ["http://127.0.0.1:2380/"]],
-  ["a bracket that is not closed", ["http://[::1"]],
-  ["a bracket that is not closed before a port", ["http://[::1:2380"]],
-  ["an address with colons and no brackets", ["http://::1:2380"]],
-  ["a space", ["http://a b:2380"]],
-  ["a thousand of them", Array.from({ length: 1000 }, (_, i) => `http://m:${String(i)}`)],
-  ["one good and one bad", ["http://127.0.0.1:2380", ":"]],
-])("a peer is not at what has %s", (_, urls) => {
+  ["an empty list", []],
+  ["an empty URL", [""]],
+  ["a URL without a scheme", ["127.0.0.1:2380"]],
+  ["an unsupported scheme", ["ftp://127.0.0.1:2380"]],
+  ["a URL without a port", ["http://127.0.0.1"]],
+  ["a URL with a path", ["http://127.0.0.1:2380/"]],
+  ["an unclosed bracket", ["http://[::1"]],
+  ["an unclosed bracket before a port", ["http://[::1:2380"]],
+  ["an IPv6 address without brackets", ["http://::1:2380"]],
+  ["a space in the host", ["http://a b:2380"]],
+  ["a thousand URLs", Array.from({ length: 1000 }, (_, i) => `http://m:${String(i)}`)],
+  ["one valid and one invalid URL", ["http://127.0.0.1:2380", ":"]],
+])("rejects %s", (_, urls) => {
   expect(() => checkPeerUrls(urls)).toThrow("member-bad-urls");
 });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { encodeSnapshotResponse } from "../../../../server/api/admin/snapshot-encoding.ts";
 import { SnapshotResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 
-test("a piece of a snapshot has the bytes that the generated codec gives", () => {
+test("encodes a snapshot chunk to the same bytes as the generated codec", () => {
   const response = fc.record({
     remainingBytes: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
     blob: fc.uint8Array({ maxLength: 400 }),

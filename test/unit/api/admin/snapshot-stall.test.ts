@@ -4,7 +4,7 @@ import { maintenanceService } from "../../../../server/api/admin/maintenance-ser
 import type { Node } from "../../../../server/node/node.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-test("a client that takes nothing of a snapshot for 30 s is ended", async () => {
+test("fails the stream and releases the snapshot if the client reads nothing for 30 s", async () => {
   const clock = new ManualClock();
   let isReleased = false;
   const snapshot = {

@@ -83,7 +83,7 @@ function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, memb
 }
 
 test.each(["VERSION", "CREATE", "MOD", "VALUE"] as const)(
-  "with the sort target %s and no order all keys come, in their own order",
+  "with sort target %s and no sort order, streams all keys in key order",
   async (target) => {
     const stream = openStream({ sortTarget: SortTarget[target] });
     expect(await stream.readAll()).toBe("ok");
@@ -91,19 +91,19 @@ test.each(["VERSION", "CREATE", "MOD", "VALUE"] as const)(
   },
 );
 
-test("a reader that takes nothing for 30 s is ended, and its revision is held no more", async () => {
+test("fails the stream and unpins its revision if the client reads nothing for 30 s", async () => {
   const stream = openStream();
   expect([await stream.wait(29_000), stream.pins.count]).toEqual([undefined, 1]);
   expect([await stream.wait(1000), stream.pins.count]).toEqual(["deadline-exceeded", 0]);
 });
 
-test("a slow reader may take longer than five minutes while no compaction waits", async () => {
+test("a slow reader may take longer than five minutes if no compaction is waiting", async () => {
   const stream = openStream();
   expect(await stream.readAll(29_000)).toBe("ok");
   expect(stream.keys).toEqual(KEYS);
 });
 
-test("a slow reader keeps a compaction waiting for five minutes, and no longer", async () => {
+test("a slow reader blocks a compaction for at most five minutes", async () => {
   const stream = openStream();
   await stream.wait(0);
   const compaction = stream.pins.waitForExistingPins();
@@ -113,7 +113,7 @@ test("a slow reader keeps a compaction waiting for five minutes, and no longer",
   await compaction;
 });
 
-test("when roles change during a stream all messages arrive, and its end says so, as in etcd", async () => {
+test("if roles change during a stream, sends all messages and then fails with auth-old-revision, as etcd does", async () => {
   const member = filledMachine();
   member.apply({ authUserAdd: { name: "root", options: { noPassword: true } } });
   member.apply({ authUserGrantRole: { user: "root", role: "root" } });

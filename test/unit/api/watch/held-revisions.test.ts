@@ -9,7 +9,7 @@ import { encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
 import { bytes } from "../../../support/test-machine.ts";
 
-test("a revision counts once, for as long as any stream holds it, and each copy of it again", () => {
+test("counts a shared revision once while any stream holds it, and counts each copy separately", () => {
   const revision = Array.from({ length: 1000 }, () => create(EventSchema));
   const copy = [...revision];
   const backlogBytes = [0, 0, 0];
@@ -54,7 +54,7 @@ function readByRanges(keys: number, ranges: number) {
   return { lists, deferredCount };
 }
 
-test("overlapping ranges that are read in one pass count their events once", () => {
+test("counts events once for overlapping ranges that are read in one pass", () => {
   const backlogBytes = readByRanges(2000, 3).lists.map((events) => {
     let heldBytes = 0;
     new HeldRevisions({ setBacklog: (totalBytes: number) => void (heldBytes = totalBytes) } as CallMemory).add(events);
@@ -63,7 +63,7 @@ test("overlapping ranges that are read in one pass count their events once", () 
   expect(backlogBytes).toEqual([2000 * 305, 0, 0]);
 });
 
-test("a pass leaves ranges for the next one where their lists would take too much", () => {
+test("defers ranges to the next pass if their event lists would use too much memory", () => {
   const { lists, deferredCount } = readByRanges(5000, 512);
   expect([lists.length, deferredCount]).toEqual([256, 256]);
   expect(lists.every(({ length }) => length === 5000)).toBe(true);

@@ -6,7 +6,7 @@ import type { Node } from "../../../../server/node/node.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
 import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
-test("a previous value keeps no other record in memory: a client that does not read is counted for it alone", () => {
+test("a previous value retains no other record's memory, because a stalled client is charged only for that value", () => {
   const member = new TestMachine();
   for (const value of ["before", "after"]) member.put("key", value);
   const events = member.range({ key: bytes("key") }).kvs.map((kv) => create(EventSchema, { kv }));
@@ -19,7 +19,7 @@ test("a previous value keeps no other record in memory: a client that does not r
 test.each([
   { valueBytes: 100, groups: [100] },
   { valueBytes: 82_000, groups: [26, 26, 26, 22] },
-])("previous values of $valueBytes bytes are completed in groups of $groups", ({ valueBytes, groups }) => {
+])("previous values of $valueBytes bytes are loaded in groups of $groups", ({ valueBytes, groups }) => {
   const member = new TestMachine();
   const keys = Array.from({ length: 100 }, (_, i) => `k${String(100 + i)}`);
   for (const value of ["v".repeat(valueBytes), ""]) for (const key of keys) member.put(key, value);

@@ -7,7 +7,7 @@ import type { Node } from "../../../../server/node/node.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/test-machine.ts";
 
-test("a large response is encoded with pauses, its events once for all watchers, to the same bytes", async () => {
+test("encodes a large response in slices to the same bytes as the generated codec, and its events once for all watchers", async () => {
   let pauses = 0;
   const read = <T>(work: Fetching<T>): T => {
     let step = work.next();

@@ -118,19 +118,22 @@ function countQueueReads(): { count: number } {
   return reads;
 }
 
-test.each(["read", "cancelled", "closed"])("a large revision counts in full until it is %s", async (end) => {
-  const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
-  const events = Array.from({ length: 30_000 }, () => EVENT);
-  for (const sink of sinks) sink.deliver(events, 2, 2);
-  await new Promise(setImmediate);
-  expect(state.heldBytes).toBeGreaterThan(10_000_000);
-  if (end === "cancelled") for (const id of [0n, 1n]) stream.cancel(id);
-  else if (end === "closed") stream.close();
-  else read();
-  await expect.poll(() => state.heldBytes).toBe(0);
-});
+test.each(["read", "cancelled", "closed"])(
+  "a large revision counts fully against memory until it is %s",
+  async (end) => {
+    const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
+    const events = Array.from({ length: 30_000 }, () => EVENT);
+    for (const sink of sinks) sink.deliver(events, 2, 2);
+    await new Promise(setImmediate);
+    expect(state.heldBytes).toBeGreaterThan(10_000_000);
+    if (end === "cancelled") for (const id of [0n, 1n]) stream.cancel(id);
+    else if (end === "closed") stream.close();
+    else read();
+    await expect.poll(() => state.heldBytes).toBe(0);
+  },
+);
 
-test("the id of a watcher that a compaction has ended counts until it is cancelled", () => {
+test("the ID of a compacted watcher counts against memory until the client cancels it", () => {
   const { stream, sinks, state } = watchedStream({ watchers: 1 });
   sinks[0]?.onCompacted(2);
   expect(state.keptBytes).toBeGreaterThan(0);
@@ -138,7 +141,7 @@ test("the id of a watcher that a compaction has ended counts until it is cancell
   expect(state.keptBytes).toBe(0);
 });
 
-test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
+test("canceling thousands of watchers with thousands of unread events does not block the event loop", async () => {
   const reads = countQueueReads();
   const { stream, sinks, sent, watchStats, sending, read } = watchedStream();
   await Promise.resolve();
@@ -182,7 +185,7 @@ const delivery = fc.record({
   after: fc.constantFrom("nothing", "nothing", "nothing", "turn", "progress"),
 });
 
-test("watchers that share what waits for them are each told their own events, in order", async () => {
+test("watchers that share queued events each receive their own events, in order", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(delivery, { maxLength: 20 }), async (deliveries) => {
       const { stream, sinks, sent, watchStats, read } = watchedStream({ watchers: 5 });
@@ -227,7 +230,7 @@ test("watchers of the same keys are sent one list of events, which is encoded on
   stream.close();
 });
 
-test("a request for progress asks only those watchers that may be behind", async () => {
+test("a progress request checks only the watchers that may be behind", async () => {
   const { stream, sinks, sent, state, read } = watchedStream();
   const progress = (): number => sent.filter(({ created, canceled }) => !created && !canceled).length;
   for (let i = 0; i < 100; i++) stream.requestProgress();
@@ -243,7 +246,7 @@ test("a request for progress asks only those watchers that may be behind", async
   stream.close();
 });
 
-test("previous values that make a joined answer too large for its client go out in several, each of whole revisions", async () => {
+test("a batch that previous values make too large for the client is split at revision boundaries", async () => {
   const { stream, sinks, sent, read } = watchedStream({ watchers: 1, prevKv: true });
   await Promise.resolve();
   const revisions = Array.from({ length: 20 }, (_, index) => [index + 2, index + 2]).flat();
@@ -265,7 +268,7 @@ test("previous values that make a joined answer too large for its client go out 
   stream.close();
 });
 
-test("what a client was told to have seen is sent before the word that its watcher is cancelled", async () => {
+test("events that a progress notification covers are sent before their watcher's cancellation", async () => {
   const { stream, sinks, sent, read } = watchedStream({ watchers: 2 });
   await Promise.resolve();
   sinks[0]?.deliver([EVENT], 2, 2);
@@ -290,22 +293,25 @@ test.each([
   { watchers: 100, everyMs: 5, least: 100, most: 105 },
   { watchers: 100, everyMs: 200, least: 1000, most: 1000 },
   { watchers: 10, everyMs: 1, least: 1000, most: 1000 },
-])("$watchers watchers get 1000 revisions, one each $everyMs ms, in at most $most responses each", async (scenario) => {
-  const { clock, sinks, sent, read } = watchedStream({ watchers: scenario.watchers });
-  read();
-  for (let revision = 2; revision < 1102; revision++) {
-    if (revision < 1002) for (const sink of sinks) sink.deliver([EVENT], revision, revision);
+])(
+  "$watchers watchers receive 1000 revisions, one every $everyMs ms, in at most $most responses each",
+  async (scenario) => {
+    const { clock, sinks, sent, read } = watchedStream({ watchers: scenario.watchers });
+    read();
+    for (let revision = 2; revision < 1102; revision++) {
+      if (revision < 1002) for (const sink of sinks) sink.deliver([EVENT], revision, revision);
+      await new Promise(setImmediate);
+      clock.advance(scenario.everyMs);
+    }
     await new Promise(setImmediate);
-    clock.advance(scenario.everyMs);
-  }
-  await new Promise(setImmediate);
-  const counts = sent.filter(({ watchId, created }) => watchId === 0n && !created).map(({ events }) => events.length);
-  expect(counts.reduce((a, b) => a + b)).toBe(1000);
-  expect(counts.length).toBeGreaterThanOrEqual(scenario.least);
-  expect(counts.length).toBeLessThanOrEqual(scenario.most);
-});
+    const counts = sent.filter(({ watchId, created }) => watchId === 0n && !created).map(({ events }) => events.length);
+    expect(counts.reduce((a, b) => a + b)).toBe(1000);
+    expect(counts.length).toBeGreaterThanOrEqual(scenario.least);
+    expect(counts.length).toBeLessThanOrEqual(scenario.most);
+  },
+);
 
-test("the watchers of a client that is gone are removed in many turns, and nothing is held for them meanwhile", async () => {
+test("the watchers of a closed stream are removed over many iterations, and queue no events in the meantime", async () => {
   const { stream, sinks, state, watchStats } = watchedStream();
   stream.close();
   expect(state.removed).toBeLessThan(WATCHERS / 4);
@@ -319,7 +325,7 @@ async function passProgressInterval(clock: ManualClock): Promise<void> {
   for (let slice = 0; slice < 10; slice++) await new Promise(setImmediate);
 }
 
-test("notices of progress do not pile up for a client that does not read", async () => {
+test("progress notifications do not accumulate for a client that does not read", async () => {
   const { clock, sent, read } = watchedStream({ progressNotify: true });
   for (let tick = 0; tick < 100; tick++) await passProgressInterval(clock);
   read();

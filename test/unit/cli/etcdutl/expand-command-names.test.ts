@@ -22,6 +22,6 @@ test.each([
     ["hash", "version"],
     ["hashkv", "version"],
   ],
-])("%j is taken for %j", (args, expanded) => {
+])("expands %j to %j", (args, expanded) => {
   expect(expandCommandNames(etcdutlCommand(), args)).toEqual(expanded);
 });

@@ -34,6 +34,6 @@ test.each([
 test.each([
   ["protobuf", "protobuf not supported as output format"],
   ["toString", "unsupported output format"],
-])("the format %s is refused with etcd's code", (format, reason) => {
+])("the format %s is rejected with etcd's exit code", (format, reason) => {
   expect(() => resultPrinter(format)).toThrow(new CommandError(reason, 4));
 });

@@ -9,7 +9,7 @@ function parseFlags(...args: string[]): FlagValues {
   return parsed.flags;
 }
 
-test("flags may stand before and after start, with the value behind or with a sign between", () => {
+test("accepts flags before and after start, as --flag value or --flag=value", () => {
   const flags = parseFlags(
     "--endpoints=a:1,b:2",
     "--retry-delay",
@@ -25,7 +25,7 @@ test("flags may stand before and after start, with the value behind or with a si
   expect(flags.text("listen-addr")).toBe("127.0.0.1:23790");
 });
 
-test("what is not given has etcd's default", () => {
+test("uses etcd's defaults for flags that are not set", () => {
   const flags = parseFlags("start");
   expect([flags.list("endpoints"), flags.number("retry-delay"), flags.optionalText("discovery-srv")]).toEqual([
     ["127.0.0.1:2379"],
@@ -43,8 +43,11 @@ test.each([
   expect(parseProxyArguments(GATEWAY, args)).toMatchObject({ kind: "refused", message });
 });
 
-test.each([[[]], [["--help"]], [["stop"]], [["--endpoints=a:1"]]])("%j gets help on the commands", (args) => {
-  const parsed = parseProxyArguments(GRPC_PROXY, args);
-  expect(parsed).toMatchObject({ kind: "help" });
-  expect(parsed.kind === "help" && parsed.text).toContain("etcd grpc-proxy [command]");
-});
+test.each([[[]], [["--help"]], [["stop"]], [["--endpoints=a:1"]]])(
+  "%j shows the help that lists the commands",
+  (args) => {
+    const parsed = parseProxyArguments(GRPC_PROXY, args);
+    expect(parsed).toMatchObject({ kind: "help" });
+    expect(parsed.kind === "help" && parsed.text).toContain("etcd grpc-proxy [command]");
+  },
+);

@@ -23,7 +23,7 @@ test.each([
     "cipher suites cannot be configured when only TLS1.3 is enabled",
   ],
   [["--experimental-leasing-prefix=l"], undefined],
-])("%j: %s", (args, expectedError) => {
+])("validating %j returns %s", (args, expectedError) => {
   const parsed = parseProxyArguments(GRPC_PROXY, ["start", ...args]);
   if (parsed.kind !== "run") throw new Error(JSON.stringify(parsed));
   expect(validateGrpcProxyFlags(parsed.flags)).toBe(expectedError);

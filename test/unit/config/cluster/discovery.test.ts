@@ -4,7 +4,7 @@ import { loadRefusal, loadValid } from "../load.ts";
 const V3 = "--discovery-token t --discovery-endpoints http://a:1,http://b:2";
 
 describe("v3 discovery", () => {
-  test("takes the token for the cluster's and knows this member alone", () => {
+  test("uses the discovery token as the cluster token, and starts with only this member in the initial cluster", () => {
     const { discovery, initialCluster, initialClusterToken } = loadValid(`${V3} --name n`);
     expect(discovery).toMatchObject({
       kind: "v3",
@@ -25,7 +25,7 @@ describe("v3 discovery", () => {
     ["--discovery-insecure-skip-tls-verify", { isVerified: false }],
     ["--discovery-cert c --discovery-key k", { certFile: "c", keyFile: "k", isVerified: true }],
     ["--discovery-cacert ca", { trustedCaFile: "ca" }],
-  ])("speaks TLS with %s", (flags, tls) => {
+  ])("uses TLS with %s", (flags, tls) => {
     expect(loadValid(`${V3} ${flags}`).discovery).toMatchObject({ tls });
   });
 
@@ -40,21 +40,21 @@ describe("v3 discovery", () => {
 describe("v2 discovery", () => {
   const URL = "http://a:1/v2/keys/t";
 
-  test("takes the whole URL for the cluster's token and knows this member alone", () => {
+  test("uses the whole URL as the cluster token, and starts with only this member in the initial cluster", () => {
     const { discovery, initialCluster, initialClusterToken } = loadValid(`--discovery ${URL} --name n`);
     expect(discovery).toEqual({ kind: "v2", url: URL, proxy: undefined });
     expect(initialCluster).toMatchObject([{ name: "n", peerUrls: [{ text: "http://localhost:2380" }] }]);
     expect(initialClusterToken).toBe(URL);
   });
 
-  test("may go through a proxy, which means nothing without it", () => {
+  test("accepts a proxy, which is ignored without --discovery", () => {
     expect(loadValid(`--discovery ${URL} --discovery-proxy p:3128`).discovery).toMatchObject({ proxy: "p:3128" });
     expect(loadValid("--discovery-proxy p:3128").discovery).toBeUndefined();
   });
 });
 
 describe("DNS discovery", () => {
-  test("asks a domain", () => {
+  test("uses the given domain and service name, and keeps the default cluster token", () => {
     expect(loadValid("--discovery-srv example.org --discovery-srv-name blue").discovery).toEqual({
       kind: "dns",
       domain: "example.org",

@@ -12,7 +12,7 @@ const sameUrls = sameUrlsByAddress({
   logger: silentLogger,
 });
 
-describe("founding a cluster", () => {
+describe("bootstrapping a cluster", () => {
   test.each([
     "",
     "--name a",

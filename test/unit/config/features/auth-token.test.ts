@@ -21,7 +21,7 @@ describe("--auth-token", () => {
       "--auth-token=jwt,sign-method=HS256,priv-key=/k,pub-key=,other=x",
       { kind: "jwt", signMethod: "HS256", publicKeyFile: undefined, ttlMs: 300_000, unknownOptions: ["other"] },
     ],
-  ])("%j", (line, authToken) => {
+  ])("parses %j", (line, authToken) => {
     expect(loadValid(line).authToken).toMatchObject(authToken);
   });
 
@@ -37,7 +37,7 @@ describe("--auth-token", () => {
     expect(loadRefusal(`--auth-token=${text}`)).toEqual({ exitCode: 1, message });
   });
 
-  test("an option that means nothing is warned of", () => {
+  test("warns about an unknown JWT option", () => {
     const line = "--auth-token=jwt,sign-method=RS256,priv-key=/k,other=x";
     expect(loadWarnings(line)).toContain("unknown JWT options | other");
   });
@@ -49,11 +49,11 @@ describe("--bcrypt-cost", () => {
     ["31", 31],
     ["3", 10],
     ["32", 10],
-  ])("%s works as %i", (text, cost) => {
+  ])("%s results in a cost of %i", (text, cost) => {
     expect(loadValid(`--bcrypt-cost=${text}`).bcryptCost).toBe(cost);
   });
 
-  test("a cost that bcrypt does not have is warned of", () => {
+  test("warns about a cost outside bcrypt's range", () => {
     const warning = "use default bcrypt cost instead of the invalid given cost | 99 | 10";
     expect(loadWarnings("--bcrypt-cost=99")).toContain(warning);
   });

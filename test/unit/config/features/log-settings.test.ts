@@ -8,17 +8,17 @@ test.each([
   ["--log-outputs default", ["stderr"]],
   ["--log-outputs stdout,stderr,stdout", ["stdout", "stderr"]],
   ["--log-outputs /var/log/etcd.log,stderr", ["/var/log/etcd.log", "stderr"]],
-])("%s: the log goes there", (line, outputs) => {
+])('resolves the log outputs for "%s"', (line, outputs) => {
   expect(loadValid(line).logOutputs).toEqual(outputs);
 });
 
-test("a log is in JSON unless people are to read it", () => {
+test("the log format is JSON unless console is requested", () => {
   expect(loadValid("").logFormat).toBe("json");
   expect(loadValid("--log-format=").logFormat).toBe("json");
   expect(loadValid("--log-format console").logFormat).toBe("console");
 });
 
-test("rotation has lumberjack's settings", () => {
+test("log rotation uses lumberjack's settings and defaults", () => {
   const megabyte = 1024 * 1024;
   expect(loadValid("").logRotation).toBeUndefined();
   expect(loadValid(ROTATION_FLAGS).logRotation).toEqual({

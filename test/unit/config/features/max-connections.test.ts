@@ -8,7 +8,7 @@ test.each([
   [1_048_576, { clientConnections: 837_756, peerConnections: 1024 }],
   [64, { clientConnections: 16, peerConnections: 16 }],
 ])(
-  "of %i open files clients and peers have their shares, and the log and the store the rest",
+  "gives clients and peers their shares of %i open files, leaving the rest for the WAL and the store",
   (maxOpenFiles, expected) => {
     expect(computeMaxConnections(maxOpenFiles)).toEqual(expected);
   },

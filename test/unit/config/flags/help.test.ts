@@ -21,25 +21,25 @@ describe("the help", () => {
     expect(positions).toEqual(positions.toSorted((a, b) => a - b));
   });
 
-  test("says where a flag does nothing", () => {
+  test("marks a flag that has no effect", () => {
     expect(helpText()).toMatch(/--max-wals '5'\n.*Accepted, but has no effect/);
   });
 });
 
 describe("the reference", () => {
-  test("has a row for every flag, and its variable", () => {
+  test("has a row for every flag, and names environment variables", () => {
     const text = flagsReference();
     for (const { name } of listed) expect(text).toContain(`| \`--${name}\``);
     expect(text).toContain("`ETCD_INITIAL_ADVERTISE_PEER_URLS`");
     expect(listed.length + 2).toBe(ALL_FLAGS.length);
   });
 
-  test("is what the documentation shows", () => {
+  test("matches the page in the documentation", () => {
     const page = new URL("../../../../docs/server/flags.md", import.meta.url);
     expect(readFileSync(page, "utf8")).toBe(flagsReference());
   });
 
-  test("has tables whose rows all have as many cells as their head", () => {
+  test("has aligned tables in which every row has as many cells as the header", () => {
     for (const block of flagsReference()
       .split("\n\n")
       .filter((part) => part.startsWith("|"))) {

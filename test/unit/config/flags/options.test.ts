@@ -23,7 +23,7 @@ describe("the table of options", () => {
     );
   });
 
-  test("has a default for every flag that the flag itself accepts", () => {
+  test("gives every flag a default that is a valid value for it", () => {
     for (const option of ALL_FLAGS) {
       expect(parseOptionValue(option, option.default), option.name).toMatchObject({ ok: true });
     }
@@ -33,7 +33,7 @@ describe("the table of options", () => {
     for (const { name, help } of ALL_FLAGS) expect(help, name).toMatch(/^[A-Z"].*\.$/);
   });
 
-  test("gives an old name the kind, the default and the status of what replaced it", () => {
+  test("gives an alias the kind, default and status of the flag that replaced it", () => {
     expect(ALIASES).toHaveLength(23);
     for (const alias of ALIASES.filter((row) => "flag" in row)) {
       const { kind, default: defaultValue, status } = findFlag(alias.flag)!;
@@ -48,7 +48,7 @@ describe("the table of options", () => {
     "peer-cert-file peer-key-file peer-trusted-ca-file peer-client-cert-auth peer-auto-tls auth-token log-level",
     "experimental-watch-progress-notify-interval watch-progress-notify-interval feature-gates",
     "experimental-initial-corrupt-check snapshot-catchup-entries heartbeat-interval election-timeout",
-  ])("counts as working what no cluster starts without: %s", (names) => {
+  ])("marks the flags that clusters need to start as working: %s", (names) => {
     for (const name of names.split(" ")) expect(findFlag(name)?.status, name).toBe("works");
   });
 });

@@ -67,7 +67,7 @@ test.each<Case>([
     ),
   ],
   ["--compatibility=3.5", USAGE_ERROR, USAGE_ERROR],
-])("%s as 3.6 and as 3.7", (flags, older, newer) => {
+])("handles %s as expected in 3.6 mode and in 3.7 mode", (flags, older, newer) => {
   expect([load("3.6", flags), load("3.7", flags)]).toMatchObject([older, newer]);
 });
 
@@ -76,7 +76,7 @@ function isRemoved({ name, default: value }: Option): boolean {
   return loaded.kind === "refused" && loaded.message.includes("not defined");
 }
 
-test("3.7 has two flags less", () => {
+test("3.7 removes only --discovery and --discovery-proxy", () => {
   expect(ALL_FLAGS.filter(isRemoved).map(({ name }) => name)).toEqual(["discovery", "discovery-proxy"]);
 });
 
@@ -87,7 +87,7 @@ test("a removed flag in the environment is ignored with a warning", () => {
   });
 });
 
-describe.each(["3.6", "3.7"])("as %s, an experimental flag", (release) => {
+describe.each(["3.6", "3.7"])("in %s mode, an experimental flag", (release) => {
   const expected = {
     config: { watchProgressNotifyIntervalMs: 5000, featureGates: { InitialCorruptCheck: true } },
     warnings: warningWith("--watch-progress-notify-interval"),
@@ -120,7 +120,7 @@ describe.each(["3.6", "3.7"])("as %s, an experimental flag", (release) => {
   });
 });
 
-test("in 3.7 a feature gate wins over its own experimental flag only", () => {
+test("in 3.7, a feature gate overrides only its own experimental flag", () => {
   const flags =
     "--experimental-initial-corrupt-check --experimental-enable-lease-checkpoint " +
     "--feature-gates=InitialCorruptCheck=false,LeaseCheckpointPersist=true";
@@ -133,7 +133,7 @@ test.each([
   [[], {}, "3.7.4"],
   [["--compatibility=3.6"], {}, "3.6.16"],
   [[], { ETCD_COMPATIBILITY: "3.6" }, "3.6.16"],
-])("beside a configuration file, %j and %j give %s", (flags, env, version) => {
+])("with a configuration file, the flags %j and the environment %j select version %s", (flags, env, version) => {
   const loaded = loadConfig({ args: ["--config-file=f", ...flags], env, readFile: () => "name: a" });
   expect(loaded).toMatchObject({ config: { compatibility: { version } } });
 });

@@ -31,7 +31,7 @@ function withFile(text: string) {
 }
 
 describe("the configuration file", () => {
-  test("may be what etcd ships as a sample", () => {
+  test("may have the quirks of etcd's sample file", () => {
     const options = withFile(LIKE_THE_SAMPLE);
     expect(loadValid("--config-file /etcd.yml", options)).toMatchObject({
       name: "default",
@@ -46,7 +46,7 @@ describe("the configuration file", () => {
     );
   });
 
-  test("makes all other flags and the environment count for nothing", () => {
+  test("causes the other flags and the environment to be ignored", () => {
     const options = { ...withFile("name: from-file"), env: { ETCD_NAME: "c", ETCD_ODD: "d" } };
     expect(loadValid("--name from-flag --config-file /etcd.yml --data-dir x", options)).toMatchObject({
       name: "from-file",
@@ -54,7 +54,7 @@ describe("the configuration file", () => {
     });
   });
 
-  test("is also found by ETCD_CONFIG_FILE", () => {
+  test("can be selected with ETCD_CONFIG_FILE", () => {
     expect(loadValid("", { ...withFile("name: a"), env: { ETCD_CONFIG_FILE: "/etcd.yml" } }).name).toBe("a");
   });
 
@@ -65,7 +65,7 @@ describe("the configuration file", () => {
     });
   });
 
-  test("holds TLS in a section for each side", () => {
+  test("configures client and peer TLS in separate sections", () => {
     const text = `
 listen-client-urls: https://127.0.0.1:1
 client-transport-security: {cert-file: c, key-file: k, trusted-ca-file: t, client-cert-auth: true}
@@ -77,7 +77,7 @@ peer-transport-security: {cert-file: pc, key-file: pk, auto-tls: false}
     });
   });
 
-  test("holds v3 discovery in etcd's own keys", () => {
+  test("configures v3 discovery with etcd's keys", () => {
     const text = `
 discovery-config:
   token: abc
@@ -113,7 +113,7 @@ discovery-config:
     });
   });
 
-  test("may name the discovery service, which changes nothing", () => {
+  test("may set the discovery service's server-name, which is ignored with a warning", () => {
     const text = "discovery-config: {token: abc, client: {endpoints: [a:1], secure: {server-name: s}}}";
     const options = withFile(text);
     expect(loadValid("--config-file /etcd.yml", options).discovery).toMatchObject({ tls: undefined });
@@ -123,13 +123,13 @@ discovery-config:
     );
   });
 
-  test("holds v2 discovery under the flags' names", () => {
+  test("configures v2 discovery with the flags' names", () => {
     const text = "discovery: http://a:1/t\ndiscovery-proxy: http://p:1\ndiscovery-fallback: proxy";
     const { discovery } = loadValid("--config-file /etcd.yml", withFile(text));
     expect(discovery).toEqual({ kind: "v2", url: "http://a:1/t", proxy: "http://p:1" });
   });
 
-  test("passes over v3 discovery outside of its section, as etcd does", () => {
+  test("ignores v3 discovery keys outside their section, as etcd does", () => {
     const options = withFile("discovery-token: abc\ndiscovery-endpoints: [http://a:1]");
     expect(loadValid("--config-file /etcd.yml", options).discovery).toBeUndefined();
     expect(loadWarnings("--config-file /etcd.yml", options)).toEqual(
@@ -147,7 +147,7 @@ discovery-config:
     expect(loadValid("--config-file /etcd.yml", withFile(text)).grpcKeepaliveTimeoutMs).toBe(ms);
   });
 
-  test("may listen without advertising, unlike flags", () => {
+  test("may set listen URLs without advertise URLs, unlike flags", () => {
     const { advertiseClientUrls } = loadValid(
       "--config-file /etcd.yml",
       withFile("listen-client-urls: http://127.0.0.1:1"),
@@ -180,7 +180,7 @@ discovery-config:
       "unknown setting discovery-config.secure in /etcd.yml: remove it or correct its name",
     ],
     ["name: [", /^cannot read the configuration file \/etcd.yml: /],
-  ])("is refused where it says %s", (text, message) => {
+  ])("is refused if it contains %s", (text, message) => {
     const refusal = loadRefusal("--config-file /etcd.yml", withFile(text));
     expect(refusal.exitCode).toBe(1);
     expect(refusal.message).toMatch(message);
@@ -208,7 +208,7 @@ discovery-config:
     ["---\ndata-dir: d\n---\n", { dataDir: "d" }],
     ["\uFEFFdata-dir: d\r\nname: a\r\n", { dataDir: "d", name: "a" }],
     ["# comment\rdata-dir: d\r", { dataDir: "d" }],
-  ])("may say %j", (text, config) => {
+  ])("may contain %j", (text, config) => {
     expect(loadValid("--config-file /etcd.yml", withFile(text))).toMatchObject(config);
   });
 
@@ -227,7 +227,7 @@ discovery-config:
     expect(loadValid("--config-file /etcd.yml", { files: moved }).dataDir).toBe(currentDir);
   });
 
-  test("is refused where it is missing", () => {
+  test("is refused if it does not exist", () => {
     expect(loadRefusal("--config-file /none")).toEqual({
       exitCode: 1,
       message: "cannot read the configuration file /none: ENOENT: no such file or directory, open '/none'",

@@ -19,11 +19,11 @@ describe("a command line in Go's syntax", () => {
     expect(parseArguments(line.split(" "))).toEqual({ kind: "parsed", rawSettings: new Map(Object.entries(expected)) });
   });
 
-  test("lets the later of two win", () => {
+  test("uses the last value of a repeated flag", () => {
     expect(loadValid("--name a --name=b").name).toBe("b");
   });
 
-  test("adds feature gates up", () => {
+  test("merges repeated --feature-gates flags", () => {
     const { featureGates } = loadValid("--feature-gates=LeaseCheckpoint=true --feature-gates=CompactHashCheck=true");
     expect(featureGates).toMatchObject({ LeaseCheckpoint: true, CompactHashCheck: true });
   });
@@ -92,7 +92,7 @@ describe("a command line in Go's syntax", () => {
   });
 
   test.each(["xyz", "--name a xyz", "--auto-tls true", "-- xyz", "-"])(
-    "refuses the word that belongs to no flag in: %s",
+    "rejects the positional argument in: %s",
     (line) => {
       const word = line.split(" ").at(-1);
       expect(loadRefusal(line)).toEqual({ exitCode: 1, message: `"${word}" is not a valid flag` });
@@ -108,11 +108,11 @@ describe("a command line in Go's syntax", () => {
     ["--version=false", "run"],
     ["--foo --help", "refused"],
     ["--version xyz", "refused"],
-  ])("%s ends in %s", (line, kind) => {
+  ])("%s results in %s", (line, kind) => {
     expect(load(line).kind).toBe(kind);
   });
 
-  test("never repeats a secret", () => {
+  test("does not include a password in an error message", () => {
     expect(loadRefusal("--discovery-password hunter2 --discovery-token t").message).not.toContain("hunter2");
   });
 });

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { isIpAddress, parseServerUrl } from "../../../../server/config/values/server-url.ts";
 
-describe("a URL of the server", () => {
+describe("a server URL", () => {
   test.each([
     ["http://127.0.0.1:2379", { scheme: "http", host: "127.0.0.1", port: 2379 }],
     ["HTTPS://h:0", { scheme: "https", host: "h", port: 0 }],
     ["http://[fe80::1]:1", { scheme: "http", host: "fe80::1", port: 1 }],
     ["unix:///run/etcd.sock", { scheme: "unix", path: "/run/etcd.sock" }],
     ["unixs://localhost:1", { scheme: "unixs", path: "localhost:1" }],
-  ])("%s is read whole", (text, url) => {
+  ])("%s is parsed into its components", (text, url) => {
     expect(parseServerUrl(text)).toEqual({ ok: true, value: { ...url, text } });
   });
 

@@ -25,25 +25,28 @@ function startMember(reporters: readonly NodeId[] | undefined) {
 const HOUR_MS = 3_600_000;
 
 test.each<[string, readonly NodeId[] | undefined, boolean, number, boolean]>([
-  ["has no mark", undefined, false, 0, false],
-  ["was removed, whoever talks to it", [2n], false, HOUR_MS, true],
-  ["has a leader, whom others have elected", [2n], true, 100, false],
-  ["has a mark that somebody has damaged", [], false, HOUR_MS, true],
-  ["has such a mark, and a leader", [], true, 100, false],
-])("a member that %s", (_, reporters, hasHadLeader, afterMs, isActive) => {
-  const { clock, state, electionHold } = startMember(reporters);
-  state.hasHadLeader = hasHadLeader;
-  clock.advance(afterMs);
-  expect(electionHold.isActive).toBe(isActive);
-  for (const type of [MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]) {
-    expect(electionHold.shouldDrop(type)).toBe(isActive);
-  }
-  for (const type of [MessageType.App, MessageType.Heartbeat, MessageType.Snap]) {
-    expect(electionHold.shouldDrop(type), "it can be led").toBe(false);
-  }
-});
+  ["has no removal marker", undefined, false, 0, false],
+  ["has a removal marker and no leader", [2n], false, HOUR_MS, true],
+  ["has a removal marker and a leader that others elected", [2n], true, 100, false],
+  ["has a damaged removal marker and no leader", [], false, HOUR_MS, true],
+  ["has a damaged removal marker and a leader", [], true, 100, false],
+])(
+  "the hold is active only with a removal marker and no leader: a member that %s",
+  (_, reporters, hasHadLeader, afterMs, isActive) => {
+    const { clock, state, electionHold } = startMember(reporters);
+    state.hasHadLeader = hasHadLeader;
+    clock.advance(afterMs);
+    expect(electionHold.isActive).toBe(isActive);
+    for (const type of [MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]) {
+      expect(electionHold.shouldDrop(type)).toBe(isActive);
+    }
+    for (const type of [MessageType.App, MessageType.Heartbeat, MessageType.Snap]) {
+      expect(electionHold.shouldDrop(type), "it can still follow a leader").toBe(false);
+    }
+  },
+);
 
-test("a member that ends elects nobody any more, though it has a leader", () => {
+test("a member that is exiting takes no part in elections, even if it has a leader", () => {
   const { clock, state, electionHold } = startMember(undefined);
   state.hasHadLeader = true;
   electionHold.holdUntilExit();
@@ -51,7 +54,7 @@ test("a member that ends elects nobody any more, though it has a leader", () => 
   expect(electionHold.isActive).toBe(true);
 });
 
-test("the log says what is waited for and what to do, once a minute", () => {
+test("logs once a minute what the member is waiting for and what to do", () => {
   const { clock, warn } = startMember([2n]);
   clock.advance(4900);
   expect(warn).not.toHaveBeenCalled();

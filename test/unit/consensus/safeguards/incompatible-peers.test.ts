@@ -29,11 +29,11 @@ function reportMismatches(
 }
 
 test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
-  ["one of three: it is the odd one", [1n, 2n, 3n], [2n], [false]],
-  ["both of three: this member is", [1n, 2n, 3n], [2n, 3n], [false, true]],
-  ["the other of two: nobody can tell", [1n, 2n], [2n], [true]],
-  ["one that says it again", [1n, 2n, 3n], [2n, 2n, 2n], [false]],
-])("other data at %s", (_, voters, peers, expected) => {
+  ["one peer in a cluster of three does not outvote this member", [1n, 2n, 3n], [2n], [false]],
+  ["both peers in a cluster of three outvote this member", [1n, 2n, 3n], [2n, 3n], [false, true]],
+  ["the only peer in a cluster of two leaves this member without a quorum", [1n, 2n], [2n], [true]],
+  ["repeated reports about one peer count once", [1n, 2n, 3n], [2n, 2n, 2n], [false]],
+])("different initial data: %s", (_, voters, peers, expected) => {
   const { verdicts } = reportMismatches(
     voters,
     peers.map((peer) => [peer, "origin"]),
@@ -42,7 +42,7 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
 });
 
 // The seven log lines are six mismatches and one error that only this member still holds the data.
-test("peers that have lost their disks never end this member, nor do those that know it with another one and do not work", () => {
+test("lost-disk mismatches in either direction are logged, but never make this member exit", () => {
   const mismatches = [2n, 3n, 77n].flatMap((peer) => [
     [peer, "peer-lost-disk"] as const,
     [peer, "self-lost-disk"] as const,
@@ -51,23 +51,26 @@ test("peers that have lost their disks never end this member, nor do those that 
 });
 
 test.each<[string, readonly NodeId[], readonly NodeId[], boolean, readonly (readonly NodeId[])[]]>([
-  ["one that its founder's new log does not know ends it", [1n], [2n], true, [[2n]]],
-  ["one of three may have been forced", [1n, 2n, 3n], [2n], true, []],
-  ["both others of three end it", [1n, 2n, 3n], [2n, 3n], true, [[2n, 3n]]],
-  ["a member that has been in service goes on, whoever says it", [1n], [2n, 3n], false, []],
-])(
-  "clusters that work without this member, and know it with another disk: %s",
-  (_, voters, peers, mayBeSuperseded, supersededBy) => {
-    const mismatches = peers.map((peer) => [peer, "superseded"] as const);
-    expect(reportMismatches(voters, mismatches, mayBeSuperseded)).toEqual({
-      verdicts: [],
-      supersededBy,
-      lines: peers.length,
-    });
-  },
-);
+  ["one peer outside the configuration is believed", [1n], [2n], true, [[2n]]],
+  [
+    "one peer in a cluster of three is not believed, because it may have forced a new cluster",
+    [1n, 2n, 3n],
+    [2n],
+    true,
+    [],
+  ],
+  ["both peers in a cluster of three are believed", [1n, 2n, 3n], [2n, 3n], true, [[2n, 3n]]],
+  ["a member that has been in service ignores all reports", [1n], [2n, 3n], false, []],
+])("reports that this member is superseded: %s", (_, voters, peers, mayBeSuperseded, supersededBy) => {
+  const mismatches = peers.map((peer) => [peer, "superseded"] as const);
+  expect(reportMismatches(voters, mismatches, mayBeSuperseded)).toEqual({
+    verdicts: [],
+    supersededBy,
+    lines: peers.length,
+  });
+});
 
-test("strangers by any number of names are told of a hundred times", () => {
+test("logs at most 100 mismatches, however many IDs unknown peers use", () => {
   const mismatches = Array.from({ length: 1000 }, (_, i) => [BigInt(i + 2), "self-lost-disk"] as const);
   expect(reportMismatches([1n], mismatches).lines).toBe(100);
 });

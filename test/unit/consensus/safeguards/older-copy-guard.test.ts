@@ -54,7 +54,7 @@ test.each([
   ["one of two", [1n, 2n], [2n], true],
   ["two of five", [1n, 2n, 3n, 4n, 5n], [2n, 3n], true],
 ])(
-  "older copies elect nobody without the newest log, and count again once they have it: %s",
+  "older copies elect no leader without the newest log, and vote normally once they have it: %s",
   (_, voters, copies, preVote) => {
     const { group, guards, run } = groupWithOlderCopies(voters, copies, preVote);
     expect(run([1n])).toEqual([]);
@@ -66,14 +66,14 @@ test.each([
   },
 );
 
-test("a copy of a lone voter does not lead before those who know better are removed", () => {
+test("an older copy of a sole voter does not become leader until the peers that reported it are removed", () => {
   const { removed, run } = groupWithOlderCopies([1n], [1n]);
   expect(run([])).toEqual([]);
   removed.add(WITNESS);
   expect(run([])).toEqual([1n]);
 });
 
-test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
+test("an older copy does not wait for a voter's vote request if that voter has reported its log end", () => {
   const { guards, run } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
   expect(run([3n])).toEqual([]);
   guards.get(2n)?.onFirstContact(3n, { ...emptyLog.end(), index: 2, term: 2 });
@@ -81,12 +81,12 @@ test("a voter that asks for no votes is not waited for if it has said where its 
 });
 
 test.each([
-  ["has been removed since", { appliedIndex: 3, voters: [1n, 2n] }, [1n]],
-  ["is one still", { appliedIndex: 3, voters: [1n, 2n, 3n] }, []],
-  ["had not joined yet", { appliedIndex: 1, voters: [1n, 2n] }, []],
-  ["is not spoken of", { appliedIndex: 3, voters: [] }, []],
+  ["has since been removed", { appliedIndex: 3, voters: [1n, 2n] }, [1n]],
+  ["is still a voter", { appliedIndex: 3, voters: [1n, 2n, 3n] }, []],
+  ["had not yet joined at the peer's applied index", { appliedIndex: 1, voters: [1n, 2n] }, []],
+  ["the peer has no information about", { appliedIndex: 3, voters: [] }, []],
 ])(
-  "a copy waits for a voter that is away, unless a peer has applied its removal: one that %s",
+  "an older copy waits for an unreachable voter unless a peer has applied its removal: a member that %s",
   (_, reportedEnd, leaders) => {
     const { guards, run } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
     guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...reportedEnd });
@@ -94,7 +94,7 @@ test.each([
   },
 );
 
-test("a copy has not caught up while its leader has committed more", () => {
+test("an older copy has not caught up while its leader has a higher commit index", () => {
   const { group, guards } = groupWithOlderCopies([1n, 2n], [2n]);
   const guard = guards.get(2n)!;
   group.cutOff.clear();
@@ -107,7 +107,7 @@ test("a copy has not caught up while its leader has committed more", () => {
   expect([reportedIndexAt(50), reportedIndexAt(4)]).toEqual([0, 4]);
 });
 
-test("another request contradicts a log only under the same index and term", () => {
+test("a different fingerprint contradicts the log only at the same index and term", () => {
   const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   const end = guard.end();
   const changes = [
@@ -120,7 +120,7 @@ test("another request contradicts a log only under the same index and term", () 
   expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
 });
 
-test("a leader takes back the heartbeat that would end a follower on an older copy", () => {
+test("a leader resets the heartbeat's commit index, which would crash a follower that runs on an older copy", () => {
   const { group, guards, run } = groupWithOlderCopies([1n, 2n], [1n]);
   run([]);
   group.tick(1n, 1);
@@ -132,7 +132,7 @@ test("a leader takes back the heartbeat that would end a follower on an older co
   expect(group.node(1n).ready().messages).toMatchObject([{ type: MessageType.Heartbeat, commit: 0 }]);
 });
 
-test("another term contradicts a log only where both have committed", () => {
+test("a different term contradicts the log only at an index that both members have committed", () => {
   const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   expect([2, 3].map((appliedIndex) => guard.contradicts({ ...guard.end(), appliedIndex, appliedTerm: 9 }))).toEqual([
     true,
@@ -140,7 +140,7 @@ test("another term contradicts a log only where both have committed", () => {
   ]);
 });
 
-test("a copy that has elected itself alone ends when a member calls that it has never known", () => {
+test("an older copy that has elected itself as sole voter exits when a member that it has never known connects", () => {
   const { guards, removed, failures, run } = groupWithOlderCopies([1n], [1n]);
   removed.add(WITNESS);
   run([]);

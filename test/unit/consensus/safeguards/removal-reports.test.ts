@@ -32,10 +32,10 @@ function setUp(
 }
 
 test.each([
-  ["the other of two", [1n, 2n], [2n]],
-  ["both others of three", [1n, 2n, 3n], [2n, 3n]],
-  ["three others of five", [1n, 2n, 3n, 4n, 5n], [3n, 4n, 5n]],
-])("a member is removed at once if %s say so", (_, voters, reporters) => {
+  ["its only peer", [1n, 2n], [2n]],
+  ["both peers in a cluster of three", [1n, 2n, 3n], [2n, 3n]],
+  ["three peers in a cluster of five", [1n, 2n, 3n, 4n, 5n], [3n, 4n, 5n]],
+])("a member is removed immediately after reports from %s", (_, voters, reporters) => {
   const { reports, onRemoved } = setUp(voters);
   for (const id of reporters) {
     expect(onRemoved).not.toHaveBeenCalled();
@@ -44,7 +44,7 @@ test.each([
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("one that was started anew does not talk the majority out of its existence", () => {
+test("repeated reports from a single re-created peer do not remove a member of the majority", () => {
   const { reports, onRemoved, clock } = setUp([1n, 2n, 3n], [2n, 3n]);
   for (let i = 0; i < 20; i++) {
     reports.report(2n);
@@ -53,7 +53,7 @@ test("one that was started anew does not talk the majority out of its existence"
   expect(onRemoved).not.toHaveBeenCalled();
 });
 
-test("whom a working cluster has refuted is not believed when another member is restarted", () => {
+test("a peer that a working cluster has refuted is still ignored while another member restarts", () => {
   const { reports, onRemoved, clock, state } = setUp([1n, 2n, 3n], [2n, 3n]);
   state.leader = 3n;
   reports.report(2n);
@@ -70,7 +70,7 @@ test("whom a working cluster has refuted is not believed when another member is 
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("a leader who was heard just before the claim refutes nothing", () => {
+test("a leader that is lost soon after a report does not refute it", () => {
   const { reports, onRemoved, clock, state } = setUp([1n, 2n, 3n], [2n]);
   state.leader = 3n;
   reports.report(2n);
@@ -80,7 +80,7 @@ test("a leader who was heard just before the claim refutes nothing", () => {
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("whoever cannot be reached is not waited for", () => {
+test("a member does not wait for reports from unreachable peers", () => {
   const { reports, onRemoved, clock } = setUp([1n, 2n, 3n], [2n]);
   reports.report(2n);
   clock.advance(4999);
@@ -89,7 +89,7 @@ test("whoever cannot be reached is not waited for", () => {
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("members that come back to a cluster which has gone on without them do not found a second one", () => {
+test("a member that returns to a cluster that has continued without it does not campaign to form a second one", () => {
   const { reports, onRemoved, clock } = setUp([1n, 2n, 3n], [2n, 3n], false);
   expect(reports.blocksCampaign).toBe(false);
   reports.report(2n);
@@ -98,7 +98,7 @@ test("members that come back to a cluster which has gone on without them do not 
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("whom a working cluster has refuted is not believed after a blackout either, unless it has joined again since", () => {
+test("a peer that a working cluster has refuted is still ignored after a full restart, unless it has rejoined", () => {
   const before = setUp([1n, 2n, 3n], [2n, 3n]);
   before.state.leader = 3n;
   before.reports.report(2n);
@@ -119,7 +119,7 @@ test("whom a working cluster has refuted is not believed after a blackout either
   expect(onRemoved).toHaveBeenCalledWith([2n]);
 });
 
-test("a claim before there was a leader is to be remembered at once, until there is one", () => {
+test("a report that arrives before the first leader is recorded immediately, and cleared once there is a leader", () => {
   const { reports, onDisputed, clock, state } = setUp([1n, 2n, 3n], [2n, 3n], false);
   for (let i = 0; i < 2; i++) reports.report(2n);
   expect(onDisputed.mock.calls).toEqual([[{ unconfirmed: [2n], refuted: [] }]]);

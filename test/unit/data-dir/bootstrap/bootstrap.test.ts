@@ -10,7 +10,7 @@ import type { PeerCalls, RemoteMember } from "../../../../server/ports/network.t
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-const unused = (): Promise<never> => Promise.reject(new Error("not asked"));
+const unused = (): Promise<never> => Promise.reject(new Error("unexpected call"));
 
 const OWN_URLS = ["http://x-1:2380"];
 const member = (id: bigint, peerUrls: readonly string[], change: Partial<RemoteMember> = {}): RemoteMember => ({
@@ -68,8 +68,8 @@ function join(
   return bootstrapExisting(cluster, { calls, logger, sameUrls, clock: new AutoAdvancingClock() });
 }
 
-describe("joining a running cluster as the member that one was told to be", () => {
-  test("succeeds as the learner at the own URL, also while a voter has that too, and whoever else there is", async () => {
+describe("joining a running cluster with an assigned member ID", () => {
+  test("succeeds as the learner with this member's URL, even if a voter shares it or other members exist", async () => {
     for (const members of [
       [RUNNING, LEARNER],
       [RUNNING, DEAD, LEARNER],
@@ -82,24 +82,30 @@ describe("joining a running cluster as the member that one was told to be", () =
 
   test.each<[string, readonly RemoteMember[], { selfId: bigint; clusterId: bigint }, string, boolean]>([
     [
-      "another cluster answers",
+      "a different cluster responds",
       [RUNNING, LEARNER],
       { selfId: 3n, clusterId: 8n },
       "has ID 9, but 8 was expected",
       true,
     ],
-    ["nobody was added", [RUNNING], { selfId: 3n, clusterId: 9n }, "add it as a learner", false],
-    ["the old member was meant", [RUNNING, DEAD, LEARNER], { selfId: 2n, clusterId: 9n }, "has ID 3, not 2", false],
+    ["the member has not been added", [RUNNING], { selfId: 3n, clusterId: 9n }, "add it as a learner", false],
     [
-      "the learner has not been seen here yet",
+      "the assigned ID is that of the old member",
+      [RUNNING, DEAD, LEARNER],
+      { selfId: 2n, clusterId: 9n },
+      "has ID 3, not 2",
+      false,
+    ],
+    [
+      "the peer does not list the learner yet",
       [RUNNING, DEAD],
       { selfId: 3n, clusterId: 9n },
       "has ID 2, not 3",
       false,
     ],
-    ["the member votes", [RUNNING, DEAD], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
+    ["the member is a voter", [RUNNING, DEAD], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
     [
-      "the learner has run",
+      "the learner has run before",
       [RUNNING, { ...LEARNER, clientUrls: ["http://x-1:2379"] }],
       { selfId: 3n, clusterId: 9n },
       "member 3 has run before",
@@ -111,13 +117,13 @@ describe("joining a running cluster as the member that one was told to be", () =
     expect(error instanceof WrongMemberError).toBe(isFinal);
   });
 
-  test("without being told, the flags have to name all members", async () => {
+  test("requires the flags to list all members if no ID is assigned", async () => {
     expect((await join([RUNNING, DEAD, LEARNER])).selfId).toBe(3n);
     await expect(join([RUNNING, LEARNER, UNRELATED])).rejects.toThrow("member count is unequal");
     await expect(join([RUNNING, UNRELATED])).rejects.toThrow("has no member with the peer URLs http://x-1:2380");
   });
 
-  test("the flags may name a member by another name of the same address", async () => {
+  test("accepts a different host name in the flags if it resolves to the same address", async () => {
     const resolvedHosts: string[] = [];
     const resolveHost = async (host: string): Promise<string> => {
       resolvedHosts.push(host);
@@ -134,7 +140,7 @@ describe("joining a running cluster as the member that one was told to be", () =
   });
 });
 
-describe("a voter that has run before may come back with an empty disk", () => {
+describe("rejoining with an empty disk", () => {
   const others = [RUNNING, UNRELATED, member(5n, ["http://x-3:2380"]), member(6n, ["http://x-4:2380"])];
   const joinWith = (size: number, readable: readonly RemoteMember[], self = DEAD) => {
     const members = [...others.slice(0, size - 1), self];
@@ -146,10 +152,10 @@ describe("a voter that has run before may come back with an empty disk", () => {
   };
 
   test.each<[string, number, number]>([
-    ["the other one of two has everything", 2, 0],
-    ["both others of three can be read from", 3, 2],
-    ["three others of five can", 5, 3],
-  ])("if %s", async (_, size, readable) => {
+    ["the only other member has all the data", 2, 0],
+    ["both other members of three can serve reads", 3, 2],
+    ["three other members of five can serve reads", 5, 3],
+  ])("is allowed for a voter that has run before if %s", async (_, size, readable) => {
     expect((await joinWith(size, others.slice(0, readable))).selfId).toBe(2n);
   });
 
@@ -158,11 +164,14 @@ describe("a voter that has run before may come back with an empty disk", () => {
     [3, 0, "only 0 of"],
     [4, 2, "and 3 are needed"],
     [5, 2, "only 2 of"],
-  ])("but not one of %d if %d others can be read from", async (size, readable, message) => {
-    await expect(joinWith(size, others.slice(0, readable))).rejects.toThrow(message);
-  });
+  ])(
+    "is rejected for a voter in a cluster of %d if only %d other members can serve reads",
+    async (size, readable, message) => {
+      await expect(joinWith(size, others.slice(0, readable))).rejects.toThrow(message);
+    },
+  );
 
-  test("while the others elect a leader it waits", async () => {
+  test("waits while the other members elect a leader", async () => {
     const readable: RemoteMember[] = [];
     const electAfter = (iterations: number): void => {
       if (iterations === 0) readable.push(...others.slice(0, 2));
@@ -172,7 +181,7 @@ describe("a voter that has run before may come back with an empty disk", () => {
     expect((await joinWith(3, readable)).selfId).toBe(2n);
   });
 
-  test("one that has never run needs nobody, and a learner's disk neither", async () => {
+  test("needs no readable peers for a learner, or for a member that has never run", async () => {
     for (const self of [
       { ...DEAD, clientUrls: [] },
       { ...DEAD, isLearner: true },

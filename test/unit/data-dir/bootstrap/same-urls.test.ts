@@ -41,12 +41,12 @@ test.each([
   ["http://vm:1,http://six:2", "http://[::1]:2,http://127.0.0.1:1", true],
   ["http://vm:1,http://six:2", "http://[::1]:1,http://127.0.0.1:2", false],
   ["unix://vm:1", "unix://127.0.0.1:1", false],
-])("%s and %s lead to the same places: %s", async (a, b, isSame) => {
+])("%s and %s resolve to the same endpoints: %s", async (a, b, isSame) => {
   const sameUrls = sameUrlsByAddress({ resolveHost, clock: new ManualClock(), logger });
   expect(await sameUrls(a.split(","), b.split(","))).toBe(isSame);
 });
 
-test("a name without an address is asked for again, until it has one", async () => {
+test("retries the lookup of a host name until it resolves", async () => {
   const clock = new ManualClock();
   let lookups = 0;
   const resolveLate = async (host: string): Promise<string> => {
@@ -62,9 +62,9 @@ test("a name without an address is asked for again, until it has one", async () 
 });
 
 test.each([
-  ["has no address", resolveHost],
-  ["is never answered for", () => new Promise<string>(() => {})],
-])("a name that %s is like no other after 30 s, and nobody waits longer", async (_what, resolver) => {
+  ["does not resolve", resolveHost],
+  ["never gets a DNS response", () => new Promise<string>(() => {})],
+])("a host name that %s counts as different after 30 s", async (_what, resolver) => {
   const clock = new ManualClock();
   const sameUrls = sameUrlsByAddress({ resolveHost: resolver, clock, logger });
   const results: boolean[] = [];

@@ -54,7 +54,7 @@ const owner: fc.Arbitrary<OwnerFile> = fc.oneof(
 );
 
 describe("an owner file", () => {
-  test("is read as it was written", () => {
+  test("survives a round trip through formatting and parsing", () => {
     fc.assert(
       fc.property(owner, (file) => {
         expect(parseOwnerFile(formatOwnerFile(file))).toEqual(file);
@@ -62,7 +62,7 @@ describe("an owner file", () => {
     );
   });
 
-  test("is JSON for people, with ids in hex", () => {
+  test("is human-readable JSON, with IDs in hex", () => {
     expect(JSON.parse(formatOwnerFile({ ...STARTED, permit: JOIN }))).toMatchObject({
       format: 1,
       state: "started",
@@ -75,13 +75,13 @@ describe("an owner file", () => {
   const { format: _, ...rest } = JSON.parse(formatOwnerFile(STARTED)) as Record<string, unknown>;
   test.each([
     ["that is empty", "", "JSON"],
-    ["that is no object", "7", "not a JSON object"],
+    ["that is not an object", "7", "not a JSON object"],
     ["without a format", JSON.stringify(rest), "the format field is missing"],
-    ["of a newer release", JSON.stringify({ ...rest, format: 2 }), "written by a newer release"],
-    ["with another state", JSON.stringify({ ...rest, format: 1, state: "running" }), `unknown state "running"`],
+    ["from a newer release", JSON.stringify({ ...rest, format: 2 }), "written by a newer release"],
+    ["with an unknown state", JSON.stringify({ ...rest, format: 1, state: "running" }), `unknown state "running"`],
     ["without a permit", JSON.stringify({ ...rest, format: 1, permit: undefined }), "the permit is not a JSON object"],
-    ["that started nobody", JSON.stringify({ ...rest, format: 1, memberId: "0" }), "memberId"],
-  ])("%s is refused", (_what, content, message) => {
+    ["with a member ID of 0", JSON.stringify({ ...rest, format: 1, memberId: "0" }), "memberId"],
+  ])("%s is rejected", (_what, content, message) => {
     expect(() => parseOwnerFile(content)).toThrow(message);
   });
 });
@@ -121,8 +121,8 @@ async function readMarker(content: string): Promise<VolumeContents["restored"]> 
   return (await readVolume(disk, folder)).restored;
 }
 
-describe("a volume's files", () => {
-  test("after a crash or a power cut at any call the owner file is the old one or the new one, and whole", async () => {
+describe("the files on a volume", () => {
+  test("a crash or power cut at any disk call leaves the old or the new owner file intact", async () => {
     const totalCalls = await runUntilCrash(await freshDisk(), Infinity, writeStarted);
     for (let crashAt = 1; crashAt <= totalCalls + 1; crashAt++) {
       for (const isPowerCut of [false, true]) {
@@ -136,7 +136,7 @@ describe("a volume's files", () => {
     }
   });
 
-  test("what a crash has left of an owner file does not get into the next one", async () => {
+  test("a partial owner file from a crash does not corrupt the next one", async () => {
     const disk = await freshDisk();
     const file = await disk.open("/data/owner.json.new", "create");
     await file.write([new Uint8Array(100_000)], 0);
@@ -144,7 +144,7 @@ describe("a volume's files", () => {
     expect((await readVolume(disk, folder)).owner).toEqual({ kind: "present", content: GRANTED });
   });
 
-  test("a volume that ran and lost its log, its folder, or nothing is told apart", async () => {
+  test("whole, partial and missing member data are distinguished", async () => {
     const disk = await freshDisk();
     expect((await readVolume(disk, folder)).data).toBe("whole");
     await disk.remove("/data/member/wal");
@@ -155,7 +155,7 @@ describe("a volume's files", () => {
     expect((await readVolume(disk, folder)).data).toBe("none");
   });
 
-  test("the marker of a restore is read, and one that is none is damage", async () => {
+  test("a valid restore marker is parsed, and an invalid one is reported as unreadable", async () => {
     expect(await readMarker(`{"clusterUid":"u","backup":"nightly","revision":7}`)).toEqual({
       kind: "present",
       content: { clusterUid: "u", backup: "nightly" },
@@ -166,7 +166,7 @@ describe("a volume's files", () => {
     }
   });
 
-  test("data that are discarded stay away after a power cut, and the owner file stays", async () => {
+  test("discarded data stays deleted after a power cut, and the owner file remains", async () => {
     const disk = await freshDisk();
     await writeOwnerFile(disk, folder, GRANTED);
     await disk.open("/data/restored.json", "create");

@@ -12,14 +12,14 @@ const permitText = (change: Readonly<Record<string, unknown>> = {}): string =>
   JSON.stringify({ ...permitJson(JOIN), ...change });
 
 describe("a permit", () => {
-  test("is read as the operator writes it", () => {
+  test("is parsed from the format that the operator writes", () => {
     const text = `{"clusterUid":"u","podName":"x-0","podUid":"p1","mode":"Join","memberId":"b","etcdClusterId":"c",
       "initialCluster":[{"name":"x-1","peerUrls":["http://x-1.x-peers:2380"]},
         {"name":"x-0","peerUrls":["http://x-0.x-peers:2380"]}],"token":"u","issuedAt":"2026-01-01T00:00:00Z"}`;
     expect(parsePermit(text)).toEqual(JOIN);
   });
 
-  test("to adopt a volume says whose it was", () => {
+  test("to adopt a volume names its former cluster", () => {
     expect(parsePermit(JSON.stringify(permitJson(ADOPT)))).toEqual(ADOPT);
     expect(permittedMember(ADOPT)).toEqual({ selfId: 0xan, clusterId: 0xcn });
     const { formerClusterUid: _, ...rest } = permitJson(ADOPT);
@@ -34,39 +34,43 @@ describe("a permit", () => {
   test.each([
     ["that is not JSON", "{", "the permit is not JSON"],
     ["that is a list", "[]", "the permit is not a JSON object"],
-    ["for no pod", permitText({ podName: undefined }), "podName is missing"],
-    ["for an empty UID", permitText({ podUid: "" }), "podUid is missing"],
-    ["for a number", permitText({ clusterUid: 7 }), "clusterUid is missing or is not a string"],
+    ["without a pod name", permitText({ podName: undefined }), "podName is missing"],
+    ["with an empty pod UID", permitText({ podUid: "" }), "podUid is missing"],
+    ["with a numeric cluster UID", permitText({ clusterUid: 7 }), "clusterUid is missing or is not a string"],
     [
-      "of another mode",
+      "with an unknown mode",
       permitText({ mode: "Existing" }),
       `the permit's mode is "Existing": it must be New, Join, Restore or Adopt`,
     ],
-    ["that joins as nobody", permitText({ memberId: undefined }), "memberId is undefined"],
-    ["that joins as 0", permitText({ memberId: "0" }), "must be a 64-bit ID in lower-case hex"],
-    ["with an id of 65 bits", permitText({ memberId: "1ffffffffffffffff" }), "64-bit ID"],
-    ["with an id in capitals", permitText({ etcdClusterId: "C" }), "etcdClusterId"],
-    ["with 0x", permitText({ memberId: "0xb" }), "64-bit ID"],
+    ["to join without a member ID", permitText({ memberId: undefined }), "memberId is undefined"],
+    ["to join with a member ID of 0", permitText({ memberId: "0" }), "must be a 64-bit ID in lower-case hex"],
+    ["with a 65-bit ID", permitText({ memberId: "1ffffffffffffffff" }), "64-bit ID"],
+    ["with an upper-case ID", permitText({ etcdClusterId: "C" }), "etcdClusterId"],
+    ["with a 0x prefix in an ID", permitText({ memberId: "0xb" }), "64-bit ID"],
     ["without members", permitText({ initialCluster: [] }), "initialCluster must be a list"],
     ["with a member without URLs", permitText({ initialCluster: [{ name: "a", peerUrls: [] }] }), "a list of peerUrls"],
     [
-      "with a member that is a text",
+      "with a member that is a string",
       permitText({ initialCluster: ["a"] }),
       "a member of initialCluster is not a JSON object",
     ],
-    ["of no time", permitText({ issuedAt: "yesterday" }), `issuedAt is "yesterday": it must be a timestamp`],
-  ])("%s is refused", (_what, text, message) => {
+    [
+      "with an invalid timestamp",
+      permitText({ issuedAt: "yesterday" }),
+      `issuedAt is "yesterday": it must be a timestamp`,
+    ],
+  ])("%s is rejected", (_what, text, message) => {
     expect(() => parsePermit(text)).toThrow(message);
   });
 
-  test("is the same as another one only if all of it is", () => {
+  test("equals another permit only if all fields match", () => {
     expect(isSamePermit(JOIN, { ...JOIN })).toBe(true);
     expect(isSamePermit(JOIN, { ...JOIN, issuedAt: "2026-01-01T00:00:01Z" })).toBe(false);
     expect(isSamePermit(JOIN, { ...JOIN, memberId: 7n })).toBe(false);
     expect(isSamePermit(JOIN, NEW)).toBe(false);
   });
 
-  test("makes of the pod one certain member, however often it is used", () => {
+  test("always yields the same member identity, however often it is used", () => {
     expect(permittedMember(JOIN)).toEqual({ selfId: 0xbn, clusterId: 0xcn });
     expect(isSameMember(permittedMember(NEW), permittedMember({ ...NEW, issuedAt: "2027-01-01T00:00:00Z" }))).toBe(
       true,
@@ -76,7 +80,7 @@ describe("a permit", () => {
   });
 });
 
-test("a signed permit is two texts in base64", () => {
+test("a signed permit consists of two base64 strings", () => {
   const { payload, signature } = parseSignedPermit(`{"payload":"e30=","signature":"AAE="}`);
   expect([[...payload], [...signature]]).toEqual([
     [0x7b, 0x7d],

@@ -54,7 +54,7 @@ function findLine({ owner, data, restored }: (typeof volumes)[number]): Line {
   return line;
 }
 
-test("the table is about every owner file, and every line of it is needed", () => {
+test("the table covers every volume state, and every row is used", () => {
   expect(volumes).toHaveLength(156);
   expect(new Set(volumes.map((volume) => findLine(volume))).size).toBe(lines.length);
 });
@@ -68,7 +68,7 @@ describe.each(volumes)("a volume with owner file $owner, data $data, restored ma
     expect(verdict.kind === "wait" ? verdict.volume : verdict.kind).toBe(line.becomes);
   });
 
-  test.each(Object.entries(line.permits))("answers a %s permit with %s", (name, code) => {
+  test.each(Object.entries(line.permits))("gives the %s permit the result %s", (name, code) => {
     const rejection = validatePermit(PERMITS[name]!, TARGET_POD, contents, NOW_MS);
     const expectedMessage = REJECTION_MESSAGES[code];
     if (expectedMessage === undefined) expect(rejection).toBeUndefined();
@@ -76,7 +76,7 @@ describe.each(volumes)("a volume with owner file $owner, data $data, restored ma
   });
 });
 
-test.each(DATA)("the permit that started a member is used up, with data %s", (data) => {
+test.each(DATA)("the permit that started a member cannot be reused (data: %s)", (data) => {
   const contents = { owner: OWNERS["started"]!, data, restored: MARKERS["none"]! };
   expect(validatePermit(USED, TARGET_POD, contents, NOW_MS)).toContain("the permit has been used");
 });
@@ -86,7 +86,7 @@ function waitMessage(owner: string): string {
   return verdict.kind === "wait" ? verdict.message : verdict.kind;
 }
 
-test("whoever waits says for what, and whose a foreign volume is", () => {
+test("the wait message explains what the pod is waiting for, and names the owner of a foreign volume", () => {
   expect(waitMessage("none")).toBe("the volume is empty; waiting for a permit from the operator");
   expect(waitMessage("granted-before")).toContain(
     "was issued to pod p0, which never joined the cluster; this is pod p1",
@@ -101,9 +101,9 @@ const other = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
 const own = { name: "x-0", peerUrls: [TARGET_POD.peerUrl] };
 
 test.each([
-  ["of another cluster", { ...NEW, clusterUid: "v" }, "the permit is for cluster v, but this pod belongs to u"],
-  ["of another pod", { ...NEW, podName: "x-1" }, "the permit is for pod x-1, but this is pod x-0"],
-  ["of an earlier pod", { ...NEW, podUid: "p0" }, "the permit is for the pod with UID p0, but pod x-0 has UID p1"],
+  ["for another cluster", { ...NEW, clusterUid: "v" }, "the permit is for cluster v, but this pod belongs to u"],
+  ["for another pod", { ...NEW, podName: "x-1" }, "the permit is for pod x-1, but this is pod x-0"],
+  ["for an earlier pod", { ...NEW, podUid: "p0" }, "the permit is for the pod with UID p0, but pod x-0 has UID p1"],
   ["with another token", { ...NEW, token: "t" }, "the permit's token is t: it must be the cluster's UID u"],
   ["without this pod", { ...NEW, initialCluster: [other] }, "must list x-0 once"],
   ["with this pod twice", { ...JOIN, initialCluster: [own, own, other] }, "must list x-0 once"],
@@ -112,9 +112,13 @@ test.each([
     { ...NEW, initialCluster: [{ ...own, peerUrls: ["http://x-0:1"] }] },
     `with the peer URL ${TARGET_POD.peerUrl}`,
   ],
-  ["that founds a cluster of two", { ...NEW, initialCluster: [own, other] }, "is for one member"],
-  ["that joins nobody", { ...JOIN, initialCluster: [own] }, "must list the running members in initialCluster"],
-])("a permit %s is refused on any volume", (_, permit, expectedMessage) => {
+  ["that bootstraps a cluster of two", { ...NEW, initialCluster: [own, other] }, "is for one member"],
+  [
+    "that lists no running members to join",
+    { ...JOIN, initialCluster: [own] },
+    "must list the running members in initialCluster",
+  ],
+])("a permit %s is rejected on any volume", (_, permit, expectedMessage) => {
   expect(validatePermit(permit, TARGET_POD, EMPTY, NOW_MS)).toContain(expectedMessage);
 });
 
@@ -130,7 +134,7 @@ test.each([
     "belongs to member a of cluster c, but the permit is for member b",
   ],
   ["of another cluster", { ...ADOPT, etcdClusterId: 0xdn }, "but the permit is for member a of cluster d"],
-])("a member that was left behind is not taken for that %s", (_, permit, expectedMessage) => {
+])("a leftover volume is not adopted with a permit for the volume %s", (_, permit, expectedMessage) => {
   const contents = { owner: OWNERS["left-behind"]!, data: "whole", restored: MARKERS["none"]! } as const;
   expect(validatePermit(permit, TARGET_POD, contents, NOW_MS)).toContain(expectedMessage);
 });
@@ -141,7 +145,7 @@ test.each([
   [15 * 60, true],
   [-15 * 60 - 1, false],
   [15 * 60 + 1, false],
-])("a permit that is %d s old counts: %s", (ageSeconds, isValid) => {
+])("a permit that is %d s old is valid: %s", (ageSeconds, isValid) => {
   const rejection = validatePermit(NEW, TARGET_POD, EMPTY, NOW_MS + 1000 * ageSeconds);
   if (isValid) expect(rejection).toBeUndefined();
   else expect(rejection).toContain("the permit was issued at 2026-01-01T00:00:00Z, but the time here is");

@@ -33,7 +33,7 @@ function expectReplaced(root: string): void {
   expect(contentOf(root, "former/member/wal/0.wal")).toBe("old");
 }
 
-test("new data take the place of the former ones, which lie aside until a member serves", async () => {
+test("new data replaces the old data, which is kept aside until a member serves", async () => {
   const root = createDataDir();
   const folder = dataFolder(root, undefined);
   expect(await finishReplacement(nodeDisk, folder)).toBe(false);
@@ -45,7 +45,7 @@ test("new data take the place of the former ones, which lie aside until a member
 });
 
 test.each([true, false])(
-  "data that have never served go, started or not, and the last that did stay aside",
+  "a second replacement deletes data that never served, and keeps the last data that did",
   async (keepsFormer) => {
     const root = createDataDir();
     const folder = dataFolder(root, undefined);
@@ -85,7 +85,7 @@ function crashingDisk(root: string, crashAt: number): { readonly disk: Disk; rea
   return { disk, hasDied: () => changes >= crashAt };
 }
 
-test("wherever the process is killed, the next one finds all as it was, or comes to the end", async () => {
+test("after a crash at any point, the next process either finds the data untouched or completes the replacement", async () => {
   const outcomes = { begun: 0, untouched: 0 };
   for (let crashAt = 1; ; crashAt++) {
     const root = createDataDir();

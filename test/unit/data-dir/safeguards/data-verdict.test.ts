@@ -31,54 +31,58 @@ const survey: DataSurvey = {
 };
 const snapshotMarker = { index: 10, term: 5, confState: undefined };
 
-describe("what a start finds", () => {
+describe("the check of the data directory at startup", () => {
   test.each<[what: string, found: Partial<DataSurvey>, verdict: "begin" | "resume" | RegExp]>([
-    ["nothing", { log: undefined, store: undefined }, "begin"],
-    ["log and store of one member", {}, "resume"],
+    ["neither a WAL nor a store", { log: undefined, store: undefined }, "begin"],
+    ["a WAL and a store of the same member", {}, "resume"],
     [
-      "a log that holds nothing, no store",
+      "an empty WAL without a store",
       { store: undefined, log: { identity, contents: { ...contents, hasBegun: false } } },
       "begin",
     ],
     [
-      "log and store of an earlier release",
+      "a WAL and a store from an earlier release",
       { log: { contents, identity: undefined }, store: { ...store, identity: undefined } },
       "resume",
     ],
-    ["a log that has got its mark, a store that has not", { store: { ...store, identity: undefined } }, "resume"],
+    ["a WAL with a marker beside a store without one", { store: { ...store, identity: undefined } }, "resume"],
     [
-      "a store without its log",
+      "a store without its WAL",
       { log: undefined },
       /has lost its WAL, which is not in \/wal: mount .* --wal-dir .* \(previously \/logs\/a\)\./,
     ],
-    ["a store whose log is elsewhere", { log: undefined, logElsewhere: "/logs/a" }, /start with --wal-dir=\/logs\/a$/],
     [
-      "a copy of a data dir without its log, which the other one still has",
+      "a store whose WAL is in another directory",
+      { log: undefined, logElsewhere: "/logs/a" },
+      /start with --wal-dir=\/logs\/a$/,
+    ],
+    [
+      "a copied data directory whose WAL stayed with the original",
       { log: undefined, store: { ...store, identity: { ...storeMarker, walFolder: "/other/member/wal" } } },
       /has lost its WAL, which is not in \/wal: mount .* --wal-dir to its directory\./,
     ],
     [
-      "an earlier release's store without a log",
+      "a store from an earlier release, without a WAL",
       { log: undefined, store: { ...store, identity: undefined } },
       /has lost its WAL/,
     ],
     [
-      "a log without its store",
+      "a WAL without its store",
       { store: undefined },
       /belongs to member 1 of cluster 2, but its store is missing: mount/,
     ],
     [
-      "an earlier release's whole log without a store",
+      "a complete WAL from an earlier release, without a store",
       { store: undefined, log: { contents, identity: undefined } },
       "resume",
     ],
     [
-      "a log without a mark beside a data dir that nobody has used",
+      "a WAL without a marker beside an unused data directory",
       { isPrepared: false, store: undefined, log: { contents, identity: undefined } },
       /the WAL in \/wal belongs to etcd or/,
     ],
     [
-      "an earlier release's log from a snapshot on, without a store",
+      "a WAL from an earlier release that starts at a snapshot, without a store",
       { store: undefined, log: { identity: undefined, contents: { ...contents, markers: [snapshotMarker] } } },
       /its store is missing/,
     ],
@@ -93,17 +97,17 @@ describe("what a start finds", () => {
       /cluster 9, but the WAL/,
     ],
     [
-      "another log of the same member",
+      "a different WAL of the same member",
       { log: { contents, identity: { ...identity, logId: 9n } } },
       /does not belong to the store/,
     ],
     [
-      "a log without a mark beside a store with one",
+      "a WAL without a marker beside a store with one",
       { log: { contents, identity: undefined } },
       /does not belong to the store/,
     ],
     [
-      "a log with another member's mark",
+      "a WAL with another member's marker",
       { log: { contents, identity: { ...identity, selfId: 9n } } },
       /its marker file names member 9/,
     ],
@@ -118,12 +122,12 @@ describe("what a start finds", () => {
   test.each<
     [what: string, of: FoundLog["contents"], FoundStore, index: number, term: number, verdict: string | RegExp]
   >([
-    ["a store within its log", contents, store, 15, 5, "fits"],
-    ["an empty store beside a whole log", contents, store, 0, 0, "fits"],
-    ["a store at the marker where its log begins", released, store, 10, 5, "fits"],
-    ["a snapshot's store of which the log does not know yet", contents, installed, 30, 6, "installed"],
+    ["a store whose index is within its WAL", contents, store, 15, 5, "fits"],
+    ["an empty store beside a complete WAL", contents, store, 0, 0, "fits"],
+    ["a store at the snapshot marker where its WAL begins", released, store, 10, 5, "fits"],
+    ["a store from a snapshot that the WAL has not recorded yet", contents, installed, 30, 6, "installed"],
     [
-      "a snapshot's store over entries that were never committed",
+      "a store from a snapshot that supersedes uncommitted entries",
       contents,
       { ...installed, identity: { ...storeMarker, bornAt: 15 } },
       15,
@@ -131,7 +135,7 @@ describe("what a start finds", () => {
       "installed",
     ],
     [
-      "the same of an earlier release",
+      "a store from a snapshot that an earlier release installed but did not record",
       contents,
       { ...store, identity: undefined, indexInName: 30 },
       30,
@@ -139,7 +143,7 @@ describe("what a start finds", () => {
       "installed",
     ],
     [
-      "a store that ends before its log begins",
+      "a store that ends before its WAL begins",
       released,
       store,
       9,
@@ -147,7 +151,7 @@ describe("what a start finds", () => {
       /the store .* ends at entry 9, before .* older copy/,
     ],
     [
-      "an empty store beside a log that goes on from a snapshot",
+      "an empty store beside a WAL that continues from a snapshot",
       { ...contents, markers: [...contents.markers, snapshotMarker] },
       store,
       0,
@@ -155,15 +159,29 @@ describe("what a start finds", () => {
       /older copy/,
     ],
     [
-      "a log that ends before its store",
+      "a WAL that ends before its store",
       contents,
       store,
       21,
       5,
       /the WAL ends at entry 20, .* at entry 21, so the WAL is an older copy/,
     ],
-    ["the same after a snapshot that the log knew of", contents, installed, 31, 6, /the WAL is an older copy/],
-    ["log and store with different entries", contents, store, 15, 4, /term 5 in the WAL and term 4 in the store/],
+    [
+      "a WAL that ends before a store that has advanced past its snapshot",
+      contents,
+      installed,
+      31,
+      6,
+      /the WAL is an older copy/,
+    ],
+    [
+      "a WAL and a store with different terms at the same index",
+      contents,
+      store,
+      15,
+      4,
+      /term 5 in the WAL and term 4 in the store/,
+    ],
   ])("%s", (_, found, foundStore, index, term, verdict) => {
     const result = checkLogPositions({ identity, contents: found }, foundStore, { index, term });
     if (typeof verdict === "string") expect(result.kind).toBe(verdict);

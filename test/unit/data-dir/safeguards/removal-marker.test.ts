@@ -39,13 +39,13 @@ async function machineWithMarker(): Promise<Machine> {
   return machine;
 }
 
-test("the next start knows who said that this member was removed, and what a person can do", async () => {
+test("the next start learns which peers reported the removal, and gets advice for the administrator", async () => {
   const { pastRemoval } = await (await machineWithMarker()).start();
   expect(pastRemoval?.reporters).toEqual([2n, 0xabcn]);
   expect(pastRemoval?.advice).toMatch(/--force-new-cluster, or delete \/member\/removed\.json/);
 });
 
-test("a leader who stays removes the mark, one who is gone soon does not", async () => {
+test("a stable leader clears the marker, but a short-lived one does not", async () => {
   const machine = await machineWithMarker();
   const marker = await machine.start();
   marker.onLeader(2n);
@@ -59,7 +59,7 @@ test("a leader who stays removes the mark, one who is gone soon does not", async
   expect((await machine.start()).pastRemoval).toBeUndefined();
 });
 
-test("the mark of a member that ends stays, whoever leads it then", async () => {
+test("the marker of an exiting member stays, even if the member has a leader", async () => {
   const machine = await machineWithMarker();
   const marker = await machine.start();
   marker.onLeader(2n);
@@ -70,7 +70,7 @@ test("the mark of a member that ends stays, whoever leads it then", async () => 
 });
 
 test.each(["", "{}", '{"claimants":["x"]}'])(
-  "a damaged mark is one that nobody can be asked about: %j",
+  "a damaged marker counts as a removal without reporters: %j",
   async (text) => {
     const machine = new Machine();
     await machine.start();
@@ -79,7 +79,7 @@ test.each(["", "{}", '{"claimants":["x"]}'])(
   },
 );
 
-test("whoever loses power while it asks itself whether it was removed knows so at its next start", async () => {
+test("an unconfirmed removal report survives a power cut", async () => {
   const machine = new Machine();
   (await machine.start()).recordDispute({ unconfirmed: [2n], refuted: [] });
   await machine.advance(0);
@@ -87,7 +87,7 @@ test("whoever loses power while it asks itself whether it was removed knows so a
   expect([afterRestart.pastRemoval?.reporters, afterRestart.refuted]).toEqual([[2n], []]);
 });
 
-test("who was refuted is remembered, and the doubt is not", async () => {
+test("a refuted peer is remembered, and its unconfirmed report is cleared", async () => {
   const machine = new Machine();
   const marker = await machine.start();
   marker.recordDispute({ unconfirmed: [2n], refuted: [] });
@@ -99,7 +99,7 @@ test("who was refuted is remembered, and the doubt is not", async () => {
   expect((await machine.start()).refuted).toEqual([]);
 });
 
-test("a refutation does not remove the mark of an earlier process, nor that of a member that ends", async () => {
+test("a refutation does not clear the marker of an earlier process or of an exiting member", async () => {
   const machine = await machineWithMarker();
   const marker = await machine.start();
   marker.recordDispute({ unconfirmed: [], refuted: [5n] });

@@ -11,7 +11,7 @@ function createHasher(cost: number): WorkerPasswordHasher {
   return hasher;
 }
 
-test("a password matches its hash, which has the cost that was asked for and etcd's form", async () => {
+test("a password matches its hash, which has the configured cost and etcd's format", async () => {
   const hasher = createHasher(5);
   const hash = await hasher.hash("pässword");
   expect(hash).toMatch(/^\$2a\$05\$.{53}$/);
@@ -24,7 +24,7 @@ interface Golden {
   readonly buckets: { readonly authUsers: { readonly entries: readonly { keyText: string; valueHex: string }[] } };
 }
 
-test("hashes that etcd made are understood", async () => {
+test("verifies hashes created by etcd", async () => {
   const golden = JSON.parse(text(goldenFile("snapshots/auth.json"))) as Golden;
   const hasher = createHasher(4);
   for (const [user, password] of [
@@ -38,11 +38,14 @@ test("hashes that etcd made are understood", async () => {
   }
 });
 
-test.each(["", "x", "$2a$10$", `$9z$99$${"?".repeat(53)}`, "?".repeat(60)])("nothing matches %j", async (hash) => {
-  expect(await createHasher(4).matches("password", hash, alwaysWaiting)).toBe(false);
-});
+test.each(["", "x", "$2a$10$", `$9z$99$${"?".repeat(53)}`, "?".repeat(60)])(
+  "the malformed hash %j does not match a password",
+  async (hash) => {
+    expect(await createHasher(4).matches("password", hash, alwaysWaiting)).toBe(false);
+  },
+);
 
-test("the event loop goes on meanwhile", async () => {
+test("hashing does not block the event loop", async () => {
   const hasher = createHasher(12);
   await hasher.matches("", "", alwaysWaiting);
   let ticks = 0;
@@ -53,7 +56,7 @@ test("the event loop goes on meanwhile", async () => {
   expect(ticks).toBeGreaterThan(5);
 });
 
-test("who does not want the answer any more is left out, who comes when too many wait is sent away", async () => {
+test("skips abandoned requests, and rejects new ones while the queue is full", async () => {
   const hasher = createHasher(10);
   const hash = await hasher.hash("password");
   const comparisons = Array.from({ length: MAX_WAITING }, (_, index) =>
@@ -68,14 +71,14 @@ test("who does not want the answer any more is left out, who comes when too many
   expect(await hasher.matches("password", hash, alwaysWaiting)).toBe(true);
 });
 
-test("300 clients that log in as one user at once cost little more than one", async () => {
+test("300 concurrent logins with the same credentials all succeed", async () => {
   const hasher = createHasher(10);
   const hash = await hasher.hash("password");
   const logins = Array.from({ length: 300 }, () => hasher.matches("password", hash, alwaysWaiting));
   expect(new Set(await Promise.all(logins))).toEqual(new Set([true]));
 });
 
-test("whoever waits when it is stopped is told so", async () => {
+test("rejects pending requests when the hasher stops", async () => {
   const hasher = createHasher(10);
   const hash = hasher.hash("password");
   const rejection = expect(hash).rejects.toMatchObject({ fault: "stopped" });
@@ -83,7 +86,7 @@ test("whoever waits when it is stopped is told so", async () => {
   await rejection;
 });
 
-test("hashes that take days keep nobody out once their askers have gone", async () => {
+test("extremely expensive hashes do not block logins after their callers disconnect", async () => {
   const hasher = createHasher(4);
   const hash = await hasher.hash("password");
   const endless = `$2a$31$${hash.slice(7)}`;
@@ -98,7 +101,7 @@ test("hashes that take days keep nobody out once their askers have gone", async 
   expect(await login).toBe(true);
 });
 
-test("an answer that crosses the end of its thread is passed over", async () => {
+test("ignores a result that arrives while its worker thread is being terminated", async () => {
   const hasher = createHasher(4);
   const hash = await hasher.hash("password");
   await new Promise(setImmediate);

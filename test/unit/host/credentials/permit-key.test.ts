@@ -14,17 +14,17 @@ const base64 = (hex: string): string => bytes(hex).toString("base64");
 describe("the operator's key", () => {
   const key = PermitKey.parse(base64(KEY))!;
 
-  test("knows what it has signed", () => {
+  test("accepts a valid signature", () => {
     expect(key.hasSigned({ payload: bytes(MESSAGE), signature: bytes(SIGNATURE) })).toBe(true);
   });
 
   test.each([
-    ["another message", "73", SIGNATURE],
-    ["a longer message", "7200", SIGNATURE],
-    ["another signature", MESSAGE, SIGNATURE.replace("92", "93")],
-    ["half a signature", MESSAGE, SIGNATURE.slice(0, 64)],
-    ["no signature", MESSAGE, ""],
-  ])("has not signed %s", (_label, payload, signature) => {
+    ["a signature for a different message", "73", SIGNATURE],
+    ["a signature for a prefix of the message", "7200", SIGNATURE],
+    ["a modified signature", MESSAGE, SIGNATURE.replace("92", "93")],
+    ["a truncated signature", MESSAGE, SIGNATURE.slice(0, 64)],
+    ["an empty signature", MESSAGE, ""],
+  ])("rejects %s", (_label, payload, signature) => {
     expect(key.hasSigned({ payload: bytes(payload), signature: bytes(signature) })).toBe(false);
   });
 
@@ -34,7 +34,7 @@ describe("the operator's key", () => {
     ["33 bytes", base64(`${KEY}00`)],
     ["hex", KEY],
     ["a PEM", "-----BEGIN PUBLIC KEY-----"],
-  ])("is not made of %s", (_label, text) => {
+  ])("cannot be parsed from %s", (_label, text) => {
     expect(PermitKey.parse(text)).toBeUndefined();
   });
 });

@@ -64,19 +64,22 @@ test.each<[method: string, pair: keyof typeof PAIRS, encoding?: PemEncoding]>([
   ["ES384", "p384"],
   ["ES512", "p521"],
   ["EdDSA", "ed25519"],
-])("%s: what one member signs, one with the public key alone can check", async (signMethod, pair, encoding) => {
-  const { privateKeyFile, publicKeyFile } = writeKeyFiles(PAIRS[pair], encoding);
-  const clock = new ManualClock();
-  const signer = await open({ signMethod, privateKeyFile, publicKeyFile }, clock);
-  const token = await signer.sign(CLAIMS);
-  expect(decodeSegment(token, 0)).toEqual({ alg: signMethod, typ: "JWT" });
-  expect(decodeSegment(token, 1)).toEqual({ ...CLAIMS, exp: Math.floor((clock.nowMs + TTL_MS) / 1000) });
-  const verifier = await open({ signMethod, publicKeyFile }, clock);
-  expect([signer.canSign, verifier.canSign]).toEqual([true, false]);
-  expect(await verifier.verify(token)).toEqual(CLAIMS);
-  expect(await signer.verify(token)).toEqual(CLAIMS);
-  expect(await verifier.verify(`${token.slice(0, -8)}AAAAAAAA`)).toBe(undefined);
-});
+])(
+  "%s: a member with only the public key verifies a token that another member signed",
+  async (signMethod, pair, encoding) => {
+    const { privateKeyFile, publicKeyFile } = writeKeyFiles(PAIRS[pair], encoding);
+    const clock = new ManualClock();
+    const signer = await open({ signMethod, privateKeyFile, publicKeyFile }, clock);
+    const token = await signer.sign(CLAIMS);
+    expect(decodeSegment(token, 0)).toEqual({ alg: signMethod, typ: "JWT" });
+    expect(decodeSegment(token, 1)).toEqual({ ...CLAIMS, exp: Math.floor((clock.nowMs + TTL_MS) / 1000) });
+    const verifier = await open({ signMethod, publicKeyFile }, clock);
+    expect([signer.canSign, verifier.canSign]).toEqual([true, false]);
+    expect(await verifier.verify(token)).toEqual(CLAIMS);
+    expect(await signer.verify(token)).toEqual(CLAIMS);
+    expect(await verifier.verify(`${token.slice(0, -8)}AAAAAAAA`)).toBe(undefined);
+  },
+);
 
 test.each(["HS256", "HS384", "HS512"])("%s signs with a secret", async (signMethod) => {
   const signer = await open({ signMethod, privateKeyFile: secretFile("a secret that nobody knows") });
@@ -85,7 +88,7 @@ test.each(["HS256", "HS384", "HS512"])("%s signs with a secret", async (signMeth
   expect(await other.verify(await signer.sign(CLAIMS))).toBe(undefined);
 });
 
-test("a token is valid for its time, also one that was seen before", async () => {
+test("a token expires after its TTL, even if it is cached", async () => {
   const clock = new ManualClock();
   const signer = await open({ signMethod: "EdDSA", ...writeKeyFiles(PAIRS.ed25519) }, clock);
   const token = await signer.sign(CLAIMS);
@@ -109,24 +112,32 @@ function buildToken(header: object, payload: unknown, secret: string): string {
 
 test.each<[what: string, token: string, isValid: boolean]>([
   [
-    "what etcd signs",
+    "accepts a token in etcd's format",
     buildToken({ alg: "HS256", typ: "JWT" }, { exp: 2_000_000_000, revision: 7, username: "alice" }, "s"),
     true,
   ],
-  ["one that does not expire", buildToken({ alg: "HS256" }, CLAIMS, "s"), true],
-  ["another algorithm", buildToken({ alg: "HS384" }, CLAIMS, "s"), false],
-  ["no algorithm", buildToken({ alg: "none" }, CLAIMS, "s"), false],
-  ["no user", buildToken({ alg: "HS256" }, { revision: 7 }, "s"), false],
-  ["no revision", buildToken({ alg: "HS256" }, { username: "alice" }, "s"), false],
-  ["a revision in words", buildToken({ alg: "HS256" }, { username: "alice", revision: "7" }, "s"), false],
-  ["one that has expired", buildToken({ alg: "HS256" }, { ...CLAIMS, exp: 999 }, "s"), false],
-  ["one that is not valid yet", buildToken({ alg: "HS256" }, { ...CLAIMS, nbf: 2_000_000_000 }, "s"), false],
-  ["an expiry in words", buildToken({ alg: "HS256" }, { ...CLAIMS, exp: "x" }, "s"), false],
-  ["no object", buildToken({ alg: "HS256" }, 7, "s"), false],
-  ["another secret", buildToken({ alg: "HS256" }, CLAIMS, "t"), false],
-  ["no token", "abc", false],
-  ["a simple token", "abcdefghijklmnop.7", false],
-  ["nothing", "", false],
+  ["accepts a token without an expiry", buildToken({ alg: "HS256" }, CLAIMS, "s"), true],
+  ["rejects a token with a different algorithm", buildToken({ alg: "HS384" }, CLAIMS, "s"), false],
+  ["rejects a token with the algorithm none", buildToken({ alg: "none" }, CLAIMS, "s"), false],
+  ["rejects a token without a username", buildToken({ alg: "HS256" }, { revision: 7 }, "s"), false],
+  ["rejects a token without a revision", buildToken({ alg: "HS256" }, { username: "alice" }, "s"), false],
+  [
+    "rejects a token whose revision is a string",
+    buildToken({ alg: "HS256" }, { username: "alice", revision: "7" }, "s"),
+    false,
+  ],
+  ["rejects an expired token", buildToken({ alg: "HS256" }, { ...CLAIMS, exp: 999 }, "s"), false],
+  [
+    "rejects a token that is not valid yet",
+    buildToken({ alg: "HS256" }, { ...CLAIMS, nbf: 2_000_000_000 }, "s"),
+    false,
+  ],
+  ["rejects a token whose expiry is a string", buildToken({ alg: "HS256" }, { ...CLAIMS, exp: "x" }, "s"), false],
+  ["rejects a token whose payload is not an object", buildToken({ alg: "HS256" }, 7, "s"), false],
+  ["rejects a token signed with a different secret", buildToken({ alg: "HS256" }, CLAIMS, "t"), false],
+  ["rejects a string that is not a token", "abc", false],
+  ["rejects a simple token", "abcdefghijklmnop.7", false],
+  ["rejects an empty string", "", false],
 ])("%s", async (_, token, isValid) => {
   const signer = await open({ signMethod: "HS256", privateKeyFile: secretFile("s") });
   expect(await signer.verify(token)).toEqual(isValid ? CLAIMS : undefined);
@@ -139,7 +150,7 @@ async function openErrorMessage(options: Partial<SignedTokenOptions>): Promise<s
   return (error as Error).message;
 }
 
-test("keys that do not do are refused at the start, with what to do", async () => {
+test("rejects unusable keys at startup with an actionable message", async () => {
   const { privateKeyFile } = writeKeyFiles(PAIRS.rsa);
   const ec = writeKeyFiles(PAIRS.p256);
   const weak = writeKeyFiles(generateKeyPairSync("rsa", { modulusLength: 1024 }));
@@ -177,13 +188,13 @@ test("keys that do not do are refused at the start, with what to do", async () =
   expect(await openErrorMessage({ signMethod: "RS256", ...weak })).toMatch(/^the key cannot be used for RS256: /);
 });
 
-test("without a private key nothing is signed", async () => {
+test("cannot sign without a private key", async () => {
   const { publicKeyFile } = writeKeyFiles(PAIRS.ed25519);
   const signer = await open({ signMethod: "EdDSA", publicKeyFile });
   await expect(signer.sign(CLAIMS)).rejects.toThrow("cannot sign tokens without a private key");
 });
 
-test("of many tokens the last thousand are known without checking them again", async () => {
+test("caches the last 1,000 verified tokens", async () => {
   const signer = await open({ signMethod: "HS256", privateKeyFile: secretFile("s") });
   const tokens = await Promise.all(
     Array.from({ length: 1001 }, (_, revision) => signer.sign({ username: "alice", revision })),

@@ -14,7 +14,7 @@ test.each<[string, (folder: string) => void]>([
       mkdirSync(folder);
     },
   ],
-])("a folder that is %s under a running member is complained of, and only then", async (_, change) => {
+])("logs an error only after a running member's folder is %s", async (_, change) => {
   const error = vi.fn();
   const folder = join(tempFolder(), "member");
   mkdirSync(folder);

@@ -5,7 +5,7 @@ import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-test("writes and syncs of the log's segments are measured, other files are not", async () => {
+test("measures writes and syncs of WAL segments but not of other files", async () => {
   const folder = tempFolder();
   const { log: stats } = new NodeStats();
   const disk = measuredDisk(nodeDisk, folder, stats);

@@ -8,7 +8,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 
-test("many buffers are written in one go from a position on and read back", async () => {
+test("writes many buffers at an offset in one call and reads them back", async () => {
   const file = await nodeDisk.open(join(tempFolder(), "f"), "create");
   await file.write([bytes(1, 2), bytes(), bytes(3)], 4);
   expect(await file.read(0, 100)).toEqual(bytes(0, 0, 0, 0, 1, 2, 3));
@@ -19,7 +19,7 @@ test("many buffers are written in one go from a position on and read back", asyn
   await file.close();
 });
 
-test("an allocated file has its size and reads as zero, what was there stays", async () => {
+test("allocation extends a file with zeros and preserves its contents", async () => {
   const file = await nodeDisk.open(join(tempFolder(), "f"), "create");
   await file.write([bytes(7)], 0);
   await file.allocate(3_000_000);
@@ -31,7 +31,7 @@ test("an allocated file has its size and reads as zero, what was there stays", a
   await file.close();
 });
 
-test("the open modes want what they say", async () => {
+test("each open mode enforces whether the file must already exist", async () => {
   const path = join(tempFolder(), "f");
   await expect(nodeDisk.open(path, "read")).rejects.toMatchObject({ name: "DiskError", code: "ENOENT", path });
   await expect(nodeDisk.open(path, "existing")).rejects.toThrow(DiskError);
@@ -40,7 +40,7 @@ test("the open modes want what they say", async () => {
   await expect(nodeDisk.open(path, "create")).rejects.toMatchObject({ code: "EEXIST", operation: "open" });
 });
 
-test("a folder that cannot be made says why", async () => {
+test("reports why a folder cannot be created", async () => {
   const folder = tempFolder();
   symlinkSync("/nowhere/volume", join(folder, "link"));
   for (const path of ["link", "link/a/b"]) {
@@ -52,7 +52,7 @@ test("a folder that cannot be made says why", async () => {
   await expect(nodeDisk.makeFolder(join(folder, "file/a"))).rejects.toMatchObject({ code: "ENOTDIR" });
 });
 
-test("names are listed in order, renamed, removed with all that is in them", async () => {
+test("lists entries in sorted order, and renames and removes folders with their contents", async () => {
   const folder = tempFolder();
   await nodeDisk.makeFolder(join(folder, "a/b"));
   await (await nodeDisk.open(join(folder, "a/C"), "create")).close();
@@ -75,7 +75,7 @@ test("a lock is refused to a second process and to a second caller until it is r
   expect(lockInAnotherProcess(path)).toBe("locked");
 });
 
-test("a lock of a killed process is free", async () => {
+test("a lock is released when its process is killed", async () => {
   const path = join(tempFolder(), "lock");
   expect(lockInAnotherProcess(path, "process.kill(process.pid, 'SIGKILL')")).toBe("locked");
   await (await nodeDisk.lock(path)).release();
@@ -94,7 +94,7 @@ function lockInAnotherProcess(path: string, afterLock = ""): string {
   return run.stdout;
 }
 
-test("a synced write goes to the file that was opened, whatever has its name by now, and leaves no descriptor", async () => {
+test("a synced write goes to the opened file even after a rename, and leaks no file descriptor", async () => {
   const folder = tempFolder();
   const descriptors = readdirSync("/dev/fd").length;
   const file = await nodeDisk.open(join(folder, "f"), "create");

@@ -31,7 +31,7 @@ function diskFullWhile(isFull: (path: string) => boolean): Disk {
   };
 }
 
-test("the log takes the room that was kept for it once the disk is full, and fails when that is used up", async () => {
+test("the WAL uses the reserved space when the disk is full, and fails once the reserve is used up", async () => {
   const folder = tempFolder();
   const path = join(folder, "spare");
   const reserve = new ReservedSpace(nodeDisk, [folder], logger);
@@ -52,10 +52,10 @@ test("the log takes the room that was kept for it once the disk is full, and fai
   ).open(join(folder, "1.wal"), "create");
   await expect(last.write([new Uint8Array(100)], 0)).rejects.toMatchObject({ isFull: true });
   await last.close();
-  expect(await reserve.ensureReserved(), "it is held again once there is room").toBe(true);
+  expect(await reserve.ensureReserved(), "the space is reserved again once it is available").toBe(true);
 });
 
-test("a disk that fills up while the room is taken gets back what was taken; another volume's room can still be released", async () => {
+test("removes a partial reservation if the disk fills up, and can still release another disk's reservation", async () => {
   const [withSpace, full] = [join(tempFolder(), "spare"), join(tempFolder(), "spare")];
   const disk = diskFullWhile((path) => path === full && statSync(path).size > 0);
   const reserve = new ReservedSpace(disk, [dirname(withSpace), dirname(full)], logger);
@@ -65,7 +65,7 @@ test("a disk that fills up while the room is taken gets back what was taken; ano
   expect(existsSync(withSpace)).toBe(false);
 });
 
-test("the log goes on when the store has met the full disk a moment before it, and releases the room", async () => {
+test("a WAL write succeeds while the store, which hit the full disk first, is releasing the reserve", async () => {
   const folder = tempFolder();
   const slow: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
   const reserve = new ReservedSpace(slow, [folder], logger);

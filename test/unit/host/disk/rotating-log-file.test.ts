@@ -18,18 +18,18 @@ function open(path: string, rotation?: ConstructorParameters<typeof RotatingLogF
   return file;
 }
 
-test("lines are appended to what was there", () => {
+test("appends lines to an existing file", () => {
   const path = join(tempFolder(), "etcd.log");
   writeFileSync(path, "before\n");
   open(path).write("after\n");
   expect(readFileSync(path, "utf8")).toBe("before\nafter\n");
 });
 
-test("a file in no folder cannot be written", () => {
+test("fails if the file's folder does not exist", () => {
   expect(() => new RotatingLogFile(join(tempFolder(), "no/etcd.log"))).toThrow("ENOENT");
 });
 
-test("a log whose folder is gone goes on once it is there again, and is written to no other file meanwhile", () => {
+test("resumes logging once a deleted folder is re-created, and writes to no other file in the meantime", () => {
   const folder = tempFolder();
   const path = join(folder, "log/etcd.log");
   mkdirSync(join(folder, "log"));
@@ -47,7 +47,7 @@ test("a log whose folder is gone goes on once it is there again, and is written 
   expect(readFileSync(path, "utf8")).toBe("after\n");
 });
 
-test("a file that would grow too large is put aside under its time", () => {
+test("rotates a file to a timestamped name before it exceeds the size limit", () => {
   const folder = tempFolder();
   const path = join(folder, "etcd.log");
   const file = open(path, { ...KEEP_ALL, maxBytes: 10 });
@@ -59,7 +59,7 @@ test("a file that would grow too large is put aside under its time", () => {
   expect(readFileSync(join(folder, backup), "utf8")).toBe("12345678\n");
 });
 
-test("a line larger than a file may be is written whole", () => {
+test("does not rotate an empty file for a line that exceeds the size limit", () => {
   const folder = tempFolder();
   open(join(folder, "etcd.log"), { ...KEEP_ALL, maxBytes: 3 }).write("12345678\n");
   expect(readdirSync(folder)).toEqual(["etcd.log"]);
@@ -81,8 +81,8 @@ const TIMES = ["2026-01-01T10:00:00.000Z", "2026-01-05T10:00:00.000Z", "2026-01-
 test.each([
   ["all", KEEP_ALL, ["01T", "05T", "06T"]],
   ["the newest two", { ...KEEP_ALL, maxBackups: 2 }, ["05T", "06T"]],
-  ["those of the last two days", { ...KEEP_ALL, maxAgeDays: 2 }, ["05T", "06T"]],
-])("of the files put aside %s are kept", (_, rules, days) => {
+  ["the last two days of", { ...KEEP_ALL, maxAgeDays: 2 }, ["05T", "06T"]],
+])("keeps %s rotated files", (_, rules, days) => {
   const remaining = readdirSync(rotateAt(TIMES, rules)).toSorted();
   expect(remaining).toEqual([
     ...days.map((day) => `etcd-2026-01-${day}10-00-00.000.log`),
@@ -90,7 +90,7 @@ test.each([
   ]);
 });
 
-test("files put aside are compressed in the background where that is wanted, and counted as before", async () => {
+test("compresses rotated files in the background if configured, and still applies the backup limit", async () => {
   const folder = rotateAt(TIMES, { ...KEEP_ALL, maxBackups: 2, isCompressed: true });
   const names = () =>
     readdirSync(folder)

@@ -5,7 +5,7 @@ import { unsyncedDisk } from "../../../../server/host/disk/unsynced-disk.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-test("a disk without syncs keeps what is written, and asks the system for none", async () => {
+test("an unsynced disk stores writes without ever calling sync", async () => {
   let syncs = 0;
   const counting: Disk = {
     ...nodeDisk,

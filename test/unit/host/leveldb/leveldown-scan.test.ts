@@ -19,7 +19,7 @@ async function readRemaining(scan: StoreScan, byteLimit = 1_000_000): Promise<St
   return rows;
 }
 
-test("rows that are deleted and compacted while a scan is open do not come back", async () => {
+test("rows that are deleted and compacted while a scan is open do not reappear", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   // With keys longer than a block, LevelDB often ends a file between two versions of one key.
   const keys = Array.from({ length: 2000 }, (_, index) =>
@@ -43,7 +43,7 @@ test("rows that are deleted and compacted while a scan is open do not come back"
   await store.close();
 });
 
-test("scans keep their views through any writes, also after a rewind", async () => {
+test("a scan keeps a consistent view during arbitrary writes and after a rewind", async () => {
   const [store, model] = [await openLeveldownStore(join(tempFolder(), "db")), new MemoryStore()];
   const bucket = fc.integer({ min: KEY_PREFIX - 1, max: KEY_PREFIX + 1 });
   const key = fc.tuple(bucket, fc.nat(12)).map((bytes) => Uint8Array.from(bytes));
@@ -93,7 +93,7 @@ test("a scan that is opened during a write sees all of it or none of it", async 
   await store.close();
 });
 
-test("appended records cost an open scan no memory", async () => {
+test("appended records add no memory to an open scan", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
   for (let index = 0; index < 20; index++)
@@ -102,7 +102,7 @@ test("appended records cost an open scan no memory", async () => {
   await store.close();
 });
 
-test("a scan is cut once it would have to keep more than 128 MiB", async () => {
+test("aborts a scan that would have to retain more than 128 MiB", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
   const value = new Uint8Array(1024 * 1024);

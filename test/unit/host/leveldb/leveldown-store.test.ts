@@ -14,7 +14,7 @@ const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const all: StoreRange = { from: new Uint8Array(), to: undefined };
 const put = (key: string, value: string) => ({ key: text(key), value: text(value) });
 
-test("values come back in the order of the keys, undefined where there is none", async () => {
+test("returns values in the order of the requested keys, and undefined for missing keys", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "1"), put("b", ""), put("c", "3"), { key: text("c"), value: undefined }], {
     sync: false,
@@ -24,7 +24,7 @@ test("values come back in the order of the keys, undefined where there is none",
   await store.close();
 });
 
-test("a batch of many rows is one batch, though others have their turn while it is handed over", async () => {
+test("a large batch is atomic although it yields to the event loop while it is passed to LevelDB", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("gone", "1")], { sync: true });
   const rows = Array.from({ length: 10_000 }, (_, index) => put(`k${String(index).padStart(5, "0")}`, String(index)));
@@ -83,7 +83,7 @@ test("writes are applied in the order of their calls and survive closing", async
   await reopened.close();
 });
 
-test("a folder that is open is refused, with its name", async () => {
+test("opening a folder that is already open fails with an error that names it", async () => {
   const folder = join(tempFolder(), "db");
   const store = await openLeveldownStore(folder);
   await expect(openLeveldownStore(folder)).rejects.toMatchObject({
@@ -94,7 +94,7 @@ test("a folder that is open is refused, with its name", async () => {
   await store.close();
 });
 
-test("many reads at a time all get their answers", async () => {
+test("completes many concurrent reads", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "1")], { sync: false });
   const reads = Array.from({ length: 40 }, () => store.getMany([text("a")]));
@@ -143,7 +143,7 @@ async function drain(scan: ReturnType<Store["scan"]>, byteLimit: number): Promis
 test.each([
   ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "free up disk space"],
   ["IO error: /d/000005.ldb: Input/output error", undefined, "Input/output error"],
-])("LevelDB's words for %s get the system's short name", async (message, code, expectedText) => {
+])("maps the LevelDB error %s to a system error code, if it has one", async (message, code, expectedText) => {
   const failed = callLeveldown("write", "/d", (done) => {
     done(new Error(message));
   });
@@ -162,17 +162,17 @@ async function storeWithLog(): Promise<{ readonly folder: string; readonly log: 
   return { folder, log: join(folder, log) };
 }
 
-describe("a database that was damaged", () => {
+describe("a damaged database", () => {
   test.each([
-    ["a byte is another one", (bytes: Buffer) => bytes.fill(0xff, 70_000, 70_001)],
-    ["a page is empty", (bytes: Buffer) => bytes.fill(0, 69_632, 73_728)],
-  ])("in the middle of its log is refused, as batches would be missing: %s", async (_, damage) => {
+    ["a changed byte", (bytes: Buffer) => bytes.fill(0xff, 70_000, 70_001)],
+    ["a zeroed page", (bytes: Buffer) => bytes.fill(0, 69_632, 73_728)],
+  ])("is rejected if there is %s in the middle of its log, because batches would be missing", async (_, damage) => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
     await expect(openLeveldownStore(folder)).rejects.toThrow(/corrupt at offset \d+: restore an intact copy/);
   });
 
-  test.each(["MANIFEST", "CURRENT"])("a store whose %s is damaged is refused with what to do", async (name) => {
+  test.each(["MANIFEST", "CURRENT"])("is rejected with recovery advice if its %s file is damaged", async (name) => {
     const { folder } = await storeWithLog();
     const file = must(readdirSync(folder).find((entry) => entry.startsWith(name)));
     if (name === "CURRENT") writeFileSync(join(folder, file), "");
@@ -181,9 +181,9 @@ describe("a database that was damaged", () => {
   });
 
   test.each([
-    ["cut off", (bytes: Buffer) => bytes.subarray(0, 100_000)],
-    ["empty from a place on", (bytes: Buffer) => bytes.fill(0, 100_000)],
-  ])("at the end of its log holds all that came before: %s", async (_, damage) => {
+    ["truncated", (bytes: Buffer) => bytes.subarray(0, 100_000)],
+    ["zeroed", (bytes: Buffer) => bytes.fill(0, 100_000)],
+  ])("keeps all earlier batches if the end of its log is %s", async (_, damage) => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
     const store = await openLeveldownStore(folder);
@@ -203,7 +203,7 @@ async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Sto
   return store;
 }
 
-describe("a store that is opened again after a full disk", () => {
+describe("a store that is reopened after a full disk", () => {
   const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
     prototype: { _write(options: unknown, done: (error: Error) => void): void };
   };
@@ -219,7 +219,7 @@ describe("a store that is opened again after a full disk", () => {
     });
   }
 
-  test("keeps the view of a scan, and serves the reads that waited", async () => {
+  test("preserves a scan's view and serves the queued reads", async () => {
     const unreadable = vi.fn();
     const store = await openWithRows(unreadable);
     const scan = store.scan(all);
@@ -235,7 +235,7 @@ describe("a store that is opened again after a full disk", () => {
   });
 });
 
-test("a store that has lost the file CURRENT is refused: LevelDB would begin another one over it", async () => {
+test("rejects a store without a CURRENT file, because LevelDB would create a new database over it", async () => {
   const folder = join(tempFolder(), "db");
   const store = await openLeveldownStore(folder);
   await store.write([put("a", "1")], { sync: true });
@@ -244,7 +244,7 @@ test("a store that has lost the file CURRENT is refused: LevelDB would begin ano
   await expect(openLeveldownStore(folder)).rejects.toThrow("the CURRENT file is missing: restore an intact copy");
 });
 
-test("a few large rows are handed over in several turns, too", async () => {
+test("yields to the event loop while it passes a few large rows to LevelDB", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const value = new Uint8Array(1_000_000);
   let [iteration, lastReadIteration] = [0, 0];
@@ -262,7 +262,7 @@ test("a few large rows are handed over in several turns, too", async () => {
   await store.close();
 });
 
-test("a store that is closed refuses writes and compactions, also one that is under way", async () => {
+test("a closed store rejects writes and compactions, including a compaction in progress", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "1")], { sync: true });
   const compacting = store.compact(all).catch((error: unknown) => error);
@@ -273,7 +273,7 @@ test("a store that is closed refuses writes and compactions, also one that is un
   await expect(store.compact(all)).rejects.toThrow("the store is closed");
 });
 
-test("what a compaction could not free for a scan's sake is freed when that ends", async () => {
+test("frees the space that an open scan kept from being compacted once the scan closes", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "v".repeat(1_000_000))], { sync: true });
   await store.compact(all);

@@ -85,7 +85,7 @@ function startFragmentingProxy(port: number): Promise<number> {
 
 const HOSTILE = [
   [
-    "a forged certificate that quotes a good one",
+    "a forged certificate that embeds a valid one",
     attacker,
     forge(attacker, attacker, [extensionWithText(GOOD)]),
     "unknown authority",
@@ -101,14 +101,14 @@ const HOSTILE = [
     "only the certificate and its issuers",
   ],
   [
-    "thousands of names of its own",
+    "thousands of subject alternative names",
     member,
     forge(member, root, [der(0x30, der(6, "551d11"), der(4, der(0x30, "820161".repeat(5000))))]),
     "too many names",
   ],
-  ["many certificates", member, GOOD + ROOT.repeat(17), "only the certificate and its issuers"],
+  ["too many certificates", member, GOOD + ROOT.repeat(17), "only the certificate and its issuers"],
   [
-    "large certificates",
+    "oversized certificates",
     member,
     GOOD + forge(upper, upper, [extensionWithText("x".repeat(30_000))]),
     "only the certificate and its issuers",
@@ -116,20 +116,20 @@ const HOSTILE = [
 ] as const;
 
 describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
-  test.each(HOSTILE)("a client is refused for %s", async (_name, owner, cert, message) => {
+  test.each(HOSTILE)("rejects a client that presents %s", async (_name, owner, cert, message) => {
     const { port, rejections } = await listenTls(memberFiles());
     await expect(requestOverTls(port, createClient({ maxVersion, cert, key: privateKeyPem(owner) }))).rejects.toThrow();
     await expect.poll(() => rejections).toEqual([expect.stringContaining(message)]);
   });
 
-  test.each(HOSTILE)("a server is refused for %s", async (_name, owner, cert, message) => {
+  test.each(HOSTILE)("rejects a server that presents %s", async (_name, owner, cert, message) => {
     const port = await listen(
       createServer({ maxVersion, cert, key: privateKeyPem(owner) }, (socket) => socket.end("hello")),
     );
     await expect(requestOverTls(port, clientTls(memberFiles(), silentLogger))).rejects.toThrow(message);
   });
 
-  test("a key that is slow to decode is not decoded", async () => {
+  test("rejects a key that is slow to decode without decoding it", async () => {
     const { port } = await listenTls(memberFiles());
     const cert = withKey(customCurveKey());
     const start = process.threadCpuUsage();
@@ -139,7 +139,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
     expect(process.threadCpuUsage(decoded).user).toBeLessThan((decoded.user - start.user) / 2);
   });
 
-  test("a good chain is found however records and packets cut it", async () => {
+  test("accepts a valid chain that is split across small records and packets", async () => {
     const { port } = await listenTls(memberFiles());
     const good = createClient({ maxVersion, cert: OUT_OF_ORDER });
     const inSmallRecords: TlsConnect = (target) => {
@@ -150,7 +150,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
     expect(await requestOverTls(await startFragmentingProxy(port), inSmallRecords)).toBe("member");
   });
 
-  test("of two intermediates of one name the second vouches", async () => {
+  test("accepts a chain signed by the second of two intermediates with the same name", async () => {
     const cert =
       forge(member, upper, [LOOPBACK_SAN_EXTENSION]) +
       forge(party(upper.name), root, [CA_EXTENSION]) +
@@ -163,13 +163,13 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
     ).toBe("member");
   });
 
-  test("a caller without a certificate is sent away before it speaks", async () => {
+  test("rejects a client without a certificate before it sends any data", async () => {
     const { port, rejections } = await listenTls(memberFiles());
     createClient({ maxVersion })({ port, host: "127.0.0.1" }).on("error", () => undefined);
     await expect.poll(() => rejections).toEqual(["tls: client didn't provide a certificate"]);
   });
 
-  test("either of two authorities of one name vouches, also if the handshake comes in pieces", async () => {
+  test("accepts certificates from either of two CAs with the same name, even if the handshake is fragmented", async () => {
     const sameNameRoot = party(root.name);
     const { port } = await listenTls(memberFiles(ROOT + forge(sameNameRoot, sameNameRoot, [CA_EXTENSION])));
     for (const issuer of [root, sameNameRoot])
@@ -188,7 +188,7 @@ test.each<SecureContextOptions>([
   { ciphers: "TLS_CHACHA20_POLY1305_SHA256" },
   // The other side cannot use the first key share, so it requests a second ClientHello.
   { ecdhCurve: "ffdhe4096:P-384" },
-])("certificates are found on both sides with %o", async (options) => {
+])("verifies both client and server certificates with %o", async (options) => {
   const files = memberFiles();
   expect(await requestOverTls((await listenTls(files)).port, createClient({ ...options, cert: GOOD }))).toBe("member");
   const server = createServer({ ...options, cert: GOOD, key: privateKeyPem(member) }, (socket) =>
@@ -197,7 +197,7 @@ test.each<SecureContextOptions>([
   expect(await requestOverTls(await listen(server), clientTls(files, silentLogger))).toBe("member");
 });
 
-test("purposes that cannot be read are not taken for any purpose", () => {
+test("rejects malformed extended key usages instead of allowing any usage", () => {
   const bytes = Buffer.from(forge(member, root, [BROKEN_PURPOSES]).replaceAll(/-.*-/g, ""), "base64");
   expect(() => readPresentedChain([bytes])).toThrow("invalid extended key usages");
 });
@@ -209,7 +209,7 @@ test("a negative serial number is refused", () => {
   );
 });
 
-test("records that come without end are read in many turns, all of them", async () => {
+test("reads a long run of records completely, over several event-loop iterations", async () => {
   let remaining = 2000;
   const source = new Readable({ read: () => void source.push(remaining-- > 0 ? Buffer.of(1) : null) });
   paceRecords(source);
@@ -222,7 +222,7 @@ test("records that come without end are read in many turns, all of them", async 
 const clientNamed = (name: string): TlsConnect =>
   createClient({ cert: forge({ ...member, name }, root, [LOOPBACK_SAN_EXTENSION]) });
 
-test("of several common names the last one has to be allowed", async () => {
+test("checks the last of several common names against the allowed names", async () => {
   const { port } = await listenTls({ ...memberFiles(), allowedCommonNames: ["peer"] });
   expect(await requestOverTls(port, clientNamed("other,peer"))).toBe("member");
   await expect(requestOverTls(port, clientNamed("peer,other"))).rejects.toThrow();
@@ -233,8 +233,8 @@ const withLength = (hex: string): string => (hex.length / 2).toString(16).padSta
 
 test.each([
   ["thousands of names", `002f${withLength(withLength("00023000".repeat(3000)))}`],
-  ["thousands of keys", `0033${withLength(withLength("001d000100".repeat(4000)))}`],
-])("a hello with %s is refused, also where no certificate is asked for", async (_name, extension) => {
+  ["thousands of key shares", `0033${withLength(withLength("001d000100".repeat(4000)))}`],
+])("rejects a ClientHello with %s, even if no client certificate is requested", async (_name, extension) => {
   const { port, rejections } = await listenTls({ ...memberFiles(), trustedCaFile: undefined });
   const hello = `0100${withLength(`0303${"00".repeat(33)}${withLength("1301")}0100${withLength(extension)}`)}`;
   connectPlain(port, "127.0.0.1")
@@ -246,7 +246,7 @@ test.each([
   await expect.poll(() => rejections).toEqual(["tls: handshake is too long"]);
 });
 
-test("a bad record ends its connection", async () => {
+test("closes the connection after an invalid record", async () => {
   const { port, closeErrors } = await errorIgnoringPort({ ...memberFiles(), trustedCaFile: undefined });
   const upstream = connectPlain(port, "127.0.0.1").on("error", () => undefined);
   const proxyPort = await listen(
@@ -258,7 +258,7 @@ test("a bad record ends its connection", async () => {
   await expect.poll(() => closeErrors).toHaveLength(1);
 });
 
-test("a key that can be factored opens nothing, whoever vouches for it", async () => {
+test("rejects a 512-bit RSA key even if a trusted CA signed it", async () => {
   const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 512 });
   const weak = { name: "root", privateKey, spki: publicKey.export({ type: "spki", format: "der" }) };
   const { port, rejections } = await listenTls(memberFiles());

@@ -19,7 +19,7 @@ async function createCertificates(): Promise<{ folder: string; ca: TestCA; serve
 const client = (files: Partial<TlsFiles>): TlsConnect =>
   clientTls({ certFile: undefined, keyFile: undefined, ...files }, silentLogger);
 
-test("a client that trusts the authority is served, one that does not is not", async () => {
+test("a client connects only if it trusts the server's CA", async () => {
   const { folder, ca, server } = await createCertificates();
   const other = await TestCA.make(folder, "other");
   const { port } = await listenTls(server);
@@ -30,7 +30,7 @@ test("a client that trusts the authority is served, one that does not is not", a
   await expect(requestOverTls(port, client({}))).rejects.toThrow("signed by unknown authority");
 });
 
-test("the host that is called must stand in the certificate", async () => {
+test("the server's certificate must name the requested host", async () => {
   const { ca, server } = await createCertificates();
   const elsewhere = await ca.issue("elsewhere", ["example.org"]);
   const trusting = client({ trustedCaFile: ca.caFile });
@@ -39,7 +39,7 @@ test("the host that is called must stand in the certificate", async () => {
   expect(await requestOverTls((await listenTls(server)).port, trusting, "localhost")).toBe("server");
 });
 
-test("a trusted CA asks for client certificates, and takes its own only", async () => {
+test("with a trusted CA, the server requires a client certificate signed by that CA", async () => {
   const { folder, ca, server } = await createCertificates();
   const trustedCaFile = ca.caFile;
   const { port } = await listenTls({ ...server, trustedCaFile });
@@ -50,7 +50,7 @@ test("a trusted CA asks for client certificates, and takes its own only", async 
   await expect(requestOverTls(port, client({ ...foreign, trustedCaFile }))).rejects.toThrow();
 });
 
-test("a separate client certificate is shown when this side connects", async () => {
+test("presents the separate client certificate on outgoing connections", async () => {
   const { ca, server } = await createCertificates();
   const trustedCaFile = ca.caFile;
   const { port } = await listenTls({ ...server, trustedCaFile, clientCertAuth: true });
@@ -60,7 +60,7 @@ test("a separate client certificate is shown when this side connects", async () 
   expect(await requestOverTls(port, clientTls(files, silentLogger))).toBe("server");
 });
 
-test("there is no second handshake, in which a client could show another certificate than was judged", async () => {
+test("rejects renegotiation, in which a client could present a different certificate from the verified one", async () => {
   const { port } = await listenTls((await createCertificates()).server);
   const socket = connect({ port, host: "127.0.0.1", maxVersion: "TLSv1.2", rejectUnauthorized: false }).resume();
   await once(socket, "secureConnect");
@@ -80,7 +80,7 @@ test("versions below TLS 1.2 are refused", async () => {
   await expect(requestOverTls(port, legacyClient)).rejects.toThrow(/protocol version/);
 });
 
-test("new connections see a certificate that was replaced; a broken one leaves the last good one", async () => {
+test("new connections use a replaced certificate, or the last valid one if the file is broken", async () => {
   const { ca, server } = await createCertificates();
   const { port } = await listenTls(server);
   const trusting = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: ca.caFile }, silentLogger);
@@ -99,7 +99,7 @@ test("new connections see a certificate that was replaced; a broken one leaves t
   expect(await requestOverTls(port, trusting)).toBe("again");
 });
 
-test("a certificate that was replaced is shown on every port, not only on the first that is called", async () => {
+test("serves a replaced certificate on every port, not only on the first one that gets a connection", async () => {
   const { ca, server } = await createCertificates();
   const tls = new ServerTls(server, silentLogger);
   const ports = [await listenTls(tls), await listenTls(tls)];
@@ -109,7 +109,7 @@ test("a certificate that was replaced is shown on every port, not only on the fi
   }
 });
 
-test("a client's new connections use an authority that was replaced", async () => {
+test("a client's new connections use a replaced CA file", async () => {
   const { folder, ca, server } = await createCertificates();
   const { port } = await listenTls(server);
   const other = await TestCA.make(folder, "other");
@@ -125,28 +125,32 @@ test.each<
   [string, (files: CertificateFiles & { readonly empty: string; readonly other: CertificateFiles }) => TlsFiles, RegExp]
 >([
   [
-    "is missing",
+    "the certificate file is missing",
     ({ keyFile }) => ({ certFile: "/nowhere/cert.pem", keyFile }),
     /cannot read the certificate file.*\/nowhere\/cert\.pem/,
   ],
-  ["has no key beside it", ({ certFile }) => ({ certFile, keyFile: undefined }), /must be given together/],
-  ["is no certificate", ({ empty, keyFile }) => ({ certFile: empty, keyFile }), /no PEM certificate.*empty\.pem/],
+  ["no key file is given", ({ certFile }) => ({ certFile, keyFile: undefined }), /must be given together/],
   [
-    "has a key that is none",
+    "the certificate file contains no certificate",
+    ({ empty, keyFile }) => ({ certFile: empty, keyFile }),
+    /no PEM certificate.*empty\.pem/,
+  ],
+  [
+    "the key file contains no key",
     ({ certFile, empty }) => ({ certFile, keyFile: empty }),
     /no unencrypted PEM private key.*empty\.pem/,
   ],
   [
-    "has another's key",
+    "the key belongs to another certificate",
     ({ certFile, other }) => ({ certFile, keyFile: other.keyFile }),
     /does not match the certificate in .*server\.pem.*other-key\.pem/,
   ],
   [
-    "has an authority that is none",
+    "the CA file contains no certificate",
     ({ certFile, keyFile, empty }) => ({ certFile, keyFile, trustedCaFile: empty }),
     /CA file contains no PEM certificate.*empty\.pem/,
   ],
-])("a certificate that %s is refused with the name of the file", async (_name, pick, message) => {
+])("throws a descriptive error if %s", async (_name, pick, message) => {
   const { folder, ca, server } = await createCertificates();
   const empty = join(folder, "empty.pem");
   writeFileSync(empty, "nothing");

@@ -28,13 +28,13 @@ function evaluate(folder: string, script: string, flags: readonly string[] = [])
   return execFileSync(process.execPath, [...flags, "--print", start + script], { encoding: "utf8" }).trim();
 }
 
-test("files run once each, with their own lines in stack traces", () => {
+test("runs each file once and reports its own line numbers in stack traces", () => {
   const folder = programFolder();
   expect(evaluate(folder, "main.other.of")).toBe("main/");
   expect(evaluate(folder, "main.other.stack")).toContain(`${join(folder, "other.js")}:2:`);
 });
 
-test("the bytecode has the functions that have run, and the next start uses it", () => {
+test("the saved bytecode includes the functions that have run, and the next start uses it", () => {
   const folder = programFolder();
   const savedBytes = (): number => statSync(join(folder, "main.js.compiled")).size;
   expect(evaluate(folder, "program.save(); compiled")).toBe("false,false");
@@ -43,13 +43,13 @@ test("the bytecode has the functions that have run, and the next start uses it",
   expect(savedBytes()).toBeGreaterThan(before + 1000);
 });
 
-test("under other flags the program runs without it", () => {
+test("ignores bytecode that was saved under different V8 flags", () => {
   const folder = programFolder();
   evaluate(folder, "program.save()");
   expect(evaluate(folder, "compiled + main.sum(1)", ["--expose-gc"])).toBe("false,false19900");
 });
 
-test("a changed file runs as it is now, and damaged bytecode is passed over", () => {
+test("ignores the bytecode of a changed file, and damaged bytecode", () => {
   const folder = programFolder();
   evaluate(folder, "program.save()");
   const [main, other] = [join(folder, "main.js"), join(folder, "other.js.compiled")];

@@ -14,7 +14,7 @@ test("garbage is collected only near the limit", () => {
   expect(collections(2048, [1800, 1850])).toEqual([1850]);
 });
 
-test("memory that a collection did not free causes no further one until a quarter of the rest is used", () => {
+test("after a collection that frees nothing, the next one waits until a quarter of the remaining memory is used", () => {
   expect(collections(256, [210, 210, 221, 222, 222, 231])).toEqual([210, 222, 231]);
 });
 

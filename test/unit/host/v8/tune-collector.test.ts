@@ -7,12 +7,12 @@ function evaluate(flags: readonly string[], program: string): string {
   return execFileSync(process.execPath, [...flags, "--eval", program], { encoding: "utf8" }).trim();
 }
 
-test("what Node is started with leaves its compiled modules usable", () => {
+test("the launcher's Node flags do not invalidate Node's code cache", () => {
   const tag = 'console.log(require("node:v8").cachedDataVersionTag())';
   expect(evaluate(NODE_FLAGS, tag)).toBe(evaluate([], tag));
 });
 
-test("young garbage can be collected afterwards, in threads too", () => {
+test("after tuning, the main thread and workers can request a young collection", () => {
   const program = `
     require("./server/host/v8/tune-collector.ts").tuneCollector();
     const collect = 'gc({ type: "minor" }); console.log("collected")';

@@ -21,7 +21,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test("the young generation is collected once for every two mebibytes that have passed", async () => {
+test("collects the young generation once for every 2 MiB reported", async () => {
   const collect = vi.fn();
   vi.stubGlobal("gc", collect);
   for (let step = 0; step < 16; step++) {
@@ -31,14 +31,14 @@ test("the young generation is collected once for every two mebibytes that have p
   expect(collect.mock.calls).toEqual(Array.from({ length: 4 }, () => [{ type: "minor" }]));
 });
 
-test("without the switch that gives us the collector nothing is done", () => {
+test("does nothing without --expose-gc", () => {
   vi.stubGlobal("gc", undefined);
   expect(() => {
     collectYoungAfter(10 * MEBIBYTE);
   }).not.toThrow();
 });
 
-test("no collection that is asked for becomes a full one, while V8 does several of its own", async () => {
+test("a requested collection never becomes a full one, even while V8 runs its own full collections", async () => {
   const program = join(import.meta.dirname, "growing-heap.ts");
   const { stdout } = await promisify(execFile)(process.execPath, ["--expose-gc", "--heap-growing-percent=30", program]);
   const collectionTypes = JSON.parse(stdout) as readonly string[];

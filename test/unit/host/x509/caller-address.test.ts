@@ -17,20 +17,30 @@ const nameService: NameService = {
 
 test.each([
   ["no names at all", [], "10.0.0.1", undefined],
-  ["the address", ["10.0.0.1"], "10.0.0.1", undefined],
-  ["another address", ["10.0.0.2"], "10.0.0.1", "x509: certificate is valid for 10.0.0.2, not 10.0.0.1"],
-  ["a name that leads to the address", ["10.0.0.2", "seven.example.com"], "10.0.0.7", undefined],
-  ["a name that fits, and one that is slow", ["seven.example.com", "slow.example.com"], "10.0.0.7", undefined],
-  ["a slow name, and one that fits", ["slow.example.com", "seven.example.com"], "10.0.0.7", undefined],
-  ["the name that the address has", ["nine.example.com"], "10.0.0.9", undefined],
-  ["a pattern for the name that the address has", ["*.example.com"], "10.0.0.9", undefined],
+  ["the client's address", ["10.0.0.1"], "10.0.0.1", undefined],
+  ["a different address", ["10.0.0.2"], "10.0.0.1", "x509: certificate is valid for 10.0.0.2, not 10.0.0.1"],
+  ["a name that resolves to the address", ["10.0.0.2", "seven.example.com"], "10.0.0.7", undefined],
   [
-    "only names of others",
+    "a matching name followed by one that is slow to resolve",
+    ["seven.example.com", "slow.example.com"],
+    "10.0.0.7",
+    undefined,
+  ],
+  [
+    "a name that is slow to resolve followed by a matching one",
+    ["slow.example.com", "seven.example.com"],
+    "10.0.0.7",
+    undefined,
+  ],
+  ["the address's reverse DNS name", ["nine.example.com"], "10.0.0.9", undefined],
+  ["a wildcard for the address's reverse DNS name", ["*.example.com"], "10.0.0.9", undefined],
+  [
+    "only unrelated names",
     ["a.example.com", "*.example.org"],
     "10.0.0.9",
     'tls: "10.0.0.9" does not match any of DNSNames ["a.example.com" "*.example.org"]',
   ],
-])("a certificate with %s, shown from an address", async (_label, hosts, address, expectedError) => {
+])("checks the client's address against a certificate with %s", async (_label, hosts, address, expectedError) => {
   const ca = await TestCA.make(tempFolder(), "good");
   const { certFile } = await ca.issue("caller", hosts);
   expect(

@@ -43,7 +43,7 @@ const checks = Object.entries(CHAIN_CHECKS).flatMap(([when, all]) =>
   Object.keys(all as ChainChecks["perCertificate"]).map((name) => ({ when: when as keyof ChainChecks, name })),
 );
 
-test.each(checks)("without the check of $name somebody gets in who should not", async ({ when, name }) => {
+test.each(checks)("without the $name check, an invalid chain is accepted", async ({ when, name }) => {
   const { [name]: _, ...remaining } = CHAIN_CHECKS[when];
   const wronglyAccepted: string[] = [];
   for (const testCase of CERTIFICATE_CASES) {

@@ -28,7 +28,7 @@ test.each([
   ["127.0.0.1", ["127.0.0.1"], false],
   ["fe80::1%eth0", ["one.example.com"], false],
   ["one.example.com", [], false],
-])("%s is called, %j stand in the certificate", (host, hosts, isMatch) => {
+])("verifies the host %s against the certificate names %j", (host, hosts, isMatch) => {
   expect(verifyHostname(names({ hosts }), host) === undefined).toBe(isMatch);
 });
 
@@ -39,23 +39,35 @@ test.each([
   ["::1", loopback, true],
   ["0:0::1", loopback, true],
   ["::2", loopback, false],
-])("the address %s is called, %j stands in the certificate", (host, address, isMatch) => {
+])("verifies the address %s against the certificate address %j", (host, address, isMatch) => {
   expect(isIP(host)).not.toBe(0);
   expect(verifyHostname(names({ addresses: [address] }), host) === undefined).toBe(isMatch);
 });
 
-test("an address of a length that there is not makes the certificate unreadable", () => {
+test("rejects an IP address with an invalid length", () => {
   expect(() => parseAlternativeNames(Uint8Array.of(0x30, 5, 0x87, 3, 1, 2, 3))).toThrow("IP address of length 3");
 });
 
 const [accepted, rejected] = [undefined, expect.any(String)] as const;
 
 test.each<[string, Partial<CertificateNames>, Partial<CertificateNames>, unknown, unknown]>([
-  ["a host of the domain", { hosts: ["example.com"] }, { hosts: ["a.example.com", "example.com"] }, accepted, rejected],
-  ["only what is below the domain", { hosts: [".example.com"] }, { hosts: ["example.com"] }, rejected, accepted],
-  ["a name that ends alike", { hosts: ["example.com"] }, { hosts: ["badexample.com"] }, rejected, accepted],
-  ["a star over one host", { hosts: ["a.example.com"] }, { hosts: ["*.example.com"] }, rejected, rejected],
-  ["everything", { hosts: [""] }, { hosts: ["a.example.com"] }, accepted, rejected],
+  ["hosts in the domain", { hosts: ["example.com"] }, { hosts: ["a.example.com", "example.com"] }, accepted, rejected],
+  [
+    "the domain itself under a subdomain-only constraint",
+    { hosts: [".example.com"] },
+    { hosts: ["example.com"] },
+    rejected,
+    accepted,
+  ],
+  ["a name that only shares a suffix", { hosts: ["example.com"] }, { hosts: ["badexample.com"] }, rejected, accepted],
+  [
+    "a wildcard that covers the constrained host",
+    { hosts: ["a.example.com"] },
+    { hosts: ["*.example.com"] },
+    rejected,
+    rejected,
+  ],
+  ["any host under an empty constraint", { hosts: [""] }, { hosts: ["a.example.com"] }, accepted, rejected],
   [
     "other kinds of names",
     { hosts: ["example.com"] },
@@ -64,25 +76,25 @@ test.each<[string, Partial<CertificateNames>, Partial<CertificateNames>, unknown
     accepted,
   ],
   [
-    "a network",
+    "an address in the network",
     { addresses: [Uint8Array.of(10, 0, 0, 0, 255, 0, 0, 0)] },
     { addresses: [Uint8Array.of(10, 9, 8, 7)] },
     accepted,
     rejected,
   ],
   [
-    "another family",
+    "a different address family",
     { addresses: [Uint8Array.of(10, 0, 0, 0, 255, 0, 0, 0)] },
     { addresses: [loopback] },
     rejected,
     accepted,
   ],
-  ["a mailbox", { emails: ["a@example.com"] }, { emails: ["a@EXAMPLE.com"] }, accepted, rejected],
-  ["another mailbox", { emails: ["a@example.com"] }, { emails: ["b@example.com"] }, rejected, accepted],
-  ["all mailboxes of a domain", { emails: ["example.com"] }, { emails: ["b@example.com"] }, accepted, rejected],
-  ["a workload's identity", { uris: ["example.org"] }, { uris: ["spiffe://example.org/ns/a"] }, accepted, rejected],
-  ["an identity without a host", { uris: ["example.org"] }, { uris: ["urn:uuid:1"] }, rejected, rejected],
-])("%s: permitted or excluded", (_label, constraint, subjectNames, ifPermitted, ifExcluded) => {
+  ["the same mailbox", { emails: ["a@example.com"] }, { emails: ["a@EXAMPLE.com"] }, accepted, rejected],
+  ["a different mailbox", { emails: ["a@example.com"] }, { emails: ["b@example.com"] }, rejected, accepted],
+  ["a mailbox in the domain", { emails: ["example.com"] }, { emails: ["b@example.com"] }, accepted, rejected],
+  ["a SPIFFE URI", { uris: ["example.org"] }, { uris: ["spiffe://example.org/ns/a"] }, accepted, rejected],
+  ["a URI without a host", { uris: ["example.org"] }, { uris: ["urn:uuid:1"] }, rejected, rejected],
+])("applies permitted and excluded constraints to %s", (_label, constraint, subjectNames, ifPermitted, ifExcluded) => {
   const [constrained, none] = [names(constraint), names({})];
   expect(
     checkNameConstraints({ permitted: constrained, excluded: none, isComplete: true }, names(subjectNames)),

@@ -14,24 +14,24 @@ const list = (...fields: readonly (readonly number[])[]): Uint8Array =>
   Uint8Array.from(der(0x30, der(0x30, header, ...fields), der(0x30), der(0x03, [0])));
 
 test.each([
-  ["nobody", list(time), []],
-  ["nobody, until a time", list(time, time, der(0xa0, der(0x30))), []],
-  ["two, without a next time", list(time, der(0x30, entry(3), entry(0, 0x9f))), ["03", "009f"]],
-  ["one, until a time", list(time, der(0x18, text("20600101000000Z")), der(0x30, entry(7))), ["07"]],
+  ["no entries", list(time), []],
+  ["no entries and a next update time", list(time, time, der(0xa0, der(0x30))), []],
+  ["two entries and no next update time", list(time, der(0x30, entry(3), entry(0, 0x9f))), ["03", "009f"]],
+  ["one entry and a next update time", list(time, der(0x18, text("20600101000000Z")), der(0x30, entry(7))), ["07"]],
   [
-    "many",
+    "100 entries",
     list(time, der(0x30, ...Array.from({ length: 100 }, (_, i) => entry(i)))),
     expect.objectContaining({ length: 100 }),
   ],
-])("a list that revokes %s", (_label, bytes, serials) => {
+])("parses a CRL with %s", (_label, bytes, serials) => {
   expect(revokedSerials(bytes)).toEqual(serials);
 });
 
 test.each([
-  ["nothing", new Uint8Array()],
+  ["empty input", new Uint8Array()],
   ["PEM", Uint8Array.from(text("-----BEGIN X509 CRL-----\n"))],
-  ["half a list", list(time, der(0x30, entry(3))).subarray(0, 30)],
-  ["a list without a time", list()],
-])("%s is no list", (_label, bytes) => {
+  ["a truncated CRL", list(time, der(0x30, entry(3))).subarray(0, 30)],
+  ["a CRL without an update time", list()],
+])("rejects %s", (_label, bytes) => {
   expect(() => revokedSerials(bytes)).toThrow(/revocation list|DER/);
 });

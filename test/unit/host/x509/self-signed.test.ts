@@ -21,7 +21,7 @@ function createCertificate(folder: string, validityYears = 1) {
   });
 }
 
-test("a certificate is made for the hosts, for the years asked for, with a key that only the owner reads", async () => {
+test("creates a certificate for the given hosts and validity, with a key that only the owner can read", async () => {
   const folder = join(tempFolder(), "fixtures/client");
   const { certFile, keyFile } = await createCertificate(folder, 3);
   expect([certFile, keyFile]).toEqual([join(folder, "cert.pem"), join(folder, "key.pem")]);
@@ -34,7 +34,7 @@ test("a certificate is made for the hosts, for the years asked for, with a key t
   expect(years).toBeCloseTo(3, 3);
 });
 
-test("a certificate that is there is used again; a key alone is not", async () => {
+test("reuses an existing certificate, but creates a new one if only the key exists", async () => {
   const folder = tempFolder();
   const { certFile } = await createCertificate(folder);
   const first = readFileSync(certFile, "utf8");
@@ -45,11 +45,11 @@ test("a certificate that is there is used again; a key alone is not", async () =
   expect(readFileSync(certFile, "utf8")).not.toBe(first);
 });
 
-test("a validity of no years is refused", async () => {
+test("rejects a validity of zero years", async () => {
   await expect(createCertificate(tempFolder(), 0)).rejects.toThrow("greater than 0");
 });
 
-test("members with certificates of their own making talk to each other unverified", async () => {
+test("members with self-signed certificates connect without verification", async () => {
   const files = await createCertificate(tempFolder());
   const server = serverOptions(files);
   const client = clientTls(files, silentLogger, { isVerified: false });

@@ -20,7 +20,7 @@ async function setUp() {
   return { fileCA, folderCA, store };
 }
 
-test("the system's store is the file and the folders that the environment names, each certificate once", async () => {
+test("reads CAs from SSL_CERT_FILE and SSL_CERT_DIR without duplicates", async () => {
   const { fileCA, folderCA, store } = await setUp();
   const inFile = { SSL_CERT_FILE: fileCA.caFile, SSL_CERT_DIR: "/nowhere" };
   expect(readSystemCAs(inFile)).toEqual([pem(fileCA)]);
@@ -29,7 +29,7 @@ test("the system's store is the file and the folders that the environment names,
   expect(readSystemCAs({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: "/nowhere" })).toEqual([]);
 });
 
-test("without a CA file whoever the system's authorities vouch for is trusted, and nobody else", async () => {
+test("without a CA file, trusts only certificates signed by the system's CAs", async () => {
   const { fileCA, folderCA, store } = await setUp();
   vi.stubEnv("SSL_CERT_FILE", fileCA.caFile);
   vi.stubEnv("SSL_CERT_DIR", join(store, "a-folder"));

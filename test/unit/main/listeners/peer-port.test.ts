@@ -15,20 +15,20 @@ async function bindPort(): Promise<{ readonly port: PeerPort; readonly url: stri
   const [portNumber = 0] = await freePorts(1);
   const url = `http://127.0.0.1:${String(portNumber)}`;
   const parsed = parseServerUrl(url);
-  if (!parsed.ok) throw new Error("the URL is right");
+  if (!parsed.ok) throw new Error("the URL should be valid");
   const port = new PeerPort({ listenPeerUrls: [parsed.value] }, silentLogger, strictGuard);
   opened = port;
   await port.listen(undefined);
   return { port, url };
 }
 
-test("members of a new cluster that ask each other who is born are not kept waiting for each other", async () => {
+test("responds to /members with 503 before the start, so that members of a new cluster do not wait for each other", async () => {
   const { url } = await bindPort();
   const response = await fetch(`${url}/members`);
   expect([response.status, await response.text()]).toEqual([503, "the member has not started yet\n"]);
 });
 
-test("every other request waits until the member serves", async () => {
+test("holds every other request until the member serves", async () => {
   const { port, url } = await bindPort();
   const pendingResponse = fetch(`${url}/version`);
   // Once this later request has its response, the first one is known to be waiting.
@@ -38,7 +38,7 @@ test("every other request waits until the member serves", async () => {
   expect(await (await fetch(`${url}/members`)).text()).toBe("served /members");
 });
 
-test("no request is served before `start` has returned: the log is still being put together then", async () => {
+test("serves no request before `start` has returned, because the log is still being set up", async () => {
   const { port, url } = await bindPort();
   const pendingResponse = fetch(`${url}/version`);
   await fetch(`${url}/members`);

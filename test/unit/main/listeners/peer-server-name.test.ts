@@ -15,27 +15,27 @@ import { loadValid } from "../../config/load.ts";
 const DNS = "--discovery-srv example.org";
 
 test.each([
-  ["is the domain for members over TLS whose authority is public", DNS, "a=https://a:1,b=http://b:1", "example.org"],
-  ["is nothing special without TLS", DNS, "a=http://a:1", undefined],
+  ["is the discovery domain for TLS peers with a public CA", DNS, "a=https://a:1,b=http://b:1", "example.org"],
+  ["is unset without TLS", DNS, "a=http://a:1", undefined],
   [
-    "is nothing special where the cluster has an authority of its own",
+    "is unset if the cluster has its own CA",
     `${DNS} --peer-cert-file c --peer-key-file k --peer-trusted-ca-file t`,
     "a=https://a:1",
     undefined,
   ],
   [
-    "is nothing special where the flags list the members",
+    "is unset if the flags list the members",
     "--initial-cluster default=http://localhost:2380",
     "a=https://a:1",
     undefined,
   ],
-])("the name that peers have to show %s", (_, flags, members, expected) => {
+])("the server name that peer certificates must have %s", (_, flags, members, expected) => {
   const initialCluster = parseInitialCluster(members);
   if (!initialCluster.ok) throw new Error(initialCluster.reason);
   expect(peerServerName({ ...loadValid(flags), initialCluster: initialCluster.value })).toBe(expected);
 });
 
-test("a peer at another host is called if its certificate has the domain's name, and only then", async () => {
+test("a peer's certificate must name the domain if one is set, and the peer's host otherwise", async () => {
   const ca = await TestCA.make(tempFolder(), "authority");
   const tlsFiles = { certFile: undefined, keyFile: undefined, trustedCaFile: ca.caFile };
   const call = async (hosts: readonly string[], domain: string | undefined): Promise<number> => {

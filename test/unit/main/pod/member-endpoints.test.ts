@@ -44,12 +44,12 @@ const signed = (permit: unknown): string =>
   JSON.stringify({ payload: Buffer.from(JSON.stringify(permit)).toString("base64"), signature: "AA==" });
 
 describe("the peer port of a supervised member", () => {
-  test("says who it is", async () => {
+  test("reports the pod's identity", async () => {
     const { status, text } = await send(`${await serve()}/kvorum/v1/identity`);
     expect([status, JSON.parse(text)]).toEqual([200, IDENTITY]);
   });
 
-  test("hands a permit over as it was signed", async () => {
+  test("passes on a signed permit unchanged", async () => {
     const offered: Permit[] = [];
     const url = await serve({
       offer: async (permit) => {
@@ -65,25 +65,25 @@ describe("the peer port of a supervised member", () => {
   });
 
   test.each<[string, string, string, Partial<MemberEndpoints>, number, string]>([
-    ["a permit that is refused", "POST", signed(permitJson(NEW)), { offer: async () => "no" }, 409, "no"],
-    ["what others have signed", "POST", signed({}), { isSigned: () => false }, 403, "invalid permit signature"],
-    ["what is signed but no permit", "POST", signed({}), {}, 400, "clusterUid is missing"],
-    ["what is no JSON", "POST", "permit", {}, 400, "the body is not JSON"],
-    ["what is not signed", "POST", `{"payload":"e30="}`, {}, 400, "signature is missing"],
-    ["too much", "POST", " ".repeat(64 * 1024 + 1), {}, 413, "must not exceed 65536 bytes"],
+    ["a permit that the member declines", "POST", signed(permitJson(NEW)), { offer: async () => "no" }, 409, "no"],
+    ["an invalid signature", "POST", signed({}), { isSigned: () => false }, 403, "invalid permit signature"],
+    ["a signed payload that is not a permit", "POST", signed({}), {}, 400, "clusterUid is missing"],
+    ["a body that is not JSON", "POST", "permit", {}, 400, "the body is not JSON"],
+    ["an unsigned payload", "POST", `{"payload":"e30="}`, {}, 400, "signature is missing"],
+    ["an oversized body", "POST", " ".repeat(64 * 1024 + 1), {}, 413, "must not exceed 65536 bytes"],
     ["a PUT", "PUT", "{}", {}, 405, "use POST"],
-  ])("refuses %s with a sentence", async (_what, method, body, endpoints, status, message) => {
+  ])("rejects %s with an error message", async (_what, method, body, endpoints, status, message) => {
     const response = await send(`${await serve(endpoints)}/kvorum/v1/permit`, method, body);
     expect(response.status).toBe(status);
     expect((JSON.parse(response.text) as { error: string }).error).toContain(message);
   });
 
-  test("looks into nothing that the operator has not signed", async () => {
+  test("does not parse a payload that the operator has not signed", async () => {
     const url = await serve({ isSigned: () => false });
     expect((await send(`${url}/kvorum/v1/permit`, "POST", signed("no permit"))).status).toBe(403);
   });
 
-  test("cuts a sender off that does not stop", async () => {
+  test("disconnects a client that sends an endless body", async () => {
     const url = new URL(`${await serve()}/kvorum/v1/permit`);
     const outcome = await new Promise<string>((resolve) => {
       const sender = request({ host: url.hostname, port: url.port, path: url.pathname, method: "POST" });
@@ -98,7 +98,7 @@ describe("the peer port of a supervised member", () => {
     expect(outcome).toBe("cut");
   });
 
-  test("tells peers that no member runs, and which release it is", async () => {
+  test("reports to peers that no member is running, and still serves its version", async () => {
     const url = await serve();
     const stream = await send(`${url}/raft/stream/message/1`);
     expect(stream).toEqual({ status: 503, text: "no member is running here: waits\n" });
@@ -106,7 +106,7 @@ describe("the peer port of a supervised member", () => {
     expect(JSON.parse((await send(`${url}/version`)).text)).toMatchObject({ kvorum: expect.any(String) });
   });
 
-  test("serves peers while a member runs, and the operator beside them", async () => {
+  test("serves both peers and the operator while a member is running", async () => {
     const url = await serve({}, async (_request, response) => void response.end("raft"));
     for (const path of ["/members", "/version", "/raft"]) expect((await send(url + path)).text).toBe("raft");
     expect((await send(`${url}/kvorum/v1/identity`)).status).toBe(200);

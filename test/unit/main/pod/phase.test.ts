@@ -20,7 +20,7 @@ test.each<[string, Phase, object]>([
     { phase: "Waiting", volume: "Lost", memberId: "a", etcdClusterId: "c", message: "gone" },
   ],
   [
-    "a permit to found a cluster",
+    "a pod with a permit to bootstrap a cluster",
     { kind: "starting", owner: { state: "granted", permit: NEW }, message: "starts" },
     {
       phase: "Starting",
@@ -31,20 +31,20 @@ test.each<[string, Phase, object]>([
     },
   ],
   [
-    "a permit to join",
+    "a pod with a permit to join",
     { kind: "starting", owner: { state: "granted", permit: JOIN }, message: "starts" },
     { phase: "Starting", volume: "Granted", memberId: "b", etcdClusterId: "c", message: "starts" },
   ],
   [
-    "a member that others may have heard of",
+    "a starting member that peers may already know",
     { kind: "starting", owner: { state: "started", permit: JOIN, member: PREVIOUS_MEMBER }, message: "waits" },
     { phase: "Starting", volume: "Owned", memberId: "a", etcdClusterId: "c", message: "waits" },
   ],
   [
-    "a member that serves",
+    "a running member",
     { kind: "running", member: PREVIOUS_MEMBER, node: {} as Node },
     { phase: "Running", volume: "Owned", memberId: "a", etcdClusterId: "c" },
   ],
-])("the identity of %s", (_what, phase, expected) => {
+])("reports the identity of %s", (_what, phase, expected) => {
   expect(identityResponse(TARGET_POD, phase)).toEqual({ ...POD, ...expected });
 });

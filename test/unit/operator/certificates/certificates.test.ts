@@ -63,7 +63,7 @@ const problemOf = (...args: Parameters<typeof evaluate>) => evaluate(...args)?.p
 const trustedFingerprints = (data: SecretData) => secretTrustedCAs(data).map(({ fingerprint256 }) => fingerprint256);
 const fingerprint = (data: SecretData) => secretCertificate(data)?.fingerprint256;
 
-test("what was just made is as it should be", () => {
+test("newly issued certificates are valid and have the current CA bundle", () => {
   for (const [data, purpose] of [
     [caSecret, "Authority"],
     [members, "Members"],
@@ -73,12 +73,12 @@ test("what was just made is as it should be", () => {
   expect(secretText(connection, "endpoints")).toBe("https://x-client.ns.svc:2379");
 });
 
-test("a certificate is renewed after two thirds of its life", () => {
+test("a certificate is renewed after two thirds of its lifetime", () => {
   expect(problemOf(members, desired("Members"), { nowMs: NOW_MS + 242 * DAY_MS })).toBeUndefined();
   expect(problemOf(members, desired("Members"), { nowMs: NOW_MS + 244 * DAY_MS })).toBe("it is due for renewal");
 });
 
-test("an authority has a successor before a certificate has to end with it", async () => {
+test("a CA is renewed before its expiry would shorten a certificate's lifetime", async () => {
   expect(problemOf(caSecret, desired("Authority"), { nowMs: NOW_MS + 3284 * DAY_MS })).toBeUndefined();
   expect(problemOf(caSecret, desired("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is due for renewal");
   const last = await issue("Members", caSecret, undefined, NOW_MS + 3284 * DAY_MS);
@@ -86,7 +86,7 @@ test("an authority has a successor before a certificate has to end with it", asy
   expect(lifetimeMs).toBeGreaterThan(364 * DAY_MS);
 });
 
-test("it is made anew for other names, and when its Secret was damaged", async () => {
+test("a certificate needs reissuing if it lacks a host or its Secret is damaged", async () => {
   const names = ["etcd.example.com", "2001:DB8::1", "::ffff:192.0.2.1", "db::no::address"];
   const named = desired("Members", etcdCluster({ tls: { mode: "Optional", names } }));
   expect(problemOf(members, named)).toBe("it does not cover all required hosts");
@@ -105,7 +105,7 @@ test("it is made anew for other names, and when its Secret was damaged", async (
   expect(problemOf(members, desired("Authority"))).toBe("it cannot sign certificates");
 });
 
-test("after a change of authority all trust both before anybody has a certificate of the new one", async () => {
+test("during a CA rotation, a Secret trusts both CAs before it gets a certificate from the new one", async () => {
   const next = await issue("Authority");
   expect(evaluate(members, desired("Members"), { by: next })).toMatchObject({
     problem: undefined,
@@ -126,7 +126,7 @@ test("after a change of authority all trust both before anybody has a certificat
   expect(trustedFingerprints(reissued)).toEqual([fingerprint(next), fingerprint(caSecret)]);
 });
 
-test("a former authority is trusted as long as anybody has a certificate of it, however often names change", async () => {
+test("the previous CA stays trusted while any certificate from it is in use, however often the names change", async () => {
   const next = await issue("Authority");
   const others = [connection];
   let current = await issue("Members", next, members);
@@ -143,7 +143,7 @@ test("a former authority is trusted as long as anybody has a certificate of it, 
   expect(trustedFingerprints(await issueSecret(desired("Members"), later))).toEqual([fingerprint(next)]);
 });
 
-test("a new authority signs nothing for three months, unless a certificate would expire", async () => {
+test("renewal is postponed until a new CA is three months old", async () => {
   const lateMs = NOW_MS + 240 * DAY_MS;
   const next = await issue("Authority", undefined, undefined, lateMs);
   const withBothCAs = await issue("Members", next, members, lateMs);
@@ -156,7 +156,7 @@ test("a new authority signs nothing for three months, unless a certificate would
 test.each([
   ["rsa", "pkcs8"],
   ["ec", "sec1"],
-] as const)("an authority may have another kind of key (%s, %s)", async (kind, type) => {
+] as const)("a CA may use another key type (%s, %s)", async (kind, type) => {
   const { privateKey } =
     kind === "rsa"
       ? generateKeyPairSync("rsa", { modulusLength: 2048 })
@@ -185,7 +185,7 @@ async function createProvidedCA(days = 3650): Promise<SecretData> {
   });
 }
 
-test("an authority that was brought takes over as one of the operator's own does, however old it is", async () => {
+test("a user-provided CA is rotated in like a generated one, regardless of its age", async () => {
   const laterMs = NOW_MS + 300 * DAY_MS;
   const provided = await createProvidedCA();
   expect(validateProvidedCA(provided, desired("Authority"), laterMs)).toBeUndefined();
@@ -204,7 +204,7 @@ test("an authority that was brought takes over as one of the operator's own does
   expect(fingerprint(due)).toBe(fingerprint(members));
 });
 
-test("an authority that was brought may be followed by another one of the same name", async () => {
+test("a user-provided CA can be replaced by another one with the same subject", async () => {
   const [first, second] = [
     await copyProvidedCA(await createProvidedCA(), NOW_MS),
     await copyProvidedCA(await createProvidedCA(), NOW_MS),
@@ -222,7 +222,7 @@ test("an authority that was brought may be followed by another one of the same n
   expect(await authenticatedClientName(server, client, "x-client.ns.svc")).toBe("client of x");
 });
 
-test("what cannot be a cluster's authority is refused in words", async () => {
+test("an unusable user-provided CA is rejected with an explanation", async () => {
   const validate = (secret: SecretData | undefined) => validateProvidedCA(secret, desired("Authority"), NOW_MS);
   expect(validate(undefined)).toBe("tls.crt contains no certificate");
   expect(validate(await createProvidedCA(90))).toContain("it expires within a year");
@@ -298,7 +298,7 @@ async function authenticatedClientName(
   return response.toString();
 }
 
-test("members and applications accept each other, by every name of the cluster", async () => {
+test("members and applications accept each other's certificates under each of the cluster's host names", async () => {
   for (const servername of ["x-client.ns.svc", "x-0.x-peers.ns.svc", "x-client", "localhost"])
     expect(await authenticatedClientName(members, connection, servername)).toBe("client of x");
 });
@@ -312,7 +312,7 @@ test("a user with the name of the Service cannot pose as a member", async () => 
 const withHosts = (...hosts: readonly string[]) => ({ ...desired("Members"), hosts });
 const hostsOf = (data: SecretData) => secretCertificate(data)?.subjectAltName;
 
-test("a host that leaves while another one comes stays in the certificate until its renewal", async () => {
+test("a host that is replaced by another stays in the certificate until its renewal", async () => {
   const first = await issueSecret(withHosts("node-1", "node-2"), { caSecret, former: undefined, nowMs: NOW_MS });
   const moved = await issueSecret(withHosts("node-1", "node-3"), { caSecret, former: first, nowMs: NOW_MS });
   expect(hostsOf(moved)).toBe("DNS:node-1, DNS:node-2, DNS:node-3");
@@ -321,7 +321,7 @@ test("a host that leaves while another one comes stays in the certificate until 
   expect(hostsOf(await issueSecret(withHosts("node-1", "node-3"), later))).toBe("DNS:node-1, DNS:node-3");
 });
 
-test("a certificate has its issuer's name in the issuer's own bytes", async () => {
+test("a certificate copies its issuer's name byte for byte", async () => {
   const keys = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign", "verify"]);
   // Encodes the name as a UTF8String, as OpenSSL does. By default, the library would choose PrintableString.
   const name = `CN=#0c0d${Buffer.from("own authority").toString("hex")}`;

@@ -89,7 +89,7 @@ async function startFakeMember(): Promise<string> {
   return endpoint;
 }
 
-test("a backup is taken, verified, restored and deleted by the commands that the builders write", async () => {
+test("the generated commands upload, verify, restore and delete a backup", async () => {
   const fake = await fakeS3();
   const access = accessTo(fake);
   const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, access);
@@ -129,7 +129,7 @@ test("a backup is taken, verified, restored and deleted by the commands that the
   expect(fake.objects.size).toBe(0);
 });
 
-test("a member of another cluster, whose pods have the old names, is refused and not asked again", async () => {
+test("a backup from another cluster's member at the same address fails and is not retryable", async () => {
   const fake = await fakeS3();
   const foreign = { ...UPLOAD, endpoint: await startFakeMember(), clusterId: "8" };
   const { exitCode, result } = await run(backupCommand(foreign, accessTo(fake)), ["--work-folder", tempFolder()]);
@@ -140,7 +140,7 @@ test("a member of another cluster, whose pods have the old names, is refused and
   expect(fake.objects.size).toBe(0);
 });
 
-test("a failure is the last line, and the exit code says whether another try may help", async () => {
+test("a failure is printed as the last line, and the exit code shows whether it is retryable", async () => {
   const fake = await fakeS3(({ key: object }) =>
     object.includes("refused") ? [403, "InvalidAccessKeyId"] : undefined,
   );
@@ -166,7 +166,7 @@ test.each([
   [["backup-upload", "--store=s3://b"], "required option '--key <key>' not specified"],
   [["backup-delete", "--store=s3://b", "--key=k", "extra"], "too many arguments"],
   [["backup-delete", "--store=s3://b", "--key=k", "--force"], "unknown option '--force'"],
-])("%o is refused with what is wrong", async (args, reason) => {
+])("%o is rejected with the reason", async (args, reason) => {
   let output = "";
   const write = (text: string): void => {
     output += text;
@@ -175,7 +175,7 @@ test.each([
   expect(output).toContain(reason);
 });
 
-test("revisions do not go back when the first disk is lost and the backup is of an earlier life", async () => {
+test("revisions do not decrease when the seed's disk is lost and the backup is from an earlier incarnation", async () => {
   const [fetched, data] = [tempFolder(), tempFolder()];
   writeFileSync(join(fetched, "old.db"), golden);
   const restoring = { restoreUID: "r", storeRef: { name: "s" }, key: "old.db", startedAt: "" };

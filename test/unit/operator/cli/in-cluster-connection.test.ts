@@ -25,17 +25,20 @@ const inPod = { KUBERNETES_SERVICE_HOST: "10.96.0.1", KUBERNETES_SERVICE_PORT: "
 test.each([
   ["10.96.0.1", "https://10.96.0.1:443"],
   ["fd00::1", "https://[fd00::1]:443"],
-])("in a pod the API server is at %s: %s, and the service account logs in", async (host, server) => {
-  const connection = await inClusterConnection({ ...inPod, KUBERNETES_SERVICE_HOST: host }, folder);
-  expect(connection).toMatchObject({ server, namespace: "kvorum-system" });
-  expect(await connection!.credentials()).toEqual({ headers: { Authorization: "Bearer one" }, tls: { ca: "CA" } });
-});
+])(
+  "in a pod, the API server host %s gives the URL %s, and the service account's credentials are used",
+  async (host, server) => {
+    const connection = await inClusterConnection({ ...inPod, KUBERNETES_SERVICE_HOST: host }, folder);
+    expect(connection).toMatchObject({ server, namespace: "kvorum-system" });
+    expect(await connection!.credentials()).toEqual({ headers: { Authorization: "Bearer one" }, tls: { ca: "CA" } });
+  },
+);
 
-test("outside of a pod there is none", async () => {
+test("returns no connection outside a pod", async () => {
   expect(await inClusterConnection({}, folder)).toBeUndefined();
 });
 
-test("the token is read again every minute, and the old one goes on where that fails", async () => {
+test("rereads the token every minute, and keeps the old one if the read fails", async () => {
   const connection = await inClusterConnection(inPod, folder);
   const token = async () => (await connection!.credentials()).headers["Authorization"];
   const now = vi.spyOn(performance, "now").mockReturnValue(0);
@@ -50,7 +53,7 @@ test("the token is read again every minute, and the old one goes on where that f
   expect(await token()).toBe("Bearer two");
 });
 
-test("a pod without a token says what it needs", async () => {
+test("a missing token produces an error that names the fix", async () => {
   rmSync(join(folder, "token"));
   const connection = await inClusterConnection(inPod, folder);
   await expect(connection!.credentials()).rejects.toThrow(

@@ -79,7 +79,7 @@ const leaseTarget = target("coordination.k8s.io/v1/leases", "operators", "kvorum
 const leaseHolder = () =>
   (kube.store.find(leaseTarget)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
 
-test("operators take the lead one after the other, serve health and metrics, and end when the lead is taken from them", async () => {
+test("operators acquire the leader lease one at a time, serve health and metrics, and exit when they lose the lease", async () => {
   const first = run();
   const { listening } = await first.waitForLog("starting kvorum-operator");
   await first.waitForLog("acquired the leader lease");
@@ -110,7 +110,7 @@ test("operators take the lead one after the other, serve health and metrics, and
   expect(second.err).toContain("another has acquired the Lease");
 });
 
-test("without election an operator writes no lease", async () => {
+test("an operator writes no Lease if leader election is disabled", async () => {
   const operator = run("--leader-elect=false");
   await operator.waitForLog("starting kvorum-operator");
   expect(await operator.kill("SIGTERM")).toBe(0);
@@ -131,7 +131,7 @@ async function runInProcess(...args: readonly string[]): Promise<{ code: number;
   return { code, ...written };
 }
 
-test("every flag is in the help, with what it does", async () => {
+test("the help lists every flag with its description", async () => {
   const { code, out } = await runInProcess("run", "--help");
   expect(code).toBe(0);
   const helpText = out.replaceAll(/\s+/g, " ");
@@ -160,19 +160,19 @@ test.each<[args: string, code: number, message: RegExp]>([
   ["run x", 2, /^Error: too many arguments/],
   ["walk", 2, /^Error: unknown command 'walk'/],
   ["", 2, /^Usage: kvorum-operator /],
-])("kvorum-operator %s ends with %i and says why", async (args, code, message) => {
+])("kvorum-operator %s exits with %i and prints the reason", async (args, code, message) => {
   const { err, ...result } = await runInProcess(...args.split(" ").filter((arg) => arg !== ""));
   expect(result).toEqual({ code, out: "" });
   expect(err).toMatch(message);
 });
 
-test("an address that is taken ends it with one line", async () => {
+test("exits with a one-line error if an address is in use", async () => {
   const failing = run("--metrics-addr", `127.0.0.1:${new URL(kube.url).port}`);
   expect(await failing.exited).toBe(1);
   expect(failing.err).toMatch(/^Error: cannot listen on --metrics-addr 127\.0\.0\.1:\d+: .*EADDRINUSE.*\n$/);
 });
 
-test("a failpoint that does not exist is refused before anything happens", async () => {
+test("rejects an unknown failpoint before any API call", async () => {
   vi.stubEnv("KVORUM_FAILPOINTS", "nowhere");
   const { code, err } = await runInProcess(...runArgs());
   vi.unstubAllEnvs();

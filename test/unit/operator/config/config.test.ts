@@ -29,7 +29,7 @@ describe("settings", () => {
     });
   });
 
-  test("come from flags before the environment, and from there before the defaults; what is empty there is not set", () => {
+  test("prefer flags to the environment and the environment to defaults, and treat empty variables as unset", () => {
     const environment = {
       KVORUM_OPERATOR_CONCURRENCY: "7",
       KVORUM_OPERATOR_LOG_LEVEL: "debug",
@@ -39,7 +39,7 @@ describe("settings", () => {
     expect([config.logLevel, config.concurrency, config.resyncPeriod]).toEqual(["warn", 7, 600_000]);
   });
 
-  test("do not mind what Kubernetes sets for a Service of the operator's name", () => {
+  test("ignore the variables that Kubernetes sets for a Service with the operator's name", () => {
     const environment = { KVORUM_OPERATOR_PORT: "tcp://10.0.0.1:8080", KVORUM_OPERATOR_SERVICE_HOST: "10.0.0.1" };
     expect(loadConfig({}, environment)).toEqual(loadConfig({}, {}));
     const serviceVariablePattern =
@@ -76,13 +76,13 @@ test.each<[flag: string, text: string, problem: string]>([
   ["metrics-addr", "8080", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it, not "8080"'],
   ["metrics-addr", ":99999", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it, not ":99999"'],
   ["log-level", "trace", 'must be debug or info or warn or error, not "trace"'],
-])("--%s %s is refused with what to write instead, also from the environment", (flag, text, problem) => {
+])("--%s %s is rejected with the expected format, as a flag and as an environment variable", (flag, text, problem) => {
   expect(() => loadConfig({ [flag]: text }, {})).toThrow(`--${flag} ${problem}`);
   const variable = environmentName({ name: flag });
   expect(() => loadConfig({}, { [variable]: text })).toThrow(`${variable} ${problem}`);
 });
 
-test("all that is wrong is said at once", () => {
+test("reports all invalid settings in one error", () => {
   const combinedError = new ConfigError(
     '--concurrency must be a whole number from 1 to 100, not "x"\n' +
       'KVORUM_OPERATOR_LOG_FORMAT must be auto or json or text, not "y"',
@@ -90,11 +90,11 @@ test("all that is wrong is said at once", () => {
   expect(() => loadConfig({ concurrency: "x" }, { KVORUM_OPERATOR_LOG_FORMAT: "y" })).toThrow(combinedError);
 });
 
-test("every default is a value, and every help a sentence", () => {
+test("every option's help text is a sentence", () => {
   for (const { name, help } of OPTIONS) expect(`${name}: ${help}`).toMatch(/^[a-z-]+: [A-Z].*\.$/);
 });
 
-test("operator, server and package are of one release", () => {
+test("the operator, the server and the package have the same version", () => {
   const { version } = JSON.parse(readFileSync("package.json", "utf8")) as { version: string };
   expect([OPERATOR_VERSION, KVORUM_VERSION]).toEqual([version, version]);
 });

@@ -14,13 +14,13 @@ import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
 afterEach(() => armFailpoints(undefined));
 
 describe("failpoints", () => {
-  test("do nothing and are nothing to wait for unless they are armed", () => {
+  test("do nothing and return no promise unless they are armed", () => {
     expect(failpoint("after-add-learner")).toBeUndefined();
     armFailpoints("");
     expect(failpoint("after-add-learner")).toBeUndefined();
   });
 
-  test("are read with what they do", () => {
+  test("are parsed with their actions", () => {
     expect([...parseFailpoints("after-promote, after-add-learner:error,after-move-leader:pause=250")]).toEqual([
       ["after-promote", { kind: "exit" }],
       ["after-add-learner", { kind: "error" }],
@@ -33,25 +33,25 @@ describe("failpoints", () => {
     ["constructor", 'unknown failpoint "constructor"'],
     ["after-promote:panic", 'the action of after-promote must be exit, error or pause=MILLISECONDS, not "panic"'],
     ["after-promote:pause", 'the action of after-promote must be exit, error or pause=MILLISECONDS, not "pause"'],
-  ])("that cannot be armed are refused: %s", (text, message) => {
+  ])("are rejected if they are invalid: %s", (text, message) => {
     expect(() => armFailpoints(text)).toThrow(ConfigError);
     expect(() => armFailpoints(text)).toThrow(message);
   });
 
-  test("armed with error throw, the others go on", async () => {
+  test("throw if armed with error, and do not affect other failpoints", async () => {
     armFailpoints("after-promote:error");
     await expect(failpoint("after-promote")).rejects.toThrow(FailpointError);
     await expect(failpoint("after-add-learner")).resolves.toBeUndefined();
   });
 
-  test("armed with pause hold", async () => {
+  test("delay the caller if armed with pause", async () => {
     armFailpoints("after-promote:pause=20");
     const startMs = performance.now();
     await failpoint("after-promote");
     expect(performance.now() - startMs).toBeGreaterThanOrEqual(19);
   });
 
-  test("are heard by a simulation in the same process, and what it throws is thrown there", async () => {
+  test("notify a listener in the same process, and propagate its errors", async () => {
     const reached: string[] = [];
     setFailpointListener((name) => {
       reached.push(name);
@@ -63,7 +63,7 @@ describe("failpoints", () => {
     expect(failpoint("after-promote")).toBeUndefined();
   });
 
-  test("armed with exit kill the process as kill -9 does: nothing after them happens", () => {
+  test("kill the process like kill -9 if armed with exit, so that no later code runs", () => {
     expect(runUntilExit("")).toEqual({
       status: null,
       signal: "SIGKILL",
@@ -72,7 +72,7 @@ describe("failpoints", () => {
     });
   });
 
-  test("end a process that cannot kill itself in the same way: the first one of a container ignores its own signals", () => {
+  test("exit with 137 if the process cannot kill itself, as with PID 1 in a container", () => {
     expect(runUntilExit("process.kill = () => true;")).toEqual({
       status: 137,
       signal: null,
@@ -82,7 +82,7 @@ describe("failpoints", () => {
   });
 });
 
-test("every failpoint that is named in the operator is in the list, and is named once", () => {
+test("every failpoint that the operator uses is listed in FAILPOINTS", () => {
   const files = readdirSync("operator", { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".ts"));
   const usedNames = files.flatMap((path) => {
     const text = readFileSync(`operator/${path}`, "utf8");

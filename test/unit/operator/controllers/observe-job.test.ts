@@ -22,7 +22,7 @@ async function observeJobAtAge(ageSeconds: number, pods: readonly unknown[] = []
   return { outcome: await observeJob(dependencies as never, job as never, pods as never), listRequests };
 }
 
-test("a Job whose ServiceAccount is missing says so, and fails with that after half an hour", async () => {
+test("a Job reports its missing ServiceAccount, and fails with that message after 30 minutes", async () => {
   const { outcome, listRequests } = await observeJobAtAge(30);
   expect(listRequests).toEqual([{ namespace: "ns", fieldSelector: "regarding.kind=Job,regarding.name=b-upload" }]);
   expect(outcome).toEqual({ kind: "Running", problem: { reason: "FailedCreate", message: EXPECTED_MESSAGE } });
@@ -33,7 +33,7 @@ test("a Job whose ServiceAccount is missing says so, and fails with that after h
   });
 });
 
-test("events are read only of a Job that should have a pod and has none", async () => {
+test("events are listed only for a Job that should have a pod by now and has none", async () => {
   const pod = { metadata: { name: "p", ownerReferences: [{ uid: "job" }] } };
   for (const { outcome, listRequests } of [await observeJobAtAge(3), await observeJobAtAge(30, [pod])]) {
     expect(outcome).toEqual({ kind: "Running" });

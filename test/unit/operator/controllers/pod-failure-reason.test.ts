@@ -4,15 +4,15 @@ import { podFailureReason } from "../../../../operator/controllers/pod-failure-r
 const terminated = { exitCode: 1, reason: "Error", message: "starting\nFATAL: the data folder is locked\n" };
 
 test.each<[name: string, status: object, expectedReason: string | undefined]>([
-  ["nothing is known of it", {}, undefined],
-  ["its container runs", { containerStatuses: [{ state: { running: {} } }] }, undefined],
+  ["reports nothing for an empty status", {}, undefined],
+  ["reports nothing for a running container", { containerStatuses: [{ state: { running: {} } }] }, undefined],
   [
-    "its container is made",
+    "reports nothing for a container that is being created",
     { containerStatuses: [{ state: { waiting: { reason: "ContainerCreating" } } }] },
     undefined,
   ],
   [
-    "its image cannot be had",
+    "reports an image that cannot be pulled",
     {
       containerStatuses: [
         { state: { waiting: { reason: "ImagePullBackOff", message: 'Back-off pulling image "x"' } } },
@@ -21,7 +21,7 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
     'ImagePullBackOff: Back-off pulling image "x"',
   ],
   [
-    "it crashes again and again: what it said last counts, not the seconds until the next time",
+    "reports the last output of a crash-looping container instead of the backoff delay",
     {
       containerStatuses: [
         {
@@ -33,13 +33,17 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
     "CrashLoopBackOff, exit code 1: FATAL: the data folder is locked",
   ],
   [
-    "it has just crashed",
+    "reports a container that has just crashed",
     { containerStatuses: [{ state: { terminated: { exitCode: 137, reason: "OOMKilled" } } }] },
     "OOMKilled, exit code 137: OOMKilled",
   ],
-  ["it runs after a crash", { containerStatuses: [{ state: { running: {} }, lastState: { terminated } }] }, undefined],
   [
-    "what comes before it fails",
+    "reports nothing for a container that is running again after a crash",
+    { containerStatuses: [{ state: { running: {} }, lastState: { terminated } }] },
+    undefined,
+  ],
+  [
+    "reports a failing init container",
     {
       initContainerStatuses: [{ state: { waiting: { reason: "ErrImagePull" } } }],
       containerStatuses: [{ state: { waiting: { reason: "PodInitializing" } } }],
@@ -47,7 +51,7 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
     "ErrImagePull",
   ],
   [
-    "it finds no node",
+    "reports a pod that cannot be scheduled",
     {
       conditions: [
         { type: "PodScheduled", status: "False", reason: "Unschedulable", message: "0/1 nodes are available" },
@@ -56,7 +60,7 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
     "Unschedulable: 0/1 nodes are available",
   ],
   [
-    "somebody is verbose",
+    "truncates a long message",
     { containerStatuses: [{ state: { waiting: { reason: "ErrImagePull", message: "x".repeat(5000) } } }] },
     `ErrImagePull: ${"x".repeat(300)}…`,
   ],

@@ -9,19 +9,19 @@ const kubeError = (fault: KubeFault, status?: number): KubeError =>
   new KubeError(fault, "patch services a/x: no", status === undefined ? {} : { status });
 
 test.each<[name: string, error: Error, isRefusal: boolean]>([
-  ["what is forbidden, by a role, a quota or a policy", kubeError({ kind: "Forbidden" }, 403), true],
-  ["what is invalid", kubeError({ kind: "Invalid", causes: [] }, 422), true],
-  ["a webhook that cannot be called", kubeError({ kind: "Unavailable", isSent: true }, 500), true],
-  ["a webhook that hangs", kubeError({ kind: "Timeout" }), true],
-  ["an object of somebody else", new ForeignObjectError("Service", "x"), true],
-  ["a server that is away", kubeError({ kind: "Unavailable", isSent: false }), false],
-  ["a conflict", kubeError({ kind: "Conflict" }, 409), false],
-  ["members that say no", new StepError("no"), false],
+  ["a request that a role, a quota or a policy forbids is a refusal", kubeError({ kind: "Forbidden" }, 403), true],
+  ["an invalid request is a refusal", kubeError({ kind: "Invalid", causes: [] }, 422), true],
+  ["a webhook that cannot be called is a refusal", kubeError({ kind: "Unavailable", isSent: true }, 500), true],
+  ["a webhook that hangs is a refusal", kubeError({ kind: "Timeout" }), true],
+  ["a foreign object is a refusal", new ForeignObjectError("Service", "x"), true],
+  ["an unreachable API server is not a refusal", kubeError({ kind: "Unavailable", isSent: false }), false],
+  ["a conflict is not a refusal", kubeError({ kind: "Conflict" }, 409), false],
+  ["an error from the members is not a refusal", new StepError("no"), false],
 ])("%s: %#", (_name, error, isRefusal) => {
   expect(stepRefusal(error, SCALE) !== undefined).toBe(isRefusal);
 });
 
-test("it is told in the server's words, and what to do about a size", () => {
+test("a refused volume expansion quotes the API server's message and explains how to cancel it", () => {
   const expansionStep = { kind: "ApplyObject", object: "PersistentVolumeClaim", name: "data-x-0" } as const;
   expect(stepRefusal(kubeError({ kind: "Forbidden" }, 403), expansionStep)).toEqual({
     reason: "ObjectRefused",

@@ -22,7 +22,7 @@ async function connect(): Promise<Client> {
   return client;
 }
 
-test("user and role are made, changed and deleted, and every change may be made twice", async () => {
+test("creates, changes and deletes a user and its role, and every change is idempotent", async () => {
   const client = await connect();
   const change = (...changes: readonly AccountChange[]) => changeAccount(client, NAMES, [...changes, ...changes]);
   expect(await readAccount(client, NAMES)).toEqual(NO_ACCOUNT);
@@ -43,7 +43,7 @@ test("user and role are made, changed and deleted, and every change may be made 
   expect(await readAccount(client, NAMES)).toEqual(NO_ACCOUNT);
 });
 
-test("authentication goes on with a user root, and off again, and both may be asked for twice", async () => {
+test("enabling and disabling authentication are both idempotent", async () => {
   const client = await connect();
   for (const [setAuth, isEnabled] of [
     [enableAuth, true],
@@ -54,7 +54,7 @@ test("authentication goes on with a user root, and off again, and both may be as
   }
 });
 
-test("spec.permissions are what etcd keeps: one permission for the same keys", () => {
+test("converts spec.permissions to etcd's form, with one permission for each key range", () => {
   expect(
     keyPermissions([
       { access: "Read", key: "a" },

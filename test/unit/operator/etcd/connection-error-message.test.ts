@@ -18,23 +18,23 @@ async function errorMessageFor(onConnection: ((socket: Socket) => void) | undefi
   if (!onConnection) await new Promise((resolve) => server.close(resolve));
   else onTestFinished(() => void server.close());
   const error = await peerRequest(url, { timeoutMs: onConnection === neverRespond ? 50 : 60_000 }).then(
-    () => "an answer came",
+    () => "the request succeeded",
     (reason: unknown) => reason,
   );
   return connectionErrorMessage(url, error).replace(/127\.0\.0\.1:\d+/, "x");
 }
 
 test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, text: RegExp]>([
-  ["where nobody listens", undefined, /^x refused the connection$/],
-  ["that says nothing", neverRespond, /^x timed out: its node may be down/],
-  ["that hangs up", (socket) => socket.destroy(), /^x reset the connection: .* service mesh/],
+  ["that is closed", undefined, /^x refused the connection$/],
+  ["that never responds", neverRespond, /^x timed out: its node may be down/],
+  ["that closes the connection", (socket) => socket.destroy(), /^x reset the connection: .* service mesh/],
   [
-    "that wants TLS",
+    "that requires TLS",
     // The TLS alert that OpenSSL sends in response to plain HTTP.
     (socket) => socket.end(Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])),
     /^x did not respond with plain HTTP: it may require TLS$/,
   ],
-])("a port %s is told as that", async (_label, onConnection, text) => {
+])("describes a port %s", async (_label, onConnection, text) => {
   expect(await errorMessageFor(onConnection)).toMatch(text);
 });
 
@@ -43,6 +43,6 @@ test.each([
   ["CERT_HAS_EXPIRED", "TLS connection to x:2380 failed: words"],
   ["DEPTH_ZERO_SELF_SIGNED_CERT", "TLS connection to x:2380 failed: words"],
   ["ENOTFOUND", "x:2380: words"],
-])("%s", (code, text) => {
+])("describes the error code %s", (code, text) => {
   expect(connectionErrorMessage("http://x:2380/identity", Object.assign(new Error("words"), { code }))).toBe(text);
 });

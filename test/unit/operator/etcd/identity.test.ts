@@ -22,7 +22,7 @@ const waiting = { podName: "x-0", podUid: "u0", clusterUid: "c", phase: "Waiting
 const running = { ...waiting, phase: "Running", volume: "Owned", memberId: "a0", etcdClusterId: "c1" };
 
 test.each([waiting, running, { ...waiting, volume: "Foreign", message: "the volume belongs to y-0" }])(
-  "an identity is read as it is: %o",
+  "reads an identity and ignores unknown fields: %o",
   async (identity) => {
     const url = await startPeerServer((request, response) => {
       expect([request.method, request.url]).toEqual(["GET", "/kvorum/v1/identity"]);
@@ -33,7 +33,7 @@ test.each([waiting, running, { ...waiting, volume: "Foreign", message: "the volu
 );
 
 test.each([
-  ["a status", (response: ServerResponse) => response.writeHead(404).end("404 page not found"), "status 404"],
+  ["an error status", (response: ServerResponse) => response.writeHead(404).end("404 page not found"), "status 404"],
   ["no JSON", (response: ServerResponse) => response.end("hello"), "the response is not a member identity"],
   ["null", (response: ServerResponse) => response.end("null"), "the response is not a member identity"],
   [
@@ -42,13 +42,13 @@ test.each([
     "the response is not a member identity",
   ],
   [
-    "no uid",
+    "no pod UID",
     (response: ServerResponse) => response.end(JSON.stringify({ ...waiting, podUid: undefined })),
     "the response is not a member identity",
   ],
-  ["too much", (response: ServerResponse) => response.end("x".repeat(70_000)), "the response is too large"],
-  ["another place", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(), "redirect"],
-] as const)("an answer with %s is nobody we know", async (_label, respond, reason) => {
+  ["an oversized body", (response: ServerResponse) => response.end("x".repeat(70_000)), "the response is too large"],
+  ["a redirect", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(), "redirect"],
+] as const)("a response with %s counts as unreachable", async (_label, respond, reason) => {
   const url = await startPeerServer((_request, response) => {
     respond(response);
   });
@@ -56,7 +56,7 @@ test.each([
   expect(result).toMatchObject({ kind: "Unreachable", message: expect.stringContaining(reason) as string });
 });
 
-test("a pod where nobody listens is unreachable, with the reason", async () => {
+test("a pod whose port is closed is unreachable", async () => {
   const result = await fetchIdentity("http://127.0.0.1:1");
   expect(result.kind).toBe("Unreachable");
   expect(await sendPermit("http://127.0.0.1:1", { payload: "", signature: "" })).toMatchObject({
@@ -64,7 +64,7 @@ test("a pod where nobody listens is unreachable, with the reason", async () => {
   });
 });
 
-test("a permit is taken, refused with the pod's reason, or its fate is unknown", async () => {
+test("a permit is accepted, refused with the pod's reason, or reported as unreachable after a server error", async () => {
   const permit = { payload: "cGF5bG9hZA==", signature: "c2lnbmF0dXJl" };
   let status = 200;
   let body = "{}";

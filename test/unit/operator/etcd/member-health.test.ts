@@ -41,7 +41,7 @@ function refuse(code: Code, message: string): () => never {
   };
 }
 
-test("a healthy leader is shown with all that it says", async () => {
+test("reports a healthy leader with all its status fields", async () => {
   expect(await checkHealth({ maintenance: { status: () => status }, kv: { range: () => ({}) } })).toEqual({
     kind: "Running",
     memberId: "a0",
@@ -60,7 +60,7 @@ test("a healthy leader is shown with all that it says", async () => {
   });
 });
 
-test("a follower that cannot read through the leader runs and is not healthy, and says why", async () => {
+test("reports a follower whose linearizable read fails as running but unhealthy, with the error", async () => {
   const health = await checkHealth({
     maintenance: { status: () => ({ ...status, leader: 0xbbn, errors: ["memberID:160 alarm:NOSPACE "] }) },
     kv: { range: refuse(Code.UNKNOWN, "etcdserver: too many requests") },
@@ -72,7 +72,7 @@ test("a follower that cannot read through the leader runs and is not healthy, an
   });
 });
 
-test("a learner is healthy when it knows a leader, for it may not read", async () => {
+test("a learner is healthy if it has a leader, because learners cannot serve linearizable reads", async () => {
   const range = refuse(Code.FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
   for (const leader of [0xbbn, 0n]) {
     const health = await checkHealth({
@@ -83,12 +83,12 @@ test("a learner is healthy when it knows a leader, for it may not read", async (
   }
 });
 
-test("a read that is not permitted was agreed on all the same", async () => {
+test("a read that fails with permission denied counts as healthy, because a quorum confirmed it", async () => {
   const range = refuse(Code.PERMISSION_DENIED, "etcdserver: permission denied");
   expect(await checkHealth({ maintenance: { status: () => status }, kv: { range } })).toMatchObject({ healthy: true });
 });
 
-test("a member that tells nothing without a login is no silent one, and shows whether a quorum agrees on a read", async () => {
+test("a member that requires a login is not unreachable, and is healthy if a quorum confirms a read", async () => {
   const refusal = refuse(Code.INVALID_ARGUMENT, "etcdserver: user name is empty");
   const reads = [
     [refusal, true],
@@ -101,7 +101,7 @@ test("a member that tells nothing without a login is no silent one, and shows wh
     });
 });
 
-test("a member of etcd itself has no release of Kvorum, and one that does not say neither", async () => {
+test("the Kvorum version is empty for an etcd member, and for an invalid or missing version response", async () => {
   const handlers: FakeHandlers = { maintenance: { status: () => status }, kv: { range: () => ({}) } };
   for (const body of ['{"etcdserver":"3.6.16"}', "not JSON", '{"kvorum":7}']) {
     expect(await checkHealth(handlers, await startVersionServer(body))).toMatchObject({ kind: "Running", version: "" });
@@ -109,7 +109,7 @@ test("a member of etcd itself has no release of Kvorum, and one that does not sa
   expect(await checkHealth(handlers, "http://127.0.0.1:1")).toMatchObject({ kind: "Running", version: "" });
 });
 
-test("a member that does not answer is unreachable, with the reason", async () => {
+test("a member that refuses the connection is unreachable, with the reason", async () => {
   const fake = await fakeEtcd({});
   fake.stop();
   const client = new Client({ endpoints: [fake.endpoint] });

@@ -34,7 +34,7 @@ function refuse(fault: Fault): () => never {
   };
 }
 
-test("members are listed by a linearizable read, with ids in hex", async () => {
+test("lists members with a linearizable read, and formats their IDs in hex", async () => {
   const { client } = await connect({
     cluster: {
       memberList: ({ linearizable }) => ({ members: linearizable ? [voter, learner] : [] }),
@@ -49,7 +49,7 @@ test("members are listed by a linearizable read, with ids in hex", async () => {
   });
 });
 
-test("a learner is added once, however often it is asked for", async () => {
+test("adding a learner is idempotent", async () => {
   const members = [voter];
   const { client, calls } = await connect({
     cluster: {
@@ -67,7 +67,7 @@ test("a learner is added once, however often it is asked for", async () => {
   expect(calls.filter((name) => name === "MemberAdd")).toHaveLength(1);
 });
 
-test("a learner that somebody else adds between the look and the call is taken", async () => {
+test("returns a learner that another client added between the list and add calls", async () => {
   let listCalls = 0;
   const { client } = await connect({
     cluster: {
@@ -78,7 +78,7 @@ test("a learner that somebody else adds between the look and the call is taken",
   expect(await addLearner(client, URL_1)).toMatchObject({ ok: true, value: { id: "2" } });
 });
 
-test("no learner is added where a voter is: that is a conflict, and nothing is sent", async () => {
+test("adding a learner at a voter's URL is a conflict, and sends no add request", async () => {
   const { client, calls } = await connect({ cluster: { memberList: () => ({ members: [voter] }) } });
   expect(await addLearner(client, URL_0)).toEqual({
     ok: false,
@@ -87,22 +87,22 @@ test("no learner is added where a voter is: that is a conflict, and nothing is s
   expect(calls).toEqual(["MemberList"]);
 });
 
-test("a successor that shares the URL of the voter that it replaces is the learner there", async () => {
+test("returns the existing learner if it shares its URL with the voter that it replaces", async () => {
   const successor = { ...learner, peerURLs: [URL_0] };
   const { client } = await connect({ cluster: { memberList: () => ({ members: [voter, successor] }) } });
   expect(await addLearner(client, URL_0)).toMatchObject({ ok: true, value: { id: "2" } });
 });
 
 test.each([
-  ["the leader agrees", () => ({}), "Promoted"],
-  ["it has not caught up", refuse("learner-not-ready"), "NotInSync"],
-  ["it votes already", refuse("member-not-learner"), "Promoted"],
+  ["the leader accepts it", () => ({}), "Promoted"],
+  ["the learner has not caught up", refuse("learner-not-ready"), "NotInSync"],
+  ["the member is already a voter", refuse("member-not-learner"), "Promoted"],
 ] as const)("promotion when %s: %3$s", async (_label, memberPromote, value) => {
   const { client } = await connect({ cluster: { memberPromote } });
   expect(await promoteLearner(client, "2")).toEqual({ ok: true, value });
 });
 
-test("a member that is gone already counts as removed", async () => {
+test("removing a member succeeds even if it is already removed", async () => {
   const removed: bigint[] = [];
   const existing = await connect({
     cluster: {
@@ -118,7 +118,7 @@ test("a member that is gone already counts as removed", async () => {
   expect(await removeMember(gone.client, "2")).toEqual({ ok: true, value: undefined });
 });
 
-test("leadership is moved to the member named", async () => {
+test("transfers leadership to the given member", async () => {
   const targets: bigint[] = [];
   const { client } = await connect({
     maintenance: {
@@ -132,7 +132,7 @@ test("leadership is moved to the member named", async () => {
   expect(targets).toEqual([0xffn]);
 });
 
-test("a replacement is a learner first and then votes", async () => {
+test("a replacement reports its successor first as a learner and then as a voter", async () => {
   let isLearner = true;
   const { client } = await connect({
     membership: { replace: () => ({ successor: { ...learner, isLearner } }) },
@@ -145,11 +145,11 @@ test("a replacement is a learner first and then votes", async () => {
 
 test.each([
   [
-    "whose swap was done without our hearing of it is done",
+    "succeeds if an earlier call completed the swap but its response was lost",
     [{ ...voter, ID: 9n }],
     { phase: "Replaced", successor: "9" },
   ],
-  ["of a member that never was fails", [{ ...learner, peerURLs: [URL_0] }], undefined],
+  ["fails if the member does not exist and no voter has its URL", [{ ...learner, peerURLs: [URL_0] }], undefined],
 ])("a replacement %s", async (_label, members, value) => {
   const { client } = await connect({
     membership: { replace: refuse("member-not-found") },
@@ -180,7 +180,7 @@ const kinds: readonly (readonly [Fault, EtcdFailureKind])[] = [
   ["auth-failed", "Unexpected"],
 ];
 
-test.each(kinds)("the refusal %s is of kind %s", async (fault, kind) => {
+test.each(kinds)("the etcd error %s maps to %s", async (fault, kind) => {
   const { client } = await connect({ maintenance: { moveLeader: refuse(fault) } });
   const [, text] = faultStatus[fault];
   expect(await moveLeader(client, "1")).toEqual({
@@ -189,7 +189,7 @@ test.each(kinds)("the refusal %s is of kind %s", async (fault, kind) => {
   });
 });
 
-test("nobody there, nobody who answers, and no such method are told apart", async () => {
+test("distinguishes an unreachable member, an unsupported method and a timeout", async () => {
   const gone = await fakeEtcd({});
   gone.stop();
   const unreachableClient = new Client({ endpoints: [gone.endpoint] });
@@ -207,20 +207,23 @@ test("nobody there, nobody who answers, and no such method are told apart", asyn
   expect(await moveLeader(timingOut.client, "1")).toMatchObject({ failure: { kind: "TimedOut" } });
 });
 
-test.each(["", "xyz", "0x12", "12345678901234567"])("%o is no member id, and nothing is sent", async (id) => {
-  const { client, calls } = await connect({ cluster: { memberRemove: () => ({}) } });
-  for (const result of [
-    await promoteLearner(client, id),
-    await removeMember(client, id),
-    await moveLeader(client, id),
-  ]) {
-    expect(result).toMatchObject({ ok: false, failure: { kind: "Unexpected" } });
-  }
-  expect(await replaceMember(client, id, URL_0)).toMatchObject({ ok: false });
-  expect(calls).toEqual([]);
-});
+test.each(["", "xyz", "0x12", "12345678901234567"])(
+  "rejects the invalid member ID %o without sending a request",
+  async (id) => {
+    const { client, calls } = await connect({ cluster: { memberRemove: () => ({}) } });
+    for (const result of [
+      await promoteLearner(client, id),
+      await removeMember(client, id),
+      await moveLeader(client, id),
+    ]) {
+      expect(result).toMatchObject({ ok: false, failure: { kind: "Unexpected" } });
+    }
+    expect(await replaceMember(client, id, URL_0)).toMatchObject({ ok: false });
+    expect(calls).toEqual([]);
+  },
+);
 
-test("the same endpoints have the same client, and another one with another certificate", () => {
+test("reuses the client for the same endpoints, and creates a new one for a different certificate", () => {
   const clients = new EndpointClients();
   onTestFinished(() => clients.close());
   const singleEndpoint = clients.of("10.0.0.1:2379");
@@ -233,7 +236,7 @@ test("the same endpoints have the same client, and another one with another cert
   expect(clients.withTls({ version: "2" }).of("10.0.0.1:2379")).not.toBe(secured);
 });
 
-test("the clients not used for longest are closed when there are more than 512", () => {
+test("evicts the least recently used client when there are more than 512", () => {
   const clients = new EndpointClients();
   onTestFinished(() => clients.close());
   const first = clients.of("10.0.0.1:1");

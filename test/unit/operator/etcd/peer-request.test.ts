@@ -10,7 +10,7 @@ function readKeyPair({ certFile, keyFile }: CertificateFiles) {
   return { cert: readFileSync(certFile), key: readFileSync(keyFile) };
 }
 
-test("a port that wants a certificate is asked with one, by the name that its own has", async () => {
+test("a request to a mutual TLS port succeeds only with a client certificate and the right server name", async () => {
   const testCA = await TestCA.make(tempFolder(), "authority");
   const ca = readFileSync(testCA.caFile);
   const member = readKeyPair(await testCA.issue("member", ["x-client"]));

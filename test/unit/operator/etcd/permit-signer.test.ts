@@ -25,7 +25,7 @@ function isSignedBy(publicKey: string, payload: Buffer, signature: string): bool
   return verify(null, payload, key, Buffer.from(signature, "base64"));
 }
 
-test("a permit is verified with nothing but the 32 bytes of the public key", () => {
+test("a permit can be verified with only the 32 bytes of the public key", () => {
   const signer = new PermitSigner(generatePermitKey());
   const { payload, signature } = signer.sign(permit);
   const bytes = Buffer.from(payload, "base64");
@@ -41,7 +41,7 @@ test("the same key gives the same public key after a restart", () => {
   expect(new PermitSigner(pem).publicKey).toBe(new PermitSigner(pem).publicKey);
 });
 
-test("a text that is no ed25519 key is refused with what to do", () => {
+test("rejects a string that is not an ed25519 key, and explains what to do", () => {
   const x25519Key = generateKeyPairSync("x25519").privateKey.export({ type: "pkcs8", format: "pem" });
   expect(() => new PermitSigner("nonsense")).toThrow("is not a PEM private key: delete its Secret");
   expect(() => new PermitSigner(x25519Key)).toThrow("has type x25519, not ed25519: delete its Secret");

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PodVersionCache } from "../../../../operator/etcd/pod-version-cache.ts";
 
-test("the release of a pod is known once it was said, and that of its successor is not", () => {
+test("returns the version that was recorded for a pod, and none for another pod", () => {
   const cache = new PodVersionCache();
   expect(cache.get("p0")).toBeUndefined();
   cache.set("p0", "0.2.0");
@@ -9,7 +9,7 @@ test("the release of a pod is known once it was said, and that of its successor 
   expect(cache.get("p1")).toBeUndefined();
 });
 
-test("there is an end to what is remembered", () => {
+test("evicts old entries to limit its size", () => {
   const cache = new PodVersionCache();
   for (let index = 0; index < 5000; index++) cache.set(`p${String(index)}`, "0.2.0");
   expect(cache.get("p0")).toBeUndefined();

@@ -47,22 +47,22 @@ async function find(members: readonly FakeMember[], preference: SourcePreference
 
 const ids = (sources: Awaited<ReturnType<typeof find>>) => sources.map(({ memberId }) => memberId);
 
-test("followers come before the leader, the furthest first", async () => {
+test("orders followers by Raft index, and puts the leader last unless it is preferred", async () => {
   const members = [{ id: 1n, raftIndex: 30n }, { id: 2n }, { id: 3n, raftIndex: 20n }];
   expect(ids(await find(members))).toEqual(["3", "2", "1"]);
   expect(ids(await find(members, "Leader"))).toEqual(["1", "3", "2"]);
 });
 
-test("without a healthy follower it is the leader; learners and sick members are no sources", async () => {
+test("falls back to the leader, and excludes learners and unhealthy members", async () => {
   expect(ids(await find([{ id: 1n }, { id: 2n, isUnhealthy: true }, { id: 3n, isLearner: true }]))).toEqual(["1"]);
 });
 
-test("one that is alone is taken without a quorum behind it, also as a learner", async () => {
+test("the Alone preference accepts a member without a quorum, and a learner", async () => {
   expect(ids(await find([{ id: 2n, leader: 0n, isUnhealthy: true }], "Alone"))).toEqual(["2"]);
   expect(ids(await find([{ id: 3n, isLearner: true }], "Alone"))).toEqual(["3"]);
 });
 
-test("when nobody can give a snapshot, it is said of each why", async () => {
+test("if no member can provide a snapshot, the error gives the reason for each one", async () => {
   // Uses a fixed closed port, because a stopped server's port could be reassigned to another server.
   const unreachable = { endpoint: NO_PEER };
   const unhealthy = await member({ id: 2n, isUnhealthy: true });
@@ -73,7 +73,7 @@ test("when nobody can give a snapshot, it is said of each why", async () => {
   await expect(search).rejects.toThrow(/does not respond .*; .* is not healthy .*too many requests.*; .* is a learner/);
 });
 
-test("endpoints of two clusters are refused", async () => {
+test("rejects endpoints that belong to different clusters", async () => {
   await expect(find([{ id: 1n }, { id: 2n, clusterId: 8n }])).rejects.toThrow(
     "the endpoints belong to several clusters: ",
   );
@@ -108,7 +108,7 @@ async function read(chunks: readonly Buffer[], failure?: RpcError): Promise<Buff
 }
 
 test.each([[[512]], [[1568]], [[1]], [[31, 33, 1, 0, 700]], [[1537, 31]], [[1536, 32]], [[1530, 20, 18]]])(
-  "a snapshot in pieces of %o arrives whole with its hash",
+  "a snapshot sent in chunks of %o bytes arrives complete with its hash",
   async (sizes) => {
     expect((await read(splitIntoChunks(snapshotBytes, sizes))).equals(snapshotBytes)).toBe(true);
   },
@@ -126,21 +126,21 @@ test.each([
   ["a missing end", snapshotBytes.subarray(0, 1024), "it is truncated at 1024 bytes"],
   ["a missing hash", snapshotBytes.subarray(0, 1536), "it is truncated at 1536 bytes"],
   ["a missing page", Buffer.concat([snapshotBytes.subarray(512)]), "its hash does not match its content"],
-  ["nothing", Buffer.alloc(0), "it is empty"],
-])("a snapshot with %s is refused", async (_label, bytes, problem) => {
+  ["no bytes", Buffer.alloc(0), "it is empty"],
+])("rejects a snapshot with %s", async (_label, bytes, problem) => {
   await expect(read(splitIntoChunks(bytes, [100]))).rejects.toThrow(
     `arrived corrupt: ${problem}; take the backup again`,
   );
 });
 
-test("a member that goes away in the middle is said to have done so", async () => {
+test("reports a member that stops in the middle of a snapshot", async () => {
   const failure = new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
   await expect(read(splitIntoChunks(snapshotBytes.subarray(0, 500), [100]), failure)).rejects.toThrow(
     /was interrupted after 500 bytes: etcdserver: server stopped; take the backup again$/,
   );
 });
 
-test("a reader that has enough ends the call", async () => {
+test("cancels the call when the reader stops early", async () => {
   let sent = 0;
   const { endpoint } = await fakeEtcd({
     maintenance: {

@@ -42,8 +42,8 @@ const refresh = async () => {
   live = await client.find(statefulSetKind, db);
 };
 
-describe("applying", () => {
-  test("writes once, and remembers the answer as if the watch had brought it", async () => {
+describe("Applier", () => {
+  test("writes once, and caches the response as if the watch had delivered it", async () => {
     const created = await apply(desired(3));
     expect(created.spec?.replicas).toBe(3);
     expect(live).toBe(created);
@@ -53,7 +53,7 @@ describe("applying", () => {
     expect(writes()).toBe(1);
   });
 
-  test("with a guard writes only over what was seen", async () => {
+  test("with the unchanged precondition, overwrites only the observed version", async () => {
     const observed = await apply(desired(3));
     harness.kube.store.mergePatch(objectTarget, { spec: { replicas: 5 } }, otherWriter);
     const staleApply = applier.apply(statefulSetKind, desired(4), observed, cache, "unchanged");
@@ -64,7 +64,7 @@ describe("applying", () => {
     expect(harness.kube.store.get(objectTarget)).toMatchObject({ spec: { replicas: 4 } });
   });
 
-  test("writes again for another wish, whatever the order of its fields", async () => {
+  test("writes again when the desired object changes, but not when only its field order does", async () => {
     await apply(desired(3));
     await apply(desired(3, { app: "kvorum", b: "2" }));
     await apply(desired(3, { b: "2", app: "kvorum" }));
@@ -74,7 +74,7 @@ describe("applying", () => {
     expect(live?.spec?.replicas).toBe(5);
   });
 
-  test("takes away what is not wanted any more, and leaves what others have added", async () => {
+  test("removes fields that are not desired anymore, and keeps fields that other managers added", async () => {
     await apply(desired(3, { app: "kvorum", old: "x" }));
     harness.kube.store.mergePatch(objectTarget, { metadata: { labels: { theirs: "y" } } }, otherWriter);
     await refresh();
@@ -83,11 +83,11 @@ describe("applying", () => {
   });
 
   test.each<[what: string, patch: object]>([
-    ["a number", { spec: { replicas: 1 } }],
+    ["the replica count", { spec: { replicas: 1 } }],
     ["a label", { metadata: { labels: { app: "mine" } } }],
-    ["a label that is removed", { metadata: { labels: { app: null } } }],
+    ["a removed label", { metadata: { labels: { app: null } } }],
     ["a container", { spec: { template: { spec: { containers: [{ name: "member", image: "evil:1" }] } } } }],
-  ])("puts back what somebody else has changed: %s", async (_label, patch) => {
+  ])("reverts another manager's change: %s", async (_label, patch) => {
     await apply(desired(3));
     harness.kube.store.mergePatch(objectTarget, patch as never, otherWriter);
     await refresh();
@@ -99,7 +99,7 @@ describe("applying", () => {
     expect(writes()).toBe(2);
   });
 
-  test("is not disturbed by the status, by defaults, nor by what others set beside", async () => {
+  test("ignores the status, defaults and fields that other managers add", async () => {
     await apply(desired(3));
     harness.kube.store.mergePatch(
       { ...objectTarget, subresource: "status" },
@@ -116,7 +116,7 @@ describe("applying", () => {
     expect(writes()).toBe(1);
   });
 
-  test("makes an object anew that was deleted, also if another took its name", async () => {
+  test("re-creates a deleted object, and applies again if another object replaces it", async () => {
     await apply(desired(3));
     harness.kube.store.delete(objectTarget, {});
     await refresh();
@@ -130,7 +130,7 @@ describe("applying", () => {
     expect(live).toMatchObject(desired(3));
   });
 
-  test("after a restart changes nothing: one application, the same resource version", async () => {
+  test("applies once after a restart, without changing the resource version", async () => {
     const created = await apply(desired(3));
     applier = new Applier(client);
     await refresh();
@@ -139,7 +139,7 @@ describe("applying", () => {
     expect(writes()).toBe(2);
   });
 
-  test("that failed is not remembered as done", async () => {
+  test("does not record a failed apply as done", async () => {
     harness.kube.fail(
       ({ verb }) => (verb === "apply" ? { kind: "status", code: 409, reason: "Conflict" } : undefined),
       1,
@@ -149,7 +149,7 @@ describe("applying", () => {
     expect(live?.spec?.replicas).toBe(3);
   });
 
-  test("whose answer was lost is done again without harm", async () => {
+  test("safely repeats an apply whose response was lost", async () => {
     harness.kube.fail(({ verb }) => (verb === "apply" ? { kind: "lost-answer" } : undefined), 1);
     await harness.pass(apply(desired(3)));
     expect(live?.metadata.generation).toBe(1);

@@ -7,13 +7,17 @@ const LIVE = {
 };
 
 test.each<[name: string, desired: unknown, isCovered: boolean]>([
-  ["the same", LIVE, true],
-  ["less, as before defaults are filled in", { spec: { ports: [{ name: "client" }] } }, true],
-  ["what is not given", { spec: { type: undefined } }, true],
-  ["another value", { labels: { a: "2" } }, false],
-  ["a field more", { labels: { b: "1" } }, false],
-  ["an item more", { spec: { ports: [{ name: "client" }, { name: "peer" }] } }, false],
-  ["an object where there is none", { spec: { type: {} } }, false],
-])("an object covers %s: %#", (_name, desired, isCovered) => {
+  ["covers an identical object", LIVE, true],
+  [
+    "covers a subset, such as the object before defaults are filled in",
+    { spec: { ports: [{ name: "client" }] } },
+    true,
+  ],
+  ["covers an undefined field", { spec: { type: undefined } }, true],
+  ["does not cover a different value", { labels: { a: "2" } }, false],
+  ["does not cover an extra field", { labels: { b: "1" } }, false],
+  ["does not cover an extra array item", { spec: { ports: [{ name: "client" }, { name: "peer" }] } }, false],
+  ["does not cover an object in place of a string", { spec: { type: {} } }, false],
+])("a live object %s: %#", (_name, desired, isCovered) => {
   expect(covers(LIVE, desired)).toBe(isCovered);
 });

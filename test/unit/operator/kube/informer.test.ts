@@ -65,8 +65,8 @@ async function expectWatchWorks(informer: Informer<Pod>, name: string, text: str
   await harness.untilInTime(`${name} is ${text}`, () => cachedLabel(informer, name) === text);
 }
 
-describe("following", () => {
-  test("begins with a list and goes on with a watch; keys are handed out, objects are read", async () => {
+describe("an informer", () => {
+  test("lists and then watches, reports the keys of changed objects, and caches the objects", async () => {
     create("p");
     const { informer, keys } = startInformer();
     expect(informer.hasSynced).toBe(false);
@@ -83,7 +83,7 @@ describe("following", () => {
     expect(listCount()).toBe(1);
   });
 
-  test("takes place in the namespaces that were named, and is complete when the last of them is", async () => {
+  test("watches only the given namespaces, and is synced once all of them are listed", async () => {
     create("p", "a");
     create("q", "b");
     create("r", "c");
@@ -99,7 +99,7 @@ describe("following", () => {
     expect(keys).toEqual(["a/p", "b/q"]);
   });
 
-  test("asks the server for what is labelled", async () => {
+  test("requests only objects that match its label selector", async () => {
     create("p", "a", { labels: { app: "kvorum" } });
     create("q", "a", { labels: { app: "other" } });
     const { informer } = startInformer({ labelSelector: "app=kvorum" });
@@ -107,10 +107,10 @@ describe("following", () => {
     expect(informer.list().map(({ metadata }) => metadata.name)).toEqual(["p"]);
     await waitForWatch();
     harness.kube.store.mergePatch(podTarget("p"), { metadata: { labels: { app: "other" } } }, writer);
-    await harness.until("p is out", () => informer.list().length === 0);
+    await harness.until("the removal of p from the cache", () => informer.list().length === 0);
   });
 
-  test("hands out the owners of what comes, changes hands and goes", async () => {
+  test("reports the owners of an object that is created, changes its owner or is deleted", async () => {
     const { informer } = startInformer();
     const owners: string[] = [];
     informer.onIndexChange("owner", (key) => owners.push(key));
@@ -126,14 +126,14 @@ describe("following", () => {
     expect(owners).toEqual(["a/x", "a/x", "a/y", "a/y"]);
   });
 
-  test("does not keep what others say about their fields", async () => {
+  test("drops the managed fields of other managers", async () => {
     create("p");
     const { informer } = startInformer();
     await informer.synced();
     expect(informer.get("a/p")?.metadata.managedFields).toEqual([]);
   });
 
-  test("hands out every key again from time to time, and asks the server nothing for it", async () => {
+  test("reports every key again at each resync, without calling the server", async () => {
     create("p");
     create("q");
     const { informer, keys } = startInformer({ resyncPeriodMs: 60_000 });
@@ -145,7 +145,7 @@ describe("following", () => {
     expect(harness.kube.calls.length).toBe(calls);
   });
 
-  test("reads what we wrote ourselves at once, and is not told the past by a watch that lags", async () => {
+  test("returns the operator's own write at once, and ignores an older version that arrives later", async () => {
     const first = create("p");
     const { informer, keys } = startInformer();
     await informer.synced();
@@ -160,8 +160,8 @@ describe("following", () => {
   });
 });
 
-describe("trouble", () => {
-  test("a server that is away for a minute: nothing is listed again when it is back and still knows the place", async () => {
+describe("an informer with a failing API server", () => {
+  test("resumes the watch without relisting after a one-minute outage if its resource version is still valid", async () => {
     create("p");
     const { informer } = startInformer();
     await informer.synced();
@@ -178,7 +178,7 @@ describe("trouble", () => {
     expect(problems.length).toBeLessThan(20);
   });
 
-  test("a server that is away when we start", async () => {
+  test("syncs once a server that was down at startup comes back", async () => {
     create("p");
     await harness.kube.down();
     const { informer } = startInformer();
@@ -188,8 +188,8 @@ describe("trouble", () => {
     expect(informer.list().length).toBe(1);
   });
 
-  test.each(["as an answer", "within the watch"])(
-    "410 Gone %s: everything is listed again, and what went meanwhile is gone",
+  test.each(["as a response", "within the watch"])(
+    "relists after 410 Gone %s, and drops objects that were deleted in the meantime",
     async (delivery) => {
       create("p");
       create("q");
@@ -199,7 +199,7 @@ describe("trouble", () => {
       harness.kube.mute();
       harness.kube.store.delete(podTarget("q"), {});
       create("r");
-      if (delivery === "as an answer")
+      if (delivery === "as a response")
         harness.kube.fail(({ verb }) => (verb === "watch" ? { kind: "status", code: 410 } : undefined), 1);
       else harness.kube.store.compact();
       const before = keys.length;
@@ -214,7 +214,7 @@ describe("trouble", () => {
     },
   );
 
-  test("429 and 503 on list and watch: tried again, ever more slowly, until it works", async () => {
+  test("retries a list after 429 and a watch after 503 until they succeed", async () => {
     create("p");
     harness.kube.fail(
       ({ verb }) => (verb === "list" ? { kind: "status", code: 429, retryAfterSeconds: 1 } : undefined),
@@ -228,7 +228,7 @@ describe("trouble", () => {
     expect(listCount()).toBe(8);
   });
 
-  test("a watch that falls silent is given up after three minutes, and everything is listed again", async () => {
+  test("abandons a watch that is silent for three minutes, and relists", async () => {
     create("p");
     const { informer } = startInformer();
     await informer.synced();
@@ -248,7 +248,7 @@ describe("trouble", () => {
     await expectWatchWorks(informer, "p", "after");
   });
 
-  test("bookmarks are kept: after a quiet time no place is too old", async () => {
+  test("resumes from the last bookmark, so a compaction after an idle period causes no relist", async () => {
     create("p");
     const { informer } = startInformer();
     await informer.synced();
@@ -262,7 +262,7 @@ describe("trouble", () => {
     expect(listCount()).toBe(1);
   });
 
-  test("a server that ends each watch as soon as it begins is not asked in a loop", async () => {
+  test("backs off if the server closes each watch as soon as it starts", async () => {
     const { informer } = startInformer();
     await informer.synced();
     await waitForWatch();
@@ -281,14 +281,14 @@ describe("trouble", () => {
     expect(harness.kube.callsOf("watch").length).toBeLessThan(20);
   });
 
-  test("a server that was set back to an earlier state is believed", async () => {
+  test("accepts the state of a server that was rolled back", async () => {
     create("p");
     create("later");
     const { informer } = startInformer();
     await informer.synced();
     await waitForWatch();
     setLabel("p", "later");
-    await harness.until("it is known", () => cachedLabel(informer, "p") === "later");
+    await harness.until("the label update", () => cachedLabel(informer, "p") === "later");
     await harness.kube.down();
     harness.kube.store.delete(podTarget("later"), {});
     harness.kube.store.setVersionBack(50);
@@ -300,14 +300,14 @@ describe("trouble", () => {
     await expectWatchWorks(informer, "p", "on from there");
   });
 
-  test("a kind that is not installed is said so", async () => {
+  test("reports a kind that is not installed", async () => {
     harness.kube.missing.add("v1/pods");
     startInformer();
     await harness.until("the problem", () => problems.length === 1);
     expect(problems[0]).toBe("failed to watch pods: is the Pod CRD installed?: NotFound");
   });
 
-  test("nothing is asked any more after stop", async () => {
+  test("sends no requests after it is stopped", async () => {
     const { informer } = startInformer();
     await informer.synced();
     await waitForWatch();

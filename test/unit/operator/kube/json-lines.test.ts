@@ -22,7 +22,7 @@ function splitAt(bytes: Buffer, splitPoints: readonly number[]): readonly Buffer
   return offsets.slice(1).map((end, index) => bytes.subarray(offsets[index], end));
 }
 
-test("values arrive whole however the stream is cut", async () => {
+test("parses the same values however the stream is split into chunks", async () => {
   const values = fc.array(fc.record({ type: fc.string(), object: fc.jsonValue() }), { maxLength: 8 });
   await fc.assert(
     fc.asyncProperty(values, fc.array(fc.nat(), { maxLength: 12 }), async (expected, splitPoints) => {
@@ -33,15 +33,15 @@ test("values arrive whole however the stream is cut", async () => {
   );
 });
 
-test("a line that was cut off by the end is none, an empty one is none either", async () => {
+test("ignores blank lines and an incomplete last line", async () => {
   expect(await read([Buffer.from('{"a":1}\n\n  \n{"b":'), Buffer.from("2")])).toEqual([{ a: 1 }]);
 });
 
-test("what is no JSON is said, with its beginning", async () => {
+test("rejects a line that is not JSON, and quotes its beginning", async () => {
   await expect(read([Buffer.from("<html>\n")])).rejects.toThrow("the watch sent a line that is not JSON: <html>");
 });
 
-test("a line without an end is given up before it fills the memory", async () => {
+test("rejects an endless line before it exhausts memory", async () => {
   const chunk = Buffer.alloc(1024 * 1024, "x");
   let yieldedBytes = 0;
   async function* endless(): AsyncGenerator<Buffer> {

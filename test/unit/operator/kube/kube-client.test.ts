@@ -29,7 +29,7 @@ async function expectKubeError(promise: Promise<unknown>): Promise<KubeError> {
     if (error instanceof KubeError) return error;
     throw error;
   }
-  throw new Error("it succeeded");
+  throw new Error("the call succeeded unexpectedly");
 }
 
 describe("verbs", () => {
@@ -57,7 +57,7 @@ describe("verbs", () => {
     ]);
   });
 
-  test("a server-side apply is forced, signed, and in the media type that the API server takes", async () => {
+  test("a server-side apply is forced, names its field manager, and uses the apply media type", async () => {
     await client.apply(statefulSetKind, { metadata: { name: "db", namespace: "default" } });
     const [call] = harness.kube.callsOf("apply");
     expect(Object.fromEntries(call!.query)).toEqual({ fieldManager: "kvorum-operator", force: "true" });
@@ -72,7 +72,7 @@ describe("verbs", () => {
     expect({ fault, status }).toEqual({ fault: { kind: "Conflict" }, status: 409 });
   });
 
-  test("a deletion asks for the uid that was seen", async () => {
+  test("a deletion enforces its UID precondition and uses background propagation", async () => {
     const { metadata } = await client.create(podKind, pod("db"));
     const other = client.delete(podKind, db, { preconditions: { uid: "another" } });
     expect((await expectKubeError(other)).fault.kind).toBe("Conflict");
@@ -96,7 +96,7 @@ function createPods(count: number): void {
 }
 
 describe("lists", () => {
-  test("come in pages of 500, and every item says of which kind it is", async () => {
+  test("are fetched in pages of 500, and every item has its kind and API version", async () => {
     createPods(1234);
     const { items, resourceVersion } = await client.list(podKind);
     expect(items.length).toBe(1234);
@@ -107,7 +107,7 @@ describe("lists", () => {
     expect(harness.kube.callsOf("list").every(({ query }) => query.get("resourceVersion") === null)).toBe(true);
   });
 
-  test("are read whole when the pages have become too old", async () => {
+  test("are fetched again without paging if the continue token expires", async () => {
     createPods(600);
     harness.kube.fail(({ query }) => {
       if (query.get("continue") === null) return undefined;
@@ -121,7 +121,7 @@ describe("lists", () => {
     expect(harness.kube.callsOf("list").map(({ query }) => query.get("limit"))).toEqual(["500", "500", null]);
   });
 
-  test("are those of a namespace and of a label", async () => {
+  test("can be filtered by namespace and by label", async () => {
     createPods(4);
     await client.create(podKind, { metadata: { name: "else", namespace: "other" } });
     const names = async (selection: Parameters<KubeClient["list"]>[1]) =>
@@ -147,7 +147,7 @@ describe("faults", () => {
     [502, "", "Unavailable", 5],
     [503, "ServiceUnavailable", "Unavailable", 5],
     [504, "Timeout", "Timeout", 5],
-  ])("%i %s is %s, and is tried %i times", async (code, reason, kind, attempts) => {
+  ])("%i %s maps to %s after %i attempts", async (code, reason, kind, attempts) => {
     harness.kube.fail(() => ({ kind: "status", code, reason }));
     const error = await expectKubeError(client.get(podKind, db));
     expect({ kind: error.fault.kind, status: error.status }).toEqual({ kind, status: code });
@@ -155,7 +155,7 @@ describe("faults", () => {
     expect(harness.kube.calls.length).toBe(attempts);
   });
 
-  test("what is invalid comes with the fields that the server refuses", async () => {
+  test("an Invalid fault lists the fields that the server rejected", async () => {
     const cause = { field: "spec.replicas", reason: "FieldValueInvalid", message: "must be odd" };
     const body = JSON.stringify({ code: 422, reason: "Invalid", message: "no", details: { causes: [cause] } });
     harness.kube.fail(() => ({ kind: "status", code: 422, body }));
@@ -163,7 +163,7 @@ describe("faults", () => {
     expect(fault).toEqual({ kind: "Invalid", causes: [cause] });
   });
 
-  test("a version that the server has not reached is gone: it was restored from a backup", async () => {
+  test("a resource version that is ahead of the server, as after a restore from a backup, maps to Gone", async () => {
     const details = { causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }] };
     const body = JSON.stringify({ code: 504, reason: "Timeout", message: "Too large resource version", details });
     harness.kube.fail(() => ({ kind: "status", code: 504, body }));
@@ -174,12 +174,12 @@ describe("faults", () => {
     ["<html>Bad gateway</html>", "get pods default/db: <html>Bad gateway</html>"],
     ["", "get pods default/db: the API server returned HTTP status 418 without a message"],
     ["{}", "get pods default/db: the API server returned HTTP status 418 without a message"],
-  ])("an answer that is no Status, %j, is said as it is", async (body, message) => {
+  ])("the error message describes a response that is not a Status: %j", async (body, message) => {
     harness.kube.fail(() => ({ kind: "status", code: 418, body }));
     expect((await expectKubeError(client.get(podKind, db))).message).toBe(message);
   });
 
-  test("a success that is no JSON is no success", async () => {
+  test("a 200 response that is not JSON is a failure", async () => {
     harness.kube.fail(() => ({ kind: "status", code: 200, body: "<html>" }));
     expect((await expectKubeError(client.get(podKind, db))).fault).toEqual({ kind: "Unavailable", isSent: true });
   });
@@ -193,14 +193,14 @@ describe("retries", () => {
   test.each<[what: string, verb: string, call: () => Promise<unknown>, attempts: number]>([
     ["reading", "get", get, 2],
     ["applying", "apply", apply, 2],
-    ["creating, of which nobody knows whether it happened,", "create", create, 1],
-  ])("after a connection that broke, %s (%s) …", async (_label, _verb, call, attempts) => {
+    ["creating, which may already have taken effect,", "create", create, 1],
+  ])("after a connection reset, %s (%s) is retried only if it is idempotent", async (_label, _verb, call, attempts) => {
     harness.kube.fail(() => ({ kind: "reset" }), 1);
     await harness.pass(call()).catch(() => {});
     expect(harness.kube.calls.length).toBe(attempts);
   });
 
-  test("what was turned away is done again whatever it is, after the time that the server asks for", async () => {
+  test("even a create is retried after 429, once the Retry-After delay has passed", async () => {
     harness.kube.fail(() => ({ kind: "status", code: 429, retryAfterSeconds: 3 }), 1);
     const startMs = harness.clock.nowMs;
     expect(await harness.pass(create())).toMatchObject({ metadata: { name: "db" } });
@@ -208,14 +208,14 @@ describe("retries", () => {
     expect(harness.kube.calls.length).toBe(2);
   });
 
-  test("who has to wait long is told so at once", async () => {
+  test("a call fails at once if the Retry-After delay is long", async () => {
     harness.kube.fail(() => ({ kind: "status", code: 429, retryAfterSeconds: 60 }));
     const { fault } = await expectKubeError(get());
     expect(fault).toEqual({ kind: "TooManyRequests", retryAfterMs: 60_000 });
     expect(harness.kube.calls.length).toBe(1);
   });
 
-  test("a server that is away is tried a few times and no more", async () => {
+  test("a call to an unreachable server fails after five attempts", async () => {
     await harness.kube.down();
     const startMs = harness.clock.nowMs;
     const { fault, message } = await expectKubeError(create());
@@ -225,7 +225,7 @@ describe("retries", () => {
     expect(harness.clock.nowMs - startMs).toBeLessThan(10_000);
   });
 
-  test("a server that is back is found again", async () => {
+  test("a call succeeds if the server comes back between attempts", async () => {
     await harness.kube.down();
     const created = create();
     await harness.until("the first attempt", () => calls.length === 1);
@@ -233,7 +233,7 @@ describe("retries", () => {
     expect(await harness.pass(created)).toMatchObject({ metadata: { name: "db" } });
   });
 
-  test("a server that says nothing is given up, and no attempt begins after a minute", async () => {
+  test("a call to an unresponsive server times out, and no attempt starts after a minute", async () => {
     harness.kube.fail(() => ({ kind: "hang" }));
     const startMs = harness.clock.nowMs;
     const { fault, message } = await expectKubeError(get());
@@ -243,7 +243,7 @@ describe("retries", () => {
     expect(harness.clock.nowMs - startMs).toBeLessThan(100_000);
   });
 
-  test("a call ends with its caller's patience", async () => {
+  test("a call is canceled when the caller aborts its signal", async () => {
     harness.kube.fail(() => ({ kind: "hang" }));
     const abortController = new AbortController();
     const call = client.get(podKind, db, { signal: abortController.signal });
@@ -257,8 +257,8 @@ describe("retries", () => {
   });
 });
 
-describe("the fence", () => {
-  test("who is not the leader reads and writes nothing", async () => {
+describe("leader fencing", () => {
+  test("a client that is not the leader can read but cannot write", async () => {
     const fenced = harness.client({ mayWrite: () => false });
     await client.create(podKind, pod("db"));
     expect(await fenced.get(podKind, db)).toMatchObject({ metadata: { name: "db" } });
@@ -275,7 +275,7 @@ describe("the fence", () => {
     expect(harness.kube.calls.length).toBe(before);
   });
 
-  test("who loses the lead between two attempts does not make the second", async () => {
+  test("a client that loses leadership between two attempts does not retry", async () => {
     let isLeader = true;
     const fenced = harness.client({ mayWrite: () => isLeader });
     harness.kube.fail(() => {
@@ -286,7 +286,7 @@ describe("the fence", () => {
     expect(harness.kube.calls.length).toBe(1);
   });
 
-  test("who loses the lead while credentials are fetched sends nothing", async () => {
+  test("a client that loses leadership while it fetches credentials sends nothing", async () => {
     let isLeader = true;
     const { connection } = harness;
     const credentials = async () => {
@@ -312,14 +312,14 @@ function startWatch(resourceVersion: string, signal = new AbortController().sign
 }
 
 describe("watches", () => {
-  test("tell what has happened since, what happens, and where they are", async () => {
+  test("deliver past events, new events and bookmarks", async () => {
     const { metadata } = await client.create(podKind, pod("a"));
     await client.create(podKind, pod("b"));
     const { events } = startWatch(metadata.resourceVersion);
-    await harness.until("the past", () => events.length === 1);
+    await harness.until("the earlier event", () => events.length === 1);
     await client.mergePatch(podKind, { namespace: "default", name: "a" }, { metadata: { labels: { x: "y" } } });
     await client.delete(podKind, { namespace: "default", name: "b" });
-    await harness.until("the present", () => events.length === 3);
+    await harness.until("the new events", () => events.length === 3);
     harness.kube.store.passVersions(7);
     harness.kube.bookmark();
     await harness.until("the bookmark", () => events.length === 4);
@@ -333,13 +333,13 @@ describe("watches", () => {
     ]);
   });
 
-  test("from a place that is no longer kept are gone", async () => {
+  test("fail with Gone if their resource version was compacted", async () => {
     harness.kube.store.passVersions(10);
     harness.kube.store.compact();
     expect((await expectKubeError(startWatch("5").ended)).fault.kind).toBe("Gone");
   });
 
-  test("that have said nothing for too long are given up", async () => {
+  test("time out if they are idle for too long", async () => {
     const { events, ended } = startWatch(String(harness.kube.store.version));
     await harness.until("the watch", () => harness.kube.watches === 1);
     await harness.settle();
@@ -348,12 +348,12 @@ describe("watches", () => {
     await harness.until("a bookmark", () => events.length === 1);
     harness.clock.advance(59_000);
     harness.kube.bookmark();
-    await harness.until("another", () => events.length === 2);
+    await harness.until("another bookmark", () => events.length === 2);
     harness.clock.advance(60_000);
     await expect(ended).rejects.toMatchObject({ fault: { kind: "Timeout" } });
   });
 
-  test("end when the server ends them, and when their reader goes", async () => {
+  test("finish when the server closes them, and are canceled when the caller aborts", async () => {
     const { ended } = startWatch(String(harness.kube.store.version));
     await harness.until("the watch", () => harness.kube.watches === 1);
     harness.kube.endWatches();

@@ -46,7 +46,7 @@ function writeKubeconfig(cluster: object, user: object): string {
 }
 
 describe("a kubeconfig", () => {
-  test("gives the server, the context's namespace and the token", async () => {
+  test("provides the server, the context's namespace and the token", async () => {
     const file = writeKubeconfig({ "insecure-skip-tls-verify": true }, { token: "secret" });
     const connection = kubeconfigConnection({ file });
     expect(connection).toMatchObject({ server: "https://127.0.0.1:1", namespace: "team-a" });
@@ -57,7 +57,7 @@ describe("a kubeconfig", () => {
     expect(kubeconfigConnection({ file, context: "second" }).namespace).toBeUndefined();
   });
 
-  test("logs in with a name and a password", async () => {
+  test("supports basic authentication with a user name and a password", async () => {
     const connection = kubeconfigConnection({ file: writeKubeconfig({}, { username: "me", password: "pw" }) });
     const { headers } = await connection.credentials();
     expect(headers["Authorization"]).toBe(`Basic ${Buffer.from("me:pw").toString("base64")}`);
@@ -75,7 +75,7 @@ describe("a kubeconfig", () => {
       () => ({ file: writeKubeconfig({ server: "http://x" }, {}) }),
       /plain HTTP: .*insecure-skip-tls-verify/,
     ],
-  ])("that cannot be used says why: %s", (_label, choice, message) => {
+  ])("that is unusable is rejected with the reason: %s", (_label, choice, message) => {
     expect(() => kubeconfigConnection(choice())).toThrow(message);
   });
 });
@@ -111,7 +111,7 @@ const get = (client: KubeClient) => client.get(podKind, { namespace: "a", name: 
 const base64 = (file: string) => readFileSync(file).toString("base64");
 
 describe("TLS", () => {
-  test("the server is checked against the kubeconfig's authority, and the client shows its certificate", async () => {
+  test("the client verifies the server against the kubeconfig's CA, and presents its own certificate", async () => {
     const server = await listen();
     const { certFile, keyFile } = await ca.issue("operator", [], "the-operator");
     const user = { "client-certificate-data": base64(certFile), "client-key-data": base64(keyFile) };
@@ -126,7 +126,7 @@ describe("TLS", () => {
     server.stop();
   });
 
-  test("certificates that are changed on disk are used from the next call on; until then the connection is kept", async () => {
+  test("the connection is reused until the certificate changes on disk, and the next call uses the new certificate", async () => {
     const server = await listen();
     const first = await ca.issue("first", [], "first");
     const second = await ca.issue("second", [], "second");

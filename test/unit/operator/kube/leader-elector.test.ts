@@ -71,7 +71,7 @@ const holderInLease = () =>
   (harness.kube.store.find(leaseTarget)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
 
 describe("an election", () => {
-  test("of one makes it the leader at once, and it renews every two seconds with one call", async () => {
+  test("with one candidate elects it at once, and it renews the Lease with one call every two seconds", async () => {
     const a = startCandidate("a");
     await advanceTime(0);
     await harness.until("the lease", () => a.elector.isHolding());
@@ -87,7 +87,7 @@ describe("an election", () => {
     expect(a.events).toEqual(["acquired"]);
   });
 
-  test("of two at once has one winner, and the other waits", async () => {
+  test("with two concurrent candidates has one winner, and the other waits", async () => {
     const [a, b] = [startCandidate("a"), startCandidate("b")];
     await harness.until("a leader", () => holders().length === 1);
     await advanceTime(30_000, 1000);
@@ -95,7 +95,7 @@ describe("an election", () => {
     expect(a.elector.holder()).toBe(b.elector.holder());
   });
 
-  test("goes to the next as soon as the leader has stopped in order", async () => {
+  test("elects the next candidate as soon as the leader shuts down gracefully", async () => {
     const a = startCandidate("a");
     await harness.until("a leads", () => a.elector.isHolding());
     const b = startCandidate("b");
@@ -109,7 +109,7 @@ describe("an election", () => {
     expect(a.events).toEqual(["acquired"]);
   });
 
-  test("goes to the next when the leader has died, after the lease and not before", async () => {
+  test("elects the next candidate after the leader crashes, but only once the Lease has expired", async () => {
     const a = startCandidate("a");
     await harness.until("a leads", () => a.elector.isHolding());
     const b = startCandidate("b");
@@ -124,7 +124,7 @@ describe("an election", () => {
 });
 
 describe("a leader", () => {
-  test("that was stopped by its machine and goes on knows by the clock that it leads no more", async () => {
+  test("that resumes after a long pause detects from its clock that it has lost leadership", async () => {
     const a = startCandidate("a");
     await harness.until("a leads", () => a.elector.isHolding());
     const b = startCandidate("b");
@@ -140,7 +140,7 @@ describe("a leader", () => {
     expect(b.events).toEqual(["acquired"]);
   });
 
-  test("that cannot reach the server gives up before another may begin", async () => {
+  test("that cannot reach the server steps down before another candidate can take over", async () => {
     const [a, b] = [startCandidate("a"), startCandidate("b")];
     await harness.until("a leader", () => holders().length === 1);
     const [leader] = holders();
@@ -159,7 +159,7 @@ describe("a leader", () => {
   });
 
   test.each(["down", "500", "429", "conflict on every write"])(
-    "survives a short time of %s, and not a long one",
+    "survives a short API server fault (%s), but not a long one",
     async (fault) => {
       const a = startCandidate("a");
       await harness.until("a leads", () => a.elector.isHolding());
@@ -189,7 +189,7 @@ describe("a leader", () => {
     },
   );
 
-  test("whose renewal was done but not answered goes on", async () => {
+  test("keeps leadership if the response to a successful renewal is lost", async () => {
     const a = startCandidate("a");
     await harness.until("a leads", () => a.elector.isHolding());
     harness.kube.fail(({ verb }) => (verb === "update" ? { kind: "lost-answer" } : undefined), 1);
@@ -198,7 +198,7 @@ describe("a leader", () => {
     expect(a.events).toEqual(["acquired", "Unavailable"]);
   });
 
-  test("that finds another's name in the lease stops at once", async () => {
+  test("that finds another holder in the Lease steps down at once", async () => {
     const a = startCandidate("a");
     await harness.until("a leads", () => a.elector.isHolding());
     harness.kube.store.mergePatch(leaseTarget, { spec: { holderIdentity: "b" } }, { manager: "b", isStatus: false });
@@ -206,7 +206,7 @@ describe("a leader", () => {
     expect(a.events).toEqual(["acquired", "lost: b has acquired the Lease"]);
   });
 
-  test("whose lease was deleted takes it again", async () => {
+  test("whose Lease was deleted re-creates it", async () => {
     const a = startCandidate("a");
     await harness.until("a leads", () => a.elector.isHolding());
     harness.kube.store.delete(leaseTarget, {});
@@ -216,7 +216,7 @@ describe("a leader", () => {
   });
 });
 
-test("a candidate goes by its own clock, not by the times that others have written", async () => {
+test("a candidate measures the Lease's expiry by its own clock, not by timestamps that others wrote", async () => {
   const writer = { manager: "c", isStatus: false };
   const spec = { holderIdentity: "c", leaseDurationSeconds: 15, renewTime: "1999-01-01T00:00:00.000000Z" };
   harness.kube.store.create(
@@ -241,7 +241,7 @@ function seededRandom(seed: number): () => number {
 }
 
 test.each(Array.from({ length: 8 }, (_, index) => index + 1))(
-  "under random trouble (seed %i) never two of five candidates lead, and when it is over one does",
+  "under random faults (seed %i), at most one of five candidates leads, and there is a leader after the faults stop",
   async (seed) => {
     for (const name of ["a", "b", "c", "d", "e"]) startCandidate(name);
     const random = seededRandom(seed);

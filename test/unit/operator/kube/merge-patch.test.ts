@@ -26,7 +26,7 @@ const { value } = fc.letrec((tie) => ({
 const object = fc.dictionary(fc.constantFrom("a", "b", "c", "d"), value, { maxKeys: 4 });
 
 describe("a merge patch", () => {
-  test("makes of one object the other, and there is none between equal ones", () => {
+  test("transforms one object into the other, and is undefined for equal objects", () => {
     fc.assert(
       fc.property(object, object, (from, to) => {
         const patch = mergePatch(from, to);
@@ -37,13 +37,13 @@ describe("a merge patch", () => {
     );
   });
 
-  test("names only what differs", () => {
+  test("contains only the fields that differ", () => {
     const from = { phase: "A", members: [1, 2], operation: { type: "X", attempt: 1 }, seed: { uid: "u" } };
     const to = { phase: "A", members: [1, 2, 3], operation: { type: "X", attempt: 2 }, endpoints: undefined };
     expect(mergePatch(from, to)).toEqual({ members: [1, 2, 3], operation: { attempt: 2 }, seed: null });
   });
 
-  test("of what there is not yet is all of it", () => {
+  test("from undefined contains every defined field", () => {
     expect(mergePatch(undefined, { phase: "A", none: undefined })).toEqual({ phase: "A" });
     expect(mergePatch(undefined, {})).toBeUndefined();
   });
@@ -56,6 +56,6 @@ test.each<[left: unknown, right: unknown, same: boolean]>([
   [[], {}, false],
   [{ a: [{ b: 1 }] }, { a: [{ b: 1 }] }, true],
   ["1", 1, false],
-])("%j and %j say the same: %j", (left, right, same) => {
+])("%j and %j are equal: %j", (left, right, same) => {
   expect(isSame(left, right)).toBe(same);
 });

@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 
 describe("the cache", () => {
-  test("finds objects by key and by index, and tells what changed", () => {
+  test("finds objects by key and by index, and reports changes", () => {
     cache.put(object("p", 1));
     cache.put(object("q", 2, "y"));
     cache.put(object("p", 3, "y"));
@@ -32,7 +32,7 @@ describe("the cache", () => {
     expect(changes).toEqual(["->1", "->2", "1>3", "2>-"]);
   });
 
-  test("never goes back: what the watch brings late is dropped", () => {
+  test("ignores stale versions that a watch delivers late", () => {
     cache.put(object("p", 9));
     cache.put(object("p", 7));
     cache.put(object("p", 9));
@@ -41,7 +41,7 @@ describe("the cache", () => {
     expect(changes).toEqual(["->9"]);
   });
 
-  test("keeps over a list what is later than the list", () => {
+  test("keeps objects that are newer than the list that replaces its contents", () => {
     cache.put(object("old", 3));
     cache.put(object("new", 12));
     cache.put(object("changed", 11, "here"));
@@ -55,7 +55,7 @@ describe("the cache", () => {
     ]);
   });
 
-  test("takes a list as it is when the server was set back", () => {
+  test("accepts a list unconditionally if the server was rolled back", () => {
     cache.put(object("gone", 12));
     cache.put(object("changed", 11, "later"));
     cache.replace({ items: [object("changed", 8)], resourceVersion: "10" }, undefined, true);
@@ -64,12 +64,12 @@ describe("the cache", () => {
     expect(changes).toEqual(["->12", "->11", "12>-", "11>8"]);
   });
 
-  test("says which indexes there are to who asks for another", () => {
+  test("rejects an unknown index and lists the existing ones", () => {
     expect(() => cache.byIndex("owner", "x")).toThrow('unknown index "owner": the indexes are label');
   });
 });
 
-test("whatever comes in whatever order, indexes and objects agree with a plain list of the newest", () => {
+test("for any sequence of puts and removals, objects and indexes match a simple model of the newest versions", () => {
   const names = fc.constantFrom("p", "q", "r");
   const event = fc.oneof(
     fc.record({

@@ -33,7 +33,7 @@ const writes = () => harness.kube.writes.length - 1;
 describe("a status", () => {
   const status = { replicas: 3, conditions: [{ type: "Available", status: "True" }], leader: "db-1" };
 
-  test("is written when it differs, and not when it does not", async () => {
+  test("is written only if it has changed", async () => {
     live = await patchStatus(client, clusterKind, live, status, cache);
     expect(live.status).toEqual(status);
     expect(remembered).toEqual([live]);
@@ -41,13 +41,13 @@ describe("a status", () => {
     expect(writes()).toBe(1);
   });
 
-  test("loses what it no longer says", async () => {
+  test("drops the fields that the new status omits", async () => {
     live = await patchStatus(client, clusterKind, live, status, cache);
     live = await patchStatus(client, clusterKind, live, { replicas: 3 }, cache);
     expect(live.status).toEqual({ replicas: 3 });
   });
 
-  test("is never written over something that was not seen", async () => {
+  test("is not written if the object has changed since it was read", async () => {
     harness.kube.store.mergePatch(clusterTarget, { spec: { replicas: 5 } }, otherWriter);
     await expect(patchStatus(client, clusterKind, live, status, cache)).rejects.toMatchObject({
       fault: { kind: "Conflict" },
@@ -64,7 +64,7 @@ describe("a status", () => {
     });
   });
 
-  test("whose answer was lost ends in a conflict, not in silence: who wrote it looks again", async () => {
+  test("write whose response was lost fails with a conflict, so that the caller reads the object again", async () => {
     harness.kube.fail(({ verb }) => (verb === "patch" ? { kind: "lost-answer" } : undefined), 1);
     const written = patchStatus(client, clusterKind, live, status, cache);
     await expect(harness.pass(written)).rejects.toMatchObject({ fault: { kind: "Conflict" } });
@@ -73,7 +73,7 @@ describe("a status", () => {
 });
 
 describe("a finalizer", () => {
-  test("is put on once, beside others', and taken off, which lets the object go", async () => {
+  test("is added once and removed, without affecting other finalizers", async () => {
     const finalizer = { name: "kvorum.io/cluster", isDesired: true };
     harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: ["theirs"] } }, otherWriter);
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
@@ -85,7 +85,7 @@ describe("a finalizer", () => {
     expect(live.metadata.finalizers).toEqual(["theirs"]);
   });
 
-  test("that was the last of a deleted object does not put the object back into the cache", async () => {
+  test("that is removed last from a deleted object does not put the object back into the cache", async () => {
     const finalizer = { name: "kvorum.io/cluster", isDesired: true };
     await setFinalizer(client, clusterKind, live, finalizer, cache);
     harness.kube.store.delete(clusterTarget, {});
@@ -95,14 +95,14 @@ describe("a finalizer", () => {
     expect(remembered).toEqual([]);
   });
 
-  test("is not touched on an object that has changed", async () => {
+  test("is not added to an object that has changed since it was read", async () => {
     harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: ["theirs"] } }, otherWriter);
     const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isDesired: true }, cache);
     await expect(set).rejects.toMatchObject({ fault: { kind: "Conflict" } });
     expect(harness.kube.store.get(clusterTarget).metadata.finalizers).toEqual(["theirs"]);
   });
 
-  test("is off an object that is gone", async () => {
+  test("counts as removed from an object that does not exist, but cannot be added to it", async () => {
     const finalizer = { name: "kvorum.io/cluster", isDesired: true };
     live = await setFinalizer(client, clusterKind, live, finalizer, cache);
     harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: [] } }, otherWriter);
@@ -120,18 +120,18 @@ const createPod = () => client.create(podKind, { metadata: { namespace: "a", nam
 const modifyPod = () => harness.kube.store.mergePatch(podTarget, { metadata: { labels: { x: "y" } } }, otherWriter);
 
 describe("a deletion", () => {
-  test("takes the object that was seen", async () => {
+  test("removes the observed object", async () => {
     await deleteObject(client, podKind, await createPod(), "unchanged");
     expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
-  test("that comes too late does no harm", async () => {
+  test("succeeds if the object is already deleted", async () => {
     const pod = await createPod();
     harness.kube.store.delete(podTarget, {});
     await expect(deleteObject(client, podKind, pod, "unchanged")).resolves.toBeUndefined();
   });
 
-  test("spares another object of the same name", async () => {
+  test("does not remove another object with the same name", async () => {
     const pod = await createPod();
     harness.kube.store.delete(podTarget, {});
     await createPod();
@@ -141,7 +141,7 @@ describe("a deletion", () => {
     expect(harness.kube.store.find(podTarget)).toBeDefined();
   });
 
-  test("spares one that has changed, if that was asked for", async () => {
+  test("does not remove a modified object if the caller requires it to be unchanged", async () => {
     const pod = await createPod();
     modifyPod();
     await expect(deleteObject(client, podKind, pod, "unchanged")).rejects.toMatchObject({
@@ -151,7 +151,7 @@ describe("a deletion", () => {
     expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
-  test("of what was never seen is a bug", async () => {
+  test("throws for an object without a UID", async () => {
     const podWithoutUid = { apiVersion: "v1", kind: "Pod", metadata: { namespace: "a", name: "db-0" } } as Pod;
     await expect(deleteObject(client, podKind, podWithoutUid, "unchanged")).rejects.toThrow("its UID is unknown");
   });
@@ -164,12 +164,12 @@ const createBudget = (minAvailable: number) =>
   } as DesiredKubeObject);
 
 describe("an eviction", () => {
-  test("takes the pod that was seen", async () => {
+  test("removes the observed pod", async () => {
     expect(await evictPod(client, await createPod())).toBeUndefined();
     expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
-  test("is not forced on a disruption budget, and gives its words at once", async () => {
+  test("that a disruption budget blocks returns the server's message without retrying", async () => {
     await createBudget(1);
     const pod = await createPod();
     expect(await evictPod(client, pod)).toContain("would violate the pod's disruption budget");
@@ -177,7 +177,7 @@ describe("an eviction", () => {
     expect(harness.kube.callsOf("create").filter(({ subresource }) => subresource === "eviction")).toHaveLength(1);
   });
 
-  test("spares another pod of the same name, and one that is gone is fine", async () => {
+  test("succeeds if the pod is already deleted, and does not remove another pod with the same name", async () => {
     const pod = await createPod();
     harness.kube.store.delete(podTarget, {});
     expect(await evictPod(client, pod)).toBeUndefined();

@@ -13,7 +13,7 @@ let generatedKeys = 0;
 const generate = () => `key ${String(++generatedKeys)}`;
 const fetchKey = () => harness.pass(permitKey(harness.client(), "operator", generate));
 
-test("the key is made once, and is the same ever after", async () => {
+test("the key is generated once and then reused", async () => {
   const key = await fetchKey();
   expect(key).toMatch(/^key \d+$/);
   expect(await fetchKey()).toBe(key);
@@ -23,18 +23,18 @@ test("the key is made once, and is the same ever after", async () => {
   expect(harness.kube.writes.length).toBe(1);
 });
 
-test("operators that start at once have the same key", async () => {
+test("operators that start concurrently get the same key", async () => {
   const keys = await Promise.all([fetchKey(), fetchKey(), fetchKey()]);
   expect(new Set(keys).size).toBe(1);
 });
 
-test("a key that was made though nobody heard of it is the key", async () => {
+test("a key is reused even if the response to its creation was lost", async () => {
   harness.kube.fail(({ verb }) => (verb === "create" ? { kind: "lost-answer" } : undefined), 1);
   const key = await fetchKey();
   expect(await fetchKey()).toBe(key);
 });
 
-test("a Secret without the key is never written over: the message says what to do", async () => {
+test("a Secret without the key is never overwritten, and the error explains what to do", async () => {
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "kvorum-permit-key" }, data: { other: "eA==" } };
   harness.kube.store.create(secretTarget, secret, { manager: "somebody", isStatus: false });
   await expect(fetchKey()).rejects.toThrow(
@@ -43,7 +43,7 @@ test("a Secret without the key is never written over: the message says what to d
   expect(harness.kube.writes).toEqual([]);
 });
 
-test("who may not read Secrets is told so", async () => {
+test("fails with Forbidden if the operator may not read Secrets", async () => {
   harness.kube.fail(() => ({ kind: "status", code: 403, reason: "Forbidden" }));
   await expect(fetchKey()).rejects.toMatchObject({ fault: { kind: "Forbidden" } });
 });

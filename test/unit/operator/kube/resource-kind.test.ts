@@ -17,10 +17,10 @@ test.each<[kind: ResourceKind, target: ResourceTarget, path: string]>([
   ],
   [nodeKind, { namespace: "", name: "n" }, "/api/v1/nodes/n"],
   [podKind, { namespace: "a/../b", name: "x?y" }, "/api/v1/namespaces/a%2F..%2Fb/pods/x%3Fy"],
-])("%j at %j is %s", (kind, target, path) => {
+])("the path of %j at %j is %s", (kind, target, path) => {
   expect(resourcePath(kind, target)).toBe(path);
 });
 
-test("an object of a namespaced kind is never looked for in all namespaces", () => {
+test("rejects a name without a namespace for a namespaced kind", () => {
   expect(() => resourcePath(podKind, { name: "x" })).toThrow("Pod x: this kind is namespaced");
 });

@@ -35,13 +35,16 @@ test.each<[fault: KubeFault, idempotentDelayMs: number | undefined, nonIdempoten
   [{ kind: "Conflict" }, undefined, undefined],
   [{ kind: "Invalid", causes: [] }, undefined, undefined],
   [{ kind: "NotLeader" }, undefined, undefined],
-])("the first wait after %j: %j where it does no harm, else %j", (fault, idempotentDelayMs, nonIdempotentDelayMs) => {
-  const call = { fault, attempt: 1, attemptsMax: CALL_ATTEMPTS_MAX };
-  expect(retryDelayMs({ ...call, isIdempotent: true }, maxRandom)).toBe(idempotentDelayMs);
-  expect(retryDelayMs({ ...call, isIdempotent: false }, maxRandom)).toBe(nonIdempotentDelayMs);
-});
+])(
+  "the first retry delay after %j is %j for an idempotent call and %j otherwise",
+  (fault, idempotentDelayMs, nonIdempotentDelayMs) => {
+    const call = { fault, attempt: 1, attemptsMax: CALL_ATTEMPTS_MAX };
+    expect(retryDelayMs({ ...call, isIdempotent: true }, maxRandom)).toBe(idempotentDelayMs);
+    expect(retryDelayMs({ ...call, isIdempotent: false }, maxRandom)).toBe(nonIdempotentDelayMs);
+  },
+);
 
-test("waits double, up to five seconds, and end", () => {
+test("the delay doubles, and retries stop after five attempts", () => {
   const fault: KubeFault = { kind: "Timeout" };
   const waits = [1, 2, 3, 4, 5].map((attempt) =>
     retryDelayMs({ fault, attempt, attemptsMax: 99, isIdempotent: true }, maxRandom),
@@ -49,7 +52,7 @@ test("waits double, up to five seconds, and end", () => {
   expect(waits).toEqual([200, 400, 800, 1600, undefined]);
 });
 
-test("no call is tried for ever, and none in haste", () => {
+test("the number of attempts is limited, and every delay is at least 100 ms and bounded", () => {
   const cases = fc.record({
     fault: fc.constantFrom(...faults),
     isIdempotent: fc.boolean(),

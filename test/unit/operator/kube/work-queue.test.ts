@@ -55,7 +55,7 @@ function startQueue(options: Partial<WorkQueueOptions> = {}): WorkQueue {
 const keys = () => tasks.map(({ key }) => key);
 
 describe("a key", () => {
-  test("waits once however often it is added, and only from the start on", async () => {
+  test("is queued once however often it is added, and is not processed before the queue starts", async () => {
     const queue = createQueue();
     queue.add("a");
     queue.add("a");
@@ -67,7 +67,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a", "b"]);
   });
 
-  test("that is added while it is handled is handled once more, afterwards", async () => {
+  test("that is added while it is being processed is processed once more afterward", async () => {
     const queue = startQueue();
     queue.add("a");
     queue.add("a");
@@ -79,7 +79,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a", "a"]);
   });
 
-  test("waits for a free worker, in the order of coming", async () => {
+  test("waits for a free worker in FIFO order", async () => {
     const queue = startQueue();
     for (const key of ["a", "b", "c", "d"]) queue.add(key);
     expect(keys()).toEqual(["a", "b"]);
@@ -89,7 +89,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a", "b", "c", "d"]);
   });
 
-  test("comes when its time has come", () => {
+  test("that is added with a delay is processed when the delay has passed", () => {
     const queue = startQueue();
     queue.addAfter("a", 1000);
     clock.advance(999);
@@ -101,7 +101,7 @@ describe("a key", () => {
   test.each([
     [5000, 1000],
     [1000, 5000],
-  ])("with two wishes for later, in %i and in %i ms, comes at the earlier one, once", async (first, second) => {
+  ])("that is added with delays of %i and %i ms is processed once, after the shorter delay", async (first, second) => {
     const queue = startQueue();
     queue.addAfter("a", first);
     queue.addAfter("a", second);
@@ -112,7 +112,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a"]);
   });
 
-  test("comes again when its handler asks for it", async () => {
+  test("is processed again after the delay that its handler requests", async () => {
     const queue = startQueue();
     queue.add("a");
     await tasks[0]!.end({ requeueAfterMs: 3000 });
@@ -124,7 +124,7 @@ describe("a key", () => {
 });
 
 describe("failures", () => {
-  test("make a key wait ever longer, up to a minute; a success makes it forget", async () => {
+  test("back off exponentially up to a minute, and a success resets the backoff", async () => {
     const queue = startQueue();
     queue.add("a");
     for (let index = 0; index < 12; index++) {
@@ -140,7 +140,7 @@ describe("failures", () => {
     expect(errors.at(-1)).toBe("a no 1 100");
   });
 
-  test("of one key do not hold up the others, nor news of the same key", async () => {
+  test("of one key delay neither other keys nor a new add of the same key", async () => {
     const queue = startQueue();
     queue.add("bad");
     await tasks[0]!.fail("no");
@@ -149,7 +149,7 @@ describe("failures", () => {
     expect(keys()).toEqual(["bad", "good", "bad"]);
   });
 
-  test("wait as long as the error itself asks for", async () => {
+  test("are retried after the delay that the error specifies", async () => {
     const queue = startQueue({ retryAfterDelayMs: () => 7000 });
     queue.add("a");
     await tasks[0]!.fail("busy");
@@ -159,7 +159,7 @@ describe("failures", () => {
     expect(keys()).toEqual(["a", "a"]);
   });
 
-  test("of very many keys are spread over time", async () => {
+  test("of many keys have their retries rate-limited", async () => {
     const queue = startQueue({ concurrency: 1000 });
     for (let index = 0; index < 300; index++) queue.add(`k${String(index)}`);
     const failing = tasks.map((task) => task.fail("down"));
@@ -173,7 +173,7 @@ describe("failures", () => {
 });
 
 describe("stopping", () => {
-  test("begins nothing new and waits for what is under way", async () => {
+  test("starts no new work and waits for running work", async () => {
     const queue = startQueue({ concurrency: 1 });
     for (const key of ["a", "b"]) queue.add(key);
     queue.addAfter("c", 100);
@@ -192,7 +192,7 @@ describe("stopping", () => {
     expect(keys()).toEqual(["a"]);
   });
 
-  test("tells what takes too long to give up, and still waits for it", async () => {
+  test("aborts work that exceeds the grace period, and still waits for it", async () => {
     const queue = startQueue();
     queue.add("a");
     const stopping = queue.stop(5000);
@@ -203,7 +203,7 @@ describe("stopping", () => {
     expect(errors).toEqual([]);
   });
 
-  test("without grace tells so at once, and with nothing under way is over at once", async () => {
+  test("aborts at once without a grace period, and finishes at once if no work is running", async () => {
     const queue = startQueue();
     queue.add("a");
     const stopping = queue.stop(0);
@@ -214,7 +214,7 @@ describe("stopping", () => {
   });
 });
 
-test("the observer is told of depth, waits, results and retries", async () => {
+test("reports depth, wait times, results and retries to the observer", async () => {
   const observations: string[] = [];
   const queue = startQueue({
     concurrency: 1,
@@ -245,7 +245,7 @@ test("the observer is told of depth, waits, results and retries", async () => {
   expect(observations.at(-1)).toBe("depth 0");
 });
 
-test("whatever comes in whatever order: one worker a key, no more workers than allowed, nothing added is lost", async () => {
+test("for any sequence of actions, a key has at most one worker, concurrency is limited, and no added key is lost", async () => {
   const key = fc.constantFrom("a", "b", "c", "d");
   const action = fc.oneof(
     fc.record({ do: fc.constant("add" as const), key }),

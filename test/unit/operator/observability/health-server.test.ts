@@ -35,7 +35,7 @@ async function get(url: string, method = "GET"): Promise<string> {
 
 const passingCheck: HealthCheck = { name: "ping", check: () => undefined };
 
-test("metrics are at the one address, health at the other", async () => {
+test("serves metrics and health checks on separate addresses", async () => {
   const [metrics, health] = await serve({ livenessChecks: [passingCheck] });
   expect(await get(`${metrics!}/metrics`)).toContain("seen_total 2");
   expect(await get(`${health!}/healthz`)).toBe("200 [+]ping ok\nok\n");
@@ -45,7 +45,7 @@ test("metrics are at the one address, health at the other", async () => {
   expect(await get(`${health!}/healthz`, "POST")).toMatch(/^405/);
 });
 
-test("what is not well is said, and with it the answer turns", async () => {
+test("responds with 503 and the problem while a check fails, and with 200 once it passes", async () => {
   let problem: string | undefined = "pods are not listed yet";
   const [, health] = await serve({
     livenessChecks: [passingCheck],
@@ -57,7 +57,7 @@ test("what is not well is said, and with it the answer turns", async () => {
   expect(await get(`${health!}/readyz`)).toBe("200 [+]ping ok\n[+]informers ok\nok\n");
 });
 
-test("one address may serve both, and none nothing", async () => {
+test("serves both on a shared address, and does not listen if no address is set", async () => {
   const [healthUrl] = await serve({ metricsAddress: undefined });
   expect(await get(`${healthUrl!}/healthz`)).toMatch(/^200/);
   const { port } = new URL(healthUrl!);
@@ -70,7 +70,7 @@ test("one address may serve both, and none nothing", async () => {
   expect(await serve({ metricsAddress: undefined, healthAddress: undefined })).toEqual([]);
 });
 
-test("an address that is taken is named with its flag", async () => {
+test("names the flag in the error for an address that is in use", async () => {
   const [usedUrl] = await serve({});
   const { port } = new URL(usedUrl!);
   await expect(serve({ healthAddress: { host: "127.0.0.1", port: Number(port) } })).rejects.toThrow(

@@ -21,13 +21,13 @@ test("a line is one JSON object with level, time and message", () => {
   });
 });
 
-test("people get words", () => {
+test("the text format writes a human-readable line", () => {
   const { logger, lines } = capturingLogger("info", "text");
   logger.warn("it waits", { cluster: "a/db", members: [1, 2] });
   expect(lines[0]).toMatch(/^\d\d:\d\d:\d\d\.\d{3} warn {2}it waits {2}cluster=a\/db {2}members=\[1,2\]\n$/);
 });
 
-test("what is below the level is not written", () => {
+test("messages below the log level are not written", () => {
   const { logger, lines } = capturingLogger("warn", "json");
   logger.debug("no");
   logger.info("no");
@@ -36,7 +36,7 @@ test("what is below the level is not written", () => {
   expect(lines.map((line) => (JSON.parse(line) as { level: string }).level)).toEqual(["warn", "error"]);
 });
 
-test("an error says what caused it, and shows its stack to who debugs", () => {
+test("an error is logged with its causes, and with its stack at the debug level", () => {
   const error = new Error("outer", { cause: new Error("inner", { cause: "root" }) });
   const plain = capturingLogger("info", "json");
   plain.logger.error("failed", { error });

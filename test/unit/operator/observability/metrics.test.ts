@@ -25,7 +25,7 @@ test("calls to the API server are counted by verb, resource and code", async () 
   ]);
 });
 
-test("the lead is 0 until it is taken, and a watch that is begun again is counted", async () => {
+test("the leader gauge is 0 until leadership is acquired, and watch problems are counted", async () => {
   const registry = new Registry();
   const metrics = new OperatorMetrics(registry);
   expect(await series(registry, "kvorum_operator_leader")).toEqual(["kvorum_operator_leader 0"]);
@@ -37,7 +37,7 @@ test("the lead is 0 until it is taken, and a watch that is begun again is counte
   ]);
 });
 
-test("a controller's queue and reconciliations have series from the start", async () => {
+test("a controller's error counter starts at 0, and its queue and reconciles are measured", async () => {
   const registry = new Registry();
   const observer = new OperatorMetrics(registry).controller("etcd-cluster");
   expect(await series(registry, "kvorum_operator_reconcile_errors_total")).toEqual([
@@ -88,7 +88,7 @@ const sample: ClusterSample = {
   ],
 };
 
-test("a cluster has its gauges, of what is known, until it is forgotten", async () => {
+test("a cluster exports gauges for its known values until it is removed", async () => {
   const registry = new Registry();
   const clusters = new ClusterMetrics(registry);
   clusters.set("a", "db", sample);
@@ -133,7 +133,7 @@ test("each scrape computes the external samples once", async () => {
   }
 });
 
-test("the process's own metrics are there when asked for", async () => {
+test("process metrics are exported once they are added", async () => {
   const registry = new Registry();
   registry.addProcessMetrics();
   expect(await series(registry, "process_resident_memory_bytes")).toHaveLength(1);

@@ -51,12 +51,12 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "pause",
     [
       [
-        "a cluster that is far from what is wanted",
+        "takes no step even if the cluster differs from its spec",
         observed(3, { cluster: { paused: true, desired: 1 } }),
         "None Paused",
       ],
       [
-        "a deletion counts even so",
+        "does not block a deletion",
         observed(3, { cluster: { paused: true, deletion: { ...DELETION, policy: "Retain" } } }),
         "RemoveFinalizer",
       ],
@@ -65,10 +65,14 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
   [
     "deletion",
     [
-      ["38: Retain lets it go at once", observed(3, { cluster: deleting({ policy: "Retain" }) }), "RemoveFinalizer"],
-      ["38: Delete stops the pods", observed(3, { cluster: deleting({ policy: "Delete" }) }), "ScaleStatefulSet 0"],
       [
-        "38: then deletes claim by claim, without waiting for pods that hang",
+        "Retain removes the finalizer at once",
+        observed(3, { cluster: deleting({ policy: "Retain" }) }),
+        "RemoveFinalizer",
+      ],
+      ["Delete stops the pods", observed(3, { cluster: deleting({ policy: "Delete" }) }), "ScaleStatefulSet 0"],
+      [
+        "Delete removes the claims one by one, without waiting for stuck pods",
         observed(3, {
           cluster: deleting({ policy: "Delete" }),
           statefulSet: { replicas: 0, templateObserved: true },
@@ -79,7 +83,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeleteClaim 1",
       ],
       [
-        "38: but not one that an earlier cluster of that name left",
+        "Delete keeps a claim from an earlier cluster with the same name",
         observed(3, {
           cluster: deleting({ policy: "Delete" }),
           statefulSet: undefined,
@@ -103,18 +107,18 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "identity",
     [
       [
-        "a pod of another cluster",
+        "waits if a pod belongs to another cluster",
         observed(3, { pods: [pod(0), pod(1), pod(2, { process: running(2, { clusterId: "c2" }) })] }),
         "Wait ClusterIDMismatch",
         "x-2 belongs to cluster c2, but this is cluster c1",
       ],
       [
-        "two clusters before one was latched",
+        "waits if the pods report two cluster IDs before one is recorded",
         observed(2, { recorded: {}, pods: [pod(0), pod(1, { process: running(1, { clusterId: "c2" }) })] }),
         "Wait ClusterIDMismatch",
       ],
       [
-        "a member that is no pod of ours",
+        "waits if a member matches no pod of the cluster",
         observed(3, {
           members: [voter(0), voter(1), voter(2), { id: "f", ordinal: undefined, name: "old", isLearner: false }],
         }),
@@ -122,7 +126,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         /member f \(old\) was not added by the operator, and its peer URL matches no pod .* etcdctl member remove/,
       ],
       [
-        "a learner of somebody else, which keeps others from joining",
+        "waits if a foreign learner prevents other members from joining",
         observed(3, {
           members: [voter(0), voter(1), voter(2), { id: "f", ordinal: undefined, name: "", isLearner: true }],
           pods: [pod(0), waiting(1, "Empty"), pod(2)],
@@ -130,7 +134,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait ForeignMember",
       ],
       [
-        "a lost disk beside a member that is no pod of ours",
+        "replaces a member that lost its disk, despite a foreign member",
         observed(3, {
           members: [voter(0), voter(1), voter(2), { id: "f", ordinal: undefined, name: "old", isLearner: false }],
           pods: [pod(0), waiting(1, "Empty"), pod(2)],
@@ -138,7 +142,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "StartReplace 1",
       ],
       [
-        "a joint configuration that is still to be left",
+        "waits until the cluster has left a joint configuration",
         observed(3, { members: [voter(0), voter(1), voter(1, "m9"), voter(2)] }),
         "Wait ReplacingMember",
       ],
@@ -148,12 +152,12 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "bootstrap",
     [
       [
-        "a restore starts the founder with its data",
+        "grants the seed permit to the first pod of a restored cluster",
         observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Empty")], cluster: { restore: true } }),
         "GrantSeed x-0",
       ],
       [
-        "an empty pod that was given leave before is given it again",
+        "grants the permit again to the same pod if its volume is still empty",
         observed(1, {
           recorded: { seed: { podUid: "p0", started: false } },
           members: undefined,
@@ -162,7 +166,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "GrantSeed x-0",
       ],
       [
-        "a volume that was granted to the pod before goes on",
+        "continues with a volume whose permit was granted to an earlier pod",
         observed(1, {
           recorded: { seed: { podUid: "old", started: false } },
           members: undefined,
@@ -171,7 +175,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "GrantSeed x-0",
       ],
       [
-        "a founder on its way is written down",
+        "records that the seed is starting",
         observed(1, {
           recorded: { seed: { podUid: "p0", started: false } },
           members: undefined,
@@ -180,7 +184,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "LatchSeedStarted",
       ],
       [
-        "an empty pod after one that started",
+        "does not bootstrap an empty pod after an earlier seed has started",
         observed(1, {
           recorded: { seed: { podUid: "old", started: true } },
           members: undefined,
@@ -190,24 +194,28 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "does not bootstrap it again",
       ],
       [
-        "a volume that lost its data",
+        "does not bootstrap on a volume that has lost its data",
         observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Lost")] }),
         "Wait BootstrapInterrupted",
       ],
       [
-        "a volume of another cluster",
+        "does not bootstrap on a volume from another cluster",
         observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Foreign")] }),
         "Wait ForeignVolume",
       ],
       [
-        "a status that was lost while another pod remembers the cluster",
+        "does not bootstrap if the status is lost and another pod's volume has data",
         observed(2, { recorded: {}, members: undefined, pods: [waiting(0, "Empty"), waiting(1, "Owned")] }),
         "Wait BootstrapInterrupted",
         "the volume was used by an earlier cluster",
       ],
-      ["a status that was lost while pods run is found again", observed(2, { recorded: {} }), "LatchCluster"],
       [
-        "a cluster that never was is not founded for size 0",
+        "records the cluster ID again if the status is lost while pods run",
+        observed(2, { recorded: {} }),
+        "LatchCluster",
+      ],
+      [
+        "does not bootstrap a new cluster of size 0",
         observed(0, { recorded: {}, members: undefined, statefulSet: undefined }),
         "None Hibernated",
       ],
@@ -217,24 +225,24 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "a lost quorum",
     [
       [
-        "17: two disks of three are lost",
+        "is reported if two of three disks are lost",
         observed(3, { pods: [pod(0), waiting(1, "Empty"), waiting(2, "Lost")] }),
         "Wait QuorumLost",
         "1 of 3 voters are healthy, 2 are needed",
       ],
       [
-        "nobody answers",
+        "is reported if no member responds",
         observed(2, { members: undefined, pods: [unreachable(0), unreachable(1)] }),
         "Wait QuorumLost",
         "x-1 does not respond, not ready since 2026-01-02T03:04:00Z",
       ],
       [
-        "pods that members lack are asked for",
+        "does not prevent creating the members' missing pods",
         observed(3, { members: undefined, pods: [], statefulSet: { replicas: 1, templateObserved: true } }),
         "ScaleStatefulSet 3",
       ],
       [
-        "a claim that is going, or not ours, is no member",
+        "does not cause a scale-up for a terminating or foreign claim",
         observed(3, {
           members: undefined,
           pods: [],
@@ -244,23 +252,23 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait QuorumLost",
       ],
       [
-        "a smaller size makes no difference",
+        "blocks a scale-down",
         observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { desired: 1 } }),
         "Wait QuorumLost",
       ],
       [
-        "nor does size 0",
+        "blocks hibernation",
         observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { desired: 0 } }),
         "Wait QuorumLost",
       ],
       [
-        "a pod that is out of date is left alone, with advice",
+        "leaves an outdated pod running, and suggests deleting it",
         observed(2, { pods: [pod(0), unreachable(1, { upToDate: false })] }),
         "Wait QuorumLost",
         "kubectl delete pod x-1",
       ],
       [
-        "pods whose containers do not run get the template of now, one after the other",
+        "does not prevent restarting crashed pods with the current template, one at a time",
         observed(3, {
           members: undefined,
           pods: [0, 1, 2].map((index) =>
@@ -270,7 +278,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeletePod x-1",
       ],
       [
-        "and those that have it are waited for",
+        "leaves crashed pods alone if they have the current template",
         observed(2, {
           members: undefined,
           pods: [0, 1].map((index) => unreachable(index, { problem: "CrashLoopBackOff, exit code 137" })),
@@ -278,13 +286,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait QuorumLost",
       ],
       [
-        "members that serve, and tell nothing without a login, are a quorum",
+        "is not reported if a majority is serving but requires a login",
         observed(3, { members: undefined, pods: [loginRequiredPod(0), loginRequiredPod(1), unreachable(2)] }),
         "Wait LoginRequired",
         /etcdctl --user root auth disable; x-2 does not respond/,
       ],
       [
-        "one of them is restarted if it takes certificates then, and all others serve",
+        "does not apply if all members serve but require a login, so one is restarted to use certificates",
         observed(3, {
           cluster: { tls: { mode: "Disabled", isAhead: true } },
           members: undefined,
@@ -293,7 +301,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeletePod x-2",
       ],
       [
-        "and not while another one is away",
+        "is avoided by not restarting a member that requires a login while another is unreachable",
         observed(3, {
           cluster: { tls: { mode: "Disabled", isAhead: true } },
           members: undefined,
@@ -302,7 +310,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait LoginRequired",
       ],
       [
-        "members that want a login and do not serve are none",
+        "is reported if the members that require a login are not serving",
         observed(3, { members: undefined, pods: [loginRequiredPod(0, false), unreachable(1), unreachable(2)] }),
         "Wait QuorumLost",
         "x-0 requires a login",
@@ -312,41 +320,41 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
   [
     "a learner",
     [
-      ["whose pod runs is asked to vote", withLearner(), "Promote 1"],
-      ["whose pod waits is given leave", withLearner({ pods: [pod(0), waiting(1, "Empty")] }), "GrantJoin x-1"],
+      ["is promoted if its pod is running", withLearner(), "Promote 1"],
+      ["gets a permit if its pod is waiting", withLearner({ pods: [pod(0), waiting(1, "Empty")] }), "GrantJoin x-1"],
       [
-        "whose pod was given leave and is still empty is given it again",
+        "gets the permit again if its pod's volume is still empty",
         withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: inFlight({ memberId: "m1", podUid: "p1" }) }),
         "GrantJoin x-1",
       ],
       [
-        "whose leave went to a pod that is gone, with its volume, has lost its disk",
+        "is removed if both the pod that got its permit and the volume are gone",
         withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: inFlight({ memberId: "m1", podUid: "p9" }) }),
         "RemoveMember 1",
         "lost its disk before it was promoted",
       ],
       [
-        "whose leave went to a pod that is gone, without its volume, goes on",
+        "continues if the pod that got its permit is gone but the volume remains",
         withLearner({ pods: [pod(0), waiting(1, "Granted")], recorded: inFlight({ memberId: "m1", podUid: "p9" }) }),
         "GrantJoin x-1",
       ],
       [
-        "that does not respond is waited for",
+        "is given time if it does not respond",
         withLearner({ pods: [pod(0), unreachable(1)] }),
         "Wait LearnerCatchingUp",
       ],
       [
-        "that does not respond and is out of date is restarted",
+        "is restarted if it does not respond and is out of date",
         withLearner({ pods: [pod(0), unreachable(1, { upToDate: false })] }),
         "DeletePod x-1",
       ],
       [
-        "that is not wanted any more is removed",
+        "is removed if it is beyond the desired size",
         withLearner({ cluster: { ...observed(1).cluster } }),
         "RemoveMember 1",
       ],
       [
-        "of five hours that makes progress stays",
+        "is kept after five hours if it is making progress",
         withLearner({
           pods: [
             pod(0),
@@ -357,7 +365,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait LearnerCatchingUp",
       ],
       [
-        "whose progress stopped 10 minutes ago is removed",
+        "is removed if its progress stopped 10 minutes ago",
         withLearner({
           pods: [
             pod(0),
@@ -368,7 +376,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "RemoveMember 1",
       ],
       [
-        "of 10 minutes is removed",
+        "is removed if it has not caught up after 10 minutes",
         withLearner({
           pods: [pod(0), unreachable(1)],
           recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
@@ -377,17 +385,17 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "has not caught up since 2026-01-02T02:54:05Z",
       ],
       [
-        "of 10 minutes that was never asked to vote is asked first",
+        "gets one promotion attempt after 10 minutes if it has had none",
         withLearner({ recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
         "Promote 1",
       ],
       [
-        "of 10 minutes that was asked is removed",
+        "is removed after 10 minutes if its promotion was already attempted",
         withLearner({ recorded: inFlight({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
         "RemoveMember 1",
       ],
       [
-        "that comes after one that was given up has its own 10 minutes",
+        "gets its own 10 minutes after an earlier learner was abandoned",
         withLearner({
           pods: [pod(0), unreachable(1)],
           recorded: inFlight({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTE_MS }),
@@ -395,7 +403,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait LearnerCatchingUp",
       ],
       [
-        "that was to replace a voter which somebody removed is still the one that was given leave",
+        "is still matched to its permit after the voter that it was replacing is removed externally",
         observed(2, {
           members: [voter(0), learnerAt(1)],
           pods: [pod(0), waiting(1, "Empty")],
@@ -403,14 +411,14 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         }),
         "RemoveMember 1",
       ],
-      ["that replaces a voter is given leave to join", withSuccessor(), "GrantJoin x-2"],
+      ["gets a permit to join as a voter's replacement", withSuccessor(), "GrantJoin x-2"],
       [
-        "that replaces a voter takes its place when it is well",
+        "replaces the voter once it is healthy",
         withSuccessor({ pods: [pod(0), pod(1), pod(2, { process: running(2, { memberId: "m9", isLearner: true }) })] }),
         "FinishReplace 2",
       ],
       [
-        "that replaces a voter is removed when that one is back",
+        "is removed if the voter that it was replacing returns",
         withSuccessor({ pods: [pod(0), pod(1), pod(2)] }),
         "RemoveMember 2",
         "the member that it was replacing still has its disk",
@@ -421,47 +429,47 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "repair",
     [
       [
-        "13: a voter whose pod is waiting with an empty volume is replaced",
+        "replaces a voter whose pod is waiting with an empty volume",
         observed(3, { pods: [pod(0), pod(1), waiting(2, "Empty")] }),
         "StartReplace 2",
       ],
       [
-        "a voter whose pod has a volume from another cluster is not",
+        "does not replace a voter whose pod has a volume from another cluster",
         observed(3, { pods: [pod(0), pod(1), waiting(2, "Foreign")] }),
         "Wait MemberUnhealthy",
         "x-2 has a volume from another cluster",
       ],
       [
-        "a voter whose pod is about to start is not",
+        "does not replace a voter whose pod is about to start",
         observed(3, { pods: [pod(0), pod(1), waiting(2, "Owned")] }),
         "Wait MemberUnhealthy",
       ],
       [
-        "a voter whose pod was lost is not",
+        "does not replace a voter whose pod is missing",
         observed(3, { pods: [pod(0), pod(1)] }),
         "Wait MemberUnhealthy",
         "x-2 has no pod",
       ],
       [
-        "a voter that serves, and whose kubelet has yet to find out, is waited for",
+        "waits for a serving voter that the kubelet has not marked ready yet",
         observed(3, { pods: [pod(0), pod(1), pod(2, { ready: false, sinceMs: NOW_MS - 20_000 })] }),
         "Wait WaitingForPod",
         "x-2 is not ready since",
       ],
       [
-        "a voter whose kubelet does not find out for a minute has something the matter with its pod",
+        "reports a serving voter as unhealthy if its pod is not ready after a minute",
         observed(3, { pods: [pod(0), pod(1), pod(2, { ready: false, sinceMs: NOW_MS - MINUTE_MS })] }),
         "Wait MemberUnhealthy",
         "x-2 is not ready since",
       ],
       [
-        "a voter whose container does not start is told in its kubelet's words",
+        "reports the kubelet's message for a container that does not start",
         observed(3, { pods: [pod(0), pod(1), unreachable(2, { problem: "CrashLoopBackOff, exit code 1: no disk" })] }),
         "Wait MemberUnhealthy",
         "(CrashLoopBackOff, exit code 1: no disk)",
       ],
       [
-        "a pod that cannot be made is told with the reason",
+        "reports why a pod cannot be created",
         observed(3, {
           pods: [pod(0), pod(1)],
           statefulSet: { replicas: 3, templateObserved: true, problem: "exceeded quota: pods=2" },
@@ -470,18 +478,18 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "x-2 has no pod (exceeded quota: pods=2)",
       ],
       [
-        "a voter that does not respond is told with the reason",
+        "reports why a voter does not respond",
         observed(3, { pods: [pod(0), pod(1), unreachable(2, {}, "no route to 10.0.0.7:2380")] }),
         "Wait MemberUnhealthy",
         "x-2 does not respond, not ready since 2026-01-02T03:04:00Z (no route to 10.0.0.7:2380)",
       ],
       [
-        "data of a removed member go, the claim first",
+        "deletes the claim of a removed member first",
         observed(3, { pods: [pod(0), pod(1), pod(2, { process: running(2, { memberId: "m8", healthy: false }) })] }),
         "DeleteClaim 2",
       ],
       [
-        "then the pod",
+        "deletes the pod of a removed member after its claim",
         observed(3, {
           pods: [pod(0), pod(1), pod(2, { process: running(2, { memberId: "m8", healthy: false }) })],
           claims: [claim(0), claim(1), claim(2, { terminating: true })],
@@ -489,7 +497,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeletePod x-2",
       ],
       [
-        "but not on a claim that is not ours",
+        "does not delete a removed member's claim if it is foreign",
         observed(3, {
           pods: [pod(0), pod(1), pod(2, { process: running(2, { memberId: "m8", healthy: false }) })],
           claims: [claim(0), claim(1), claim(2, { isOwned: false })],
@@ -497,7 +505,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait ForeignVolume",
       ],
       [
-        "a pod that is no member, and has run and not answered for 10 minutes, gets a new volume",
+        "replaces the volume of a running pod that is not a member and has not responded for 10 minutes",
         observed(3, {
           members: [voter(0), voter(1)],
           pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 10 * MINUTE_MS })],
@@ -505,7 +513,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeleteClaim 2",
       ],
       [
-        "one whose image takes longer to pull does not, nor one of which another clock says so",
+        "keeps the volume of a pod that has only been unready for a long time, as during a slow image pull",
         observed(3, {
           members: [voter(0), voter(1)],
           pods: [pod(0), pod(1), unreachable(2, { sinceMs: NOW_MS - 60 * MINUTE_MS })],
@@ -513,7 +521,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait ScalingUp",
       ],
       [
-        "a voter that has been out of reach for a day does not",
+        "keeps the volume of a voter that has been unreachable for a day",
         observed(3, { pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 1440 * MINUTE_MS })] }),
         "Wait MemberUnhealthy",
       ],
@@ -522,29 +530,29 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
   [
     "size",
     [
-      ["a StatefulSet that is gone is made again", observed(3, { statefulSet: undefined }), "ScaleStatefulSet 3"],
+      ["re-creates a missing StatefulSet", observed(3, { statefulSet: undefined }), "ScaleStatefulSet 3"],
       [
-        "a StatefulSet that somebody shrank is scaled up to its members",
+        "scales a StatefulSet back up to its members if it was scaled down externally",
         observed(3, { statefulSet: { replicas: 1, templateObserved: true }, pods: [pod(0), pod(1), unreachable(2)] }),
         "ScaleStatefulSet 3",
       ],
       [
-        "a claim beyond the wanted size goes",
+        "deletes a claim beyond the desired size",
         observed(3, { claims: [claim(0), claim(1), claim(2), claim(3), claim(10)] }),
         "DeleteClaim 10",
       ],
       [
-        "but not one that an earlier cluster of that name left",
+        "keeps a claim beyond the desired size if it is from an earlier cluster with the same name",
         observed(3, { claims: [claim(0), claim(1), claim(2), claim(3, { isOwned: false })] }),
         "None AsWanted",
       ],
       [
-        "the lowest ordinal that waits joins, not the lowest that is missing",
+        "adds the lowest ordinal that is waiting, rather than the lowest that is missing",
         observed(3, { members: [voter(0)], pods: [pod(0), unreachable(1), waiting(2, "Empty")] }),
         "AddLearner 2",
       ],
       [
-        "a dead voter that is to leave goes before it keeps a wanted one from joining",
+        "removes a dead surplus voter before it can block a desired member from joining",
         observed(4, {
           cluster: { desired: 1 },
           members: [voter(1), voter(2), voter(3)],
@@ -553,18 +561,18 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "RemoveMember 1",
       ],
       [
-        "a pod that is not there yet is waited for",
+        "waits for a pod that does not exist yet",
         observed(3, { members: [voter(0), voter(1)], pods: [pod(0), pod(1)] }),
         "Wait ScalingUp",
         "x-2 has no pod",
       ],
       [
-        "a foreign volume does not join",
+        "does not add a pod with a foreign volume",
         observed(3, { members: [voter(0), voter(1)], pods: [pod(0), pod(1), waiting(2, "Foreign")] }),
         "Wait ForeignVolume",
       ],
       [
-        "nobody leaves while nobody is known to lead",
+        "removes no member while the leader is unknown",
         observed(3, {
           cluster: { desired: 2 },
           pods: [0, 1, 2].map((ordinal) => pod(ordinal, { process: running(ordinal, { isLeader: false }) })),
@@ -573,7 +581,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "waiting for a leader to be elected",
       ],
       [
-        "of two that say they lead the one in the later term does",
+        "picks the member with the later term if two report that they are the leader",
         observed(3, {
           cluster: { desired: 2 },
           pods: [pod(0), pod(1), pod(2, { process: running(2, { isLeader: true, raftTerm: 3 }) })],
@@ -581,7 +589,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "MoveLeader 2 to 0",
       ],
       [
-        "hibernation waits while claims are going that make the quorum",
+        "delays hibernation while claims that the quorum needs are being deleted",
         observed(2, { cluster: { desired: 0 }, claims: [claim(0), claim(1, { terminating: true })] }),
         "Wait MembershipBlocked",
       ],
@@ -596,7 +604,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait RolloutInProgress",
       ],
       [
-        "does not trust what pods are made from before that",
+        "restarts no outdated pod before the StatefulSet controller has seen the template",
         observed(3, {
           statefulSet: { replicas: 3, templateObserved: false },
           pods: [pod(0), pod(1), unreachable(2, { upToDate: false })],
@@ -604,34 +612,34 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait RolloutInProgress",
       ],
       [
-        "begins with a pod that does no part",
+        "starts with a pod that is already unhealthy",
         observed(3, { pods: [pod(0, { upToDate: false }), pod(1), unreachable(2, { upToDate: false })] }),
         "DeletePod x-2",
       ],
       [
-        "believes the kubelet that calls it ready",
+        "does not restart an unreachable pod that the kubelet reports as ready",
         observed(3, { pods: [pod(0), pod(1), unreachable(2, { upToDate: false, ready: true })] }),
         "Wait RolloutInProgress",
       ],
       [
-        "waits for a pod that is healthy and not ready",
+        "waits for a pod that is healthy but not ready",
         observed(3, { pods: [pod(0), pod(1, { upToDate: false }), pod(2, { ready: false })] }),
         "Wait RolloutInProgress",
         "x-2 is not ready since",
       ],
       [
-        "hands over to a follower that is done",
+        "transfers leadership to an updated follower",
         observed(3, { pods: [pod(0, { upToDate: false }), pod(1), pod(2)] }),
         "MoveLeader 0 to 1",
       ],
       [
-        "does not take the only disk left",
+        "does not restart the only member if its claim is being deleted",
         observed(1, { pods: [pod(0, { upToDate: false })], claims: [claim(0, { terminating: true })] }),
         "Wait RolloutBlocked",
         "a restart would lose a disk that the cluster cannot replace",
       ],
       [
-        "takes one of three, which is replaced",
+        "restarts one of three members whose claim is being deleted, because it can be replaced",
         observed(3, {
           pods: [pod(0), pod(1, { upToDate: false }), pod(2)],
           claims: [claim(0), claim(1, { terminating: true }), claim(2)],
@@ -652,8 +660,8 @@ describe.each(RULES)("%s", (_, rows) => {
   }
 });
 
-describe("what is written down", () => {
-  test("an attempt more begins with the next learner, its time with the sight of it", () => {
+describe("the recorded operation", () => {
+  test("counts a new attempt when the next learner is added, and restarts its timer when that learner is observed", () => {
     const previous = { memberId: "m9", podUid: "p9", attempt: 2, startedMs: NOW_MS - 20 * MINUTE_MS };
     const retry = plan(
       observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: inFlight(previous) }),
@@ -682,7 +690,7 @@ describe("what is written down", () => {
     });
   });
 
-  test("what is in flight outlives a lost quorum, a pause and more pods", () => {
+  test("survives a lost quorum, a pause and a scale-up", () => {
     const recorded = inFlight({ memberId: "m1", podUid: "p1" });
     const situations = [
       withLearner({ recorded, members: undefined }),
@@ -692,11 +700,11 @@ describe("what is written down", () => {
     for (const situation of situations) expect(plan(situation).operation).toEqual(recorded.operation);
   });
 
-  test("nothing is in flight when all is as wanted", () => {
+  test("is cleared when the cluster is in the desired state", () => {
     expect(plan(observed(3, { recorded: inFlight({}) })).operation).toBeUndefined();
   });
 
-  test("the same observation gives the same message, so that a wait writes no status twice", () => {
+  test("does not change as time passes, and neither does the message, so waiting does not rewrite the status", () => {
     const later = { nowMs: NOW_MS + 1000 };
     const unhealthy = observed(3, { pods: podsWithOneUnreachable(1, 3) });
     expect(plan({ ...unhealthy, ...later })).toEqual(plan(unhealthy));

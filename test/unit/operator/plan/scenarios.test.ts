@@ -40,8 +40,8 @@ function cluster(size: number, leader = 0): PlanRunner {
   return new PlanRunner(healthyWorld(11, size, leader));
 }
 
-describe("growing and shrinking", () => {
-  test("1: a new cluster of three has one founder, and two that join one after the other", () => {
+describe("scaling", () => {
+  test("a new cluster of three starts with one seed, and the other two members join one at a time", () => {
     const story = new PlanRunner(emptyWorld(3, 3));
     expect(story.untilSettled()).toEqual([
       "ScaleStatefulSet 3",
@@ -53,7 +53,7 @@ describe("growing and shrinking", () => {
     ]);
   });
 
-  test("2: 1→3→5→3→1 goes member by member, and ends with the first", () => {
+  test("1→3→5→3→1 changes one member at a time, and keeps the first member", () => {
     const story = cluster(1);
     expect(story.change(scaleTo(3)).untilSettled()).toEqual([
       "ScaleStatefulSet 3",
@@ -71,12 +71,12 @@ describe("growing and shrinking", () => {
     expect(story.change(scaleTo(1)).untilSettled()).toEqual([...removalSteps(2), ...removalSteps(1), DONE]);
   });
 
-  test("3: 1→7 in one edit is six joins in a row", () => {
+  test("1→7 in one edit adds six members in sequence", () => {
     const joins = [1, 2, 3, 4, 5, 6].flatMap(joinSteps);
     expect(cluster(1).change(scaleTo(7)).untilSettled()).toEqual(["ScaleStatefulSet 7", ...joins, DONE]);
   });
 
-  test("4: 3→5→3 while the first learner joins removes it at once", () => {
+  test("3→5→3 while the first learner is joining removes that learner at once", () => {
     const story = cluster(3).change(scaleTo(5));
     story.runThrough("GrantJoin x-3");
     expect(story.change(scaleTo(3)).untilSettled()).toEqual([
@@ -88,7 +88,7 @@ describe("growing and shrinking", () => {
     ]);
   });
 
-  test("4: 3→5→3 after the first has its vote lets it leave again", () => {
+  test("3→5→3 after the first learner's promotion removes the new voter", () => {
     const story = cluster(3).change(scaleTo(5));
     story.runThrough("Promote 3");
     expect(story.change(scaleTo(3)).untilSettled()).toEqual([
@@ -99,7 +99,7 @@ describe("growing and shrinking", () => {
     ]);
   });
 
-  test("4: 5→3→5 between the removal and the deletion of the claim gives the pod a new disk before it joins again", () => {
+  test("5→3→5 between a member's removal and its claim's deletion gives the pod a new disk before it rejoins", () => {
     for (const removed of ["Tell", "Crash"] as const) {
       const story = new PlanRunner(healthyWorld(11, 5, 0), removed).change(scaleTo(3));
       story.runThrough("RemoveMember 4");
@@ -112,11 +112,11 @@ describe("growing and shrinking", () => {
     }
   });
 
-  test("5: 11→9 lets 10 leave, then 9", () => {
+  test("11→9 removes ordinal 10 before ordinal 9", () => {
     expect(cluster(11).change(scaleTo(9)).untilSettled()).toEqual([...removalSteps(10), ...removalSteps(9), DONE]);
   });
 
-  test("6: the leader hands over to one that stays before it leaves", () => {
+  test("the leader transfers leadership to a remaining member before it is removed", () => {
     expect(cluster(3, 2).change(scaleTo(1)).untilSettled()).toEqual([
       "MoveLeader 2 to 0",
       ...removalSteps(2),
@@ -125,7 +125,7 @@ describe("growing and shrinking", () => {
     ]);
   });
 
-  test("a learner that does not catch up in ten minutes is removed, and gets a new disk and another chance", () => {
+  test("a learner that does not catch up in ten minutes is removed, and rejoins with a new disk", () => {
     const story = cluster(1).change(scaleTo(2));
     story.runThrough("GrantJoin x-1");
     story.settle().change(takeDown(1)).change(passTime);
@@ -134,7 +134,7 @@ describe("growing and shrinking", () => {
     expect(story.change(bringUp(1)).untilSettled()).toEqual(["DeleteClaim 1", "DeletePod x-1", ...joinSteps(1), DONE]);
   });
 
-  test("a healthy leaver waits while another voter is down, one that is dead anyway may go before it", () => {
+  test("a healthy voter is not removed while another is down, but a dead surplus voter can be removed first", () => {
     const waiting = cluster(3).change(scaleTo(2)).change(takeDown(1));
     expect(waiting.untilSettled()).toEqual(["Wait MembershipBlocked"]);
     expect(waiting.change(bringUp(1)).untilSettled()).toEqual([...removalSteps(2), DONE]);
@@ -151,7 +151,7 @@ describe("growing and shrinking", () => {
     expect(withDeadSurplusVoter.change(bringUp(1)).untilSettled()).toEqual([DONE]);
   });
 
-  test("nobody is added while the new voter could be the one too many", () => {
+  test("no member is added while an additional voter could put the quorum at risk", () => {
     const story = cluster(3).change(takeDown(2)).change(scaleTo(5));
     expect(story.untilSettled()).toEqual(["ScaleStatefulSet 5", "Wait MembershipBlocked"]);
     expect(story.change(bringUp(2)).untilSettled()).toEqual([...joinSteps(3), ...joinSteps(4), DONE]);
@@ -159,7 +159,7 @@ describe("growing and shrinking", () => {
 });
 
 describe("hibernation", () => {
-  test("8: to 0 and back keeps members and disks", () => {
+  test("scaling to 0 and back keeps the members and disks", () => {
     const story = cluster(3);
     const members = story.world.members;
     expect(story.change(scaleTo(0)).untilSettled()).toEqual(["ScaleStatefulSet 0", "None Hibernated"]);
@@ -167,7 +167,7 @@ describe("hibernation", () => {
     expect(story.world.members).toEqual(members);
   });
 
-  test("whoever wakes up to a smaller size has all members first", () => {
+  test("resuming at a smaller size starts all members before it scales down", () => {
     const story = cluster(5).change(scaleTo(0));
     story.untilSettled();
     expect(story.change(scaleTo(3)).untilSettled()).toEqual([
@@ -178,7 +178,7 @@ describe("hibernation", () => {
     ]);
   });
 
-  test("a learner is removed before the cluster sleeps", () => {
+  test("a learner is removed before the cluster hibernates", () => {
     const story = cluster(1).change(scaleTo(2));
     story.runThrough("GrantJoin x-1");
     expect(story.change(scaleTo(0)).untilSettled()).toEqual([
@@ -196,7 +196,7 @@ describe("hibernation", () => {
 });
 
 describe("crashes of the operator", () => {
-  test("9: after MemberAdd it goes on with the same learner", () => {
+  test("after MemberAdd, the operator continues with the same learner", () => {
     const story = cluster(1).change(scaleTo(2));
     story.runThrough("AddLearner 1");
     const learner = story.world.members[1]?.id;
@@ -205,7 +205,7 @@ describe("crashes of the operator", () => {
     expect(story.world.members[1]?.id).toBe(learner);
   });
 
-  test("10: after MemberRemove pod and claim still go, also if all that was written down is lost", () => {
+  test("after MemberRemove, the pod and claim are still deleted even if the recorded operation is lost", () => {
     const story = cluster(3).change(scaleTo(2));
     story.runThrough("RemoveMember 2");
     story.change((world) => (world.recorded.operation = undefined));
@@ -213,7 +213,7 @@ describe("crashes of the operator", () => {
   });
 
   test.each(["GrantSeed x-0", "LatchCluster", "AddLearner 1", "GrantJoin x-1", "Promote 1"])(
-    "before %s it does the same again",
+    "after a crash before %s, the operator plans the same step again",
     (step) => {
       const story = new PlanRunner(emptyWorld(2, 2));
       story.crashBefore(step);
@@ -223,37 +223,37 @@ describe("crashes of the operator", () => {
   );
 });
 
-describe("what breaks", () => {
-  test("12: a pod that is lost comes back as itself", () => {
+describe("failures", () => {
+  test("a lost pod returns as the same member", () => {
     const story = cluster(3).change(losePod(1));
     expect(story.untilSettled()).toEqual([DONE]);
   });
 
-  test("13: a pod that is lost with its disk is replaced in place", () => {
+  test("a member that loses its pod and disk is replaced at the same ordinal", () => {
     const story = cluster(3).change(loseDisk(1));
     const [first, , third] = story.world.members.map(({ id }) => id);
     expect(story.untilSettled()).toEqual(["StartReplace 1", "GrantJoin x-1", "FinishReplace 1", DONE]);
     expect(story.world.members.map(({ id }) => id)).toEqual([first, expect.not.stringMatching("m3"), third]);
   });
 
-  test("a member that does not answer is waited for, however long", () => {
+  test("the operator waits indefinitely for a member that does not respond", () => {
     const story = cluster(3).change(takeDown(1)).change(passTime);
     expect(story.untilSettled()).toEqual(["Wait MemberUnhealthy"]);
     expect(story.lastMessage).toContain("x-1 does not respond, not ready since");
   });
 
-  test("16: all pods lost at once come back without any change", () => {
+  test("losing all pods at once requires no membership change", () => {
     const story = cluster(3).change(losePod(0)).change(losePod(1)).change(losePod(2));
     expect(story.untilSettled()).toEqual([DONE]);
   });
 
-  test("with two disks of three lost nothing is done any more", () => {
+  test("the operator changes nothing if two of three disks are lost", () => {
     const story = cluster(3).change(loseDisk(0)).change(loseDisk(1));
     expect(story.untilSettled()).toEqual(["Wait QuorumLost"]);
     expect(story.lastMessage).toContain("no member or PVC is removed until the quorum returns");
   });
 
-  test("a successor that loses its disk, too, is removed, and the next one has another id", () => {
+  test("a successor that also loses its disk is removed, and the replacement starts again", () => {
     const story = cluster(3).change(loseDisk(1));
     story.runThrough("GrantJoin x-1");
     story.change(loseDisk(1));
@@ -261,17 +261,17 @@ describe("what breaks", () => {
     expect(story.untilSettled()).toEqual(["RemoveMember 1", ...replacementSteps, DONE]);
   });
 
-  test("a voter beyond the wanted size that lost its disk is not replaced, it leaves", () => {
+  test("a voter beyond the desired size that lost its disk is removed instead of replaced", () => {
     const story = cluster(3).change(loseDisk(1)).change(scaleTo(1));
     expect(story.untilSettled().slice(0, 2)).toEqual(["RemoveMember 1", "RemoveMember 2"]);
   });
 
-  test("a StatefulSet that somebody scaled to 0 is scaled up to the members that there are", () => {
+  test("a StatefulSet that was scaled to 0 externally is scaled back up to the existing members", () => {
     const story = cluster(3).change((world) => (world.replicas = 0));
     expect(story.untilSettled()).toEqual(["ScaleStatefulSet 3", DONE]);
   });
 
-  test("a member that somebody removed comes back with a new disk and under a new id, whether or not its process tells", () => {
+  test("an externally removed member rejoins with a new disk, whether or not its process reports the removal", () => {
     for (const removed of ["Tell", "Crash"] as const) {
       const story = new PlanRunner(healthyWorld(3, 3, 0), removed);
       story.change((world) => (world.members = world.members.slice(0, 2)));
@@ -282,13 +282,13 @@ describe("what breaks", () => {
     }
   });
 
-  test("a founder that was lost before anybody saw it start may be followed by another", () => {
+  test("the bootstrap is repeated if the seed is lost before it was observed to start", () => {
     const story = new PlanRunner(emptyWorld(1, 1));
     story.runThrough("GrantSeed x-0");
     expect(story.change(loseDisk(0)).untilSettled()).toEqual(["GrantSeed x-0", "LatchCluster", DONE]);
   });
 
-  test("a founder that was seen and lost is not followed by another", () => {
+  test("the bootstrap is not repeated if the seed is lost after it was observed to start", () => {
     const story = new PlanRunner(emptyWorld(1, 1));
     story.runThrough("GrantSeed x-0");
     story.change((world) => (world.recorded.seed = { podUid: "p1", started: true }));
@@ -297,7 +297,7 @@ describe("what breaks", () => {
 });
 
 describe("rollouts", () => {
-  test("20: followers first, one at a time, the leader last and after it handed over to one that is done", () => {
+  test("followers restart one at a time, and the leader restarts last, after a transfer to an updated follower", () => {
     expect(cluster(3, 0).change(setTemplate(TEMPLATES.next)).untilSettled()).toEqual([
       "DeletePod x-1",
       "DeletePod x-2",
@@ -307,18 +307,18 @@ describe("rollouts", () => {
     ]);
   });
 
-  test("20: a lone member is restarted, for want of another", () => {
+  test("the only member is restarted without a leadership transfer", () => {
     expect(cluster(1).change(setTemplate(TEMPLATES.next)).untilSettled()).toEqual(["DeletePod x-0", DONE]);
   });
 
-  test("20: with a member down nothing is restarted", () => {
+  test("no running member is restarted while another member is down", () => {
     const story = cluster(3).change(setTemplate(TEMPLATES.next)).change(takeDown(2));
     // Restarting the member that is already down does no harm.
     expect(story.untilSettled()).toEqual(["DeletePod x-2", "Wait RolloutInProgress"]);
     expect(story.change(bringUp(2)).untilSettled().at(-1)).toBe(DONE);
   });
 
-  test("21: a template that does not run halts at the first pod, and its revert heals it", () => {
+  test("a broken template stops the rollout at the first pod, and reverting it repairs that pod", () => {
     const story = cluster(3).change(setTemplate(TEMPLATES.bad));
     expect(story.untilSettled()).toEqual(["DeletePod x-1", "Wait RolloutInProgress"]);
     story.change((world) => (world.slots[1]?.pod ? (world.slots[1].pod.isOld = true) : undefined));
@@ -327,13 +327,13 @@ describe("rollouts", () => {
     expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual(["DeletePod x-1", DONE]);
   });
 
-  test("21: of a lone member, too", () => {
+  test("reverting a broken template also repairs a single-member cluster", () => {
     const story = cluster(1).change(setTemplate(TEMPLATES.bad));
     expect(story.untilSettled()).toEqual(["DeletePod x-0", "Wait QuorumLost"]);
     expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual(["DeletePod x-0", DONE]);
   });
 
-  test("21: what the rollout took down is healed also after the quorum is lost, what it did not is left alone", () => {
+  test("after a quorum loss, only a pod that the rollout broke is restarted", () => {
     const story = cluster(3).change(setTemplate(TEMPLATES.bad));
     story.untilSettled();
     story.change(takeDown(2));
@@ -347,7 +347,7 @@ describe("rollouts", () => {
     expect(early.change(takeDown(1)).change(takeDown(2)).untilSettled()).toEqual(["Wait QuorumLost"]);
   });
 
-  test("pods that never came up with a bad template do not keep a new cluster from its start once it is mended", () => {
+  test("a new cluster whose pods failed with a broken template bootstraps once the template is fixed", () => {
     const story = new PlanRunner(emptyWorld(3, 3)).change(setTemplate(TEMPLATES.bad));
     expect(story.untilSettled()).toEqual(["ScaleStatefulSet 3", "Wait Bootstrapping"]);
     expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual([

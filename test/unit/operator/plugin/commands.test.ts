@@ -108,7 +108,7 @@ describe("kubectl's conventions", () => {
     },
   );
 
-  test("etcdctl's own flags before -- are refused, with the remedy", async () => {
+  test("etcdctl's own flags before -- are rejected with a hint", async () => {
     expect(await run("etcdctl x endpoint status -w table")).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/unknown option '-w'\nPut etcdctl's arguments after --/),
@@ -129,14 +129,14 @@ describe("kubectl's conventions", () => {
 const inDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString();
 
 describe("status", () => {
-  test("it warns of an even size, but not during a takeover", async () => {
+  test("warns of an even size, but not during a takeover", async () => {
     objects.patch("clusters", "x", { spec: { replicas: 4 } });
     expect((await run("status x")).stdout).toContain("EvenSize");
     objects.setStatus("clusters", "x", { ...HEALTHY, takeOver: { phase: "Holding" } });
     expect((await run("status x")).stdout).not.toContain("EvenSize");
   });
 
-  test("it shows the lag, has no colour in a pipe, and reads no Secret", async () => {
+  test("shows the lag, uses no color in a pipe, and reads no Secret", async () => {
     const { stdout } = await run("status x");
     expect(stdout).toMatch(/^x-1 +Follower +Healthy +7 +- +2 KiB/m);
     expect(stdout).not.toContain("\u001B");
@@ -173,7 +173,7 @@ describe("status", () => {
 });
 
 describe("backup", () => {
-  test("it prefers the schedule's store, and otherwise asks", async () => {
+  test("prefers the schedule's store, and otherwise requires --store if there are several", async () => {
     objects.create("stores", etcdBackupStore(BUCKET, "t"));
     expect((await run("backup x")).stderr).toContain("set --store to one of s, t");
     objects.create("schedules", etcdBackupSchedule({ storeRef: { name: "t" } }));
@@ -207,7 +207,7 @@ describe("backup", () => {
 const restoreSpec = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
 
 describe("restore", () => {
-  test("it takes the newest backup that had a quorum, and the original's settings without its Service type", async () => {
+  test("uses the newest backup that had a quorum, and the original cluster's settings except its Service type", async () => {
     createVerifiedBackup("newer", "2026-02-01T00:00:00Z");
     createVerifiedBackup("older", "2026-01-01T00:00:00Z");
     createVerifiedBackup("survivor", "2026-03-01T00:00:00Z", { member: "x-1" });
@@ -217,14 +217,14 @@ describe("restore", () => {
     expect(spec.template.service).toBeUndefined();
   });
 
-  test("the final backup of a deleted cluster counts, although it names a member", async () => {
+  test("uses the final backup of a deleted cluster, although it names a member", async () => {
     createVerifiedBackup("older", "2026-01-01T00:00:00Z");
     createVerifiedBackup("x-final-abcd1234", "2026-02-01T00:00:00Z", { member: "x-1", fromVolume: true });
     objects.setStatus("backups", "x-final-abcd1234", { clusterUID: "abcd1234-0000" });
     expect((await restoreSpec("x")).source.backupRef.name).toBe("x-final-abcd1234");
   });
 
-  test("a cluster that is gone is looked up in the store", async () => {
+  test("looks up a deleted cluster in the store", async () => {
     expect(await restoreSpec("gone --into gone --size 40Gi")).toEqual({
       clusterName: "gone",
       source: { latest: { storeRef: { name: "s" }, clusterName: "gone" } },
@@ -232,7 +232,7 @@ describe("restore", () => {
     });
   });
 
-  test("it names the source's namespace and UID, and takes nothing from a local cluster of that name", async () => {
+  test("passes on the source's namespace and UID, and ignores a local cluster with the same name", async () => {
     createVerifiedBackup("local", "2026-01-01T00:00:00Z");
     const flags = "x --source-namespace shop --source-uid u1";
     const source = { namespace: "shop", clusterUID: "u1" };
@@ -245,7 +245,7 @@ describe("restore", () => {
     expect(items[0].spec.fromArchive).toEqual({ revision: 7, clusterID: "c2", ...source });
   });
 
-  test("a failure whose remedy is a field also names the flag", async () => {
+  test("adds the matching flag to a failure message that suggests setting a field", async () => {
     setStatusOnCreate("EtcdRestore", "restores", { phase: "Failed", message: "set fromArchive.clusterUID" });
     expect((await run("restore x --to 7")).stderr).toContain("--source-uid");
   });
@@ -255,7 +255,7 @@ describe("restore", () => {
     ["\n", 0],
     ["no\n", 0],
     ["Y\r\n", 1],
-  ])("in place, it says what is lost, and the answer %j makes %i objects", async (answer, count) => {
+  ])("in place, warns of the data loss, and the answer %j creates %i objects", async (answer, count) => {
     createVerifiedBackup("b", "2026-01-01T00:00:00Z");
     const { code, stderr } = await run("restore x --in-place --no-wait", answer);
     expect(stderr).toContain("Every write after revision 40 is lost (at least 10 revisions)");
@@ -271,7 +271,7 @@ describe("recover", () => {
     conditions: [{ type: "RecoveryPossible", status: "True", message }],
   };
 
-  test("it names the best survivor and the outage, and a repeat is another attempt", async () => {
+  test("selects the best survivor, identifies the outage, and counts a repeat as a new attempt", async () => {
     objects.setStatus("clusters", "x", lost);
     expect((await run("recover x -y --no-wait")).stderr).toContain(
       "x-2 has revision 9, term 2; later revisions would be lost",
@@ -283,7 +283,7 @@ describe("recover", () => {
     ]);
   });
 
-  test("it refuses a healthy cluster, a member that is no survivor, and to go on unconfirmed", async () => {
+  test("rejects a healthy cluster, a member that is not a survivor, and a missing confirmation", async () => {
     expect((await run("recover x -y")).stderr).toContain("cannot recover x");
     objects.setStatus("clusters", "x", lost);
     expect((await run("recover x -y --member x-0")).stderr).toContain("one of x-2, x-1");
@@ -292,7 +292,7 @@ describe("recover", () => {
   });
 });
 
-test("renew annotates the named claims, and --cancel takes that back", async () => {
+test("renew annotates the named claims, and --cancel removes the annotation", async () => {
   const labels = { "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
   for (const name of ["data-x-0", "data-x-1"])
     objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name, labels } });
@@ -304,7 +304,7 @@ test("renew annotates the named claims, and --cancel takes that back", async () 
   expect(requests()).toEqual([undefined, undefined]);
 });
 
-test("report has the events and the logs for a user who may read only the core API's events", async () => {
+test("report includes events and logs for a user who may read events only through the core API", async () => {
   kube.fail(({ resource }) => (resource.startsWith("events.k8s.io") ? { kind: "status", code: 403 } : undefined));
   kube.fail(({ subresource, query }) => {
     const body = `{"msg":"the log of ${query.get("container")}"}\n`;
@@ -343,7 +343,7 @@ describe("import", () => {
     ["--source-server-name 0.0.0.0", { tlsServerName: "0.0.0.0" }],
     ["--source-skip-verify", { insecureSkipTLSVerify: true }],
     ["--endpoints https://b:1", { endpoints: ["https://a:1", "https://b:1"] }],
-  ])("%s reaches the backup", async (flags, fields) => {
+  ])("%s is passed on to the backup", async (flags, fields) => {
     const { items } = parse((await dryRunImport(flags)).stdout);
     expect(items[0].spec.external).toEqual({ endpoints: ["https://a:1"], ...fields });
   });
@@ -401,13 +401,13 @@ function stallExpansion(message) {
 }
 
 describe("a command on a cluster whose expansion has stalled", () => {
-  test("ends when its own work is done", async () => {
+  test("succeeds when its own work is done", async () => {
     stallExpansion("the volume expansion has stalled");
     const stdout = expect.stringContaining("all members of x have restarted");
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 0, stdout });
   });
 
-  test("restart fails if a higher quota holds up all restarts", async () => {
+  test("restart fails if a pending quota increase delays all restarts", async () => {
     stallExpansion(`the quota of 4Gi waits for that, ${RESTARTS_DELAYED_TEXT}`);
     objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") } });
     const stderr = expect.stringContaining("ExpansionStalled: the quota");

@@ -18,7 +18,7 @@ test("a flag replaces its variable, unless it is a value after --", () => {
 test.each([
   ["my-x-1", "127.0.0.1", "https://127.0.0.1:2379"],
   ["", "*.my-x-peers.ns.svc", "https://my-x-1.my-x-peers.ns.svc:2379"],
-])("in a pod, a certificate in %j for %s leads to %s", async (subfolder, host, endpoint) => {
+])("in a pod, a certificate in %j for %s selects the endpoint %s", async (subfolder, host, endpoint) => {
   const folder = tempFolder();
   expect(ownMemberSettings(POD, folder)).toEqual({});
   const { certFile } = await (await TestCA.make(tempFolder(), "ca")).issue("member", [host]);

@@ -22,6 +22,6 @@ test.each([
   "0",
   "2d",
   "",
-])("%j is refused", (text) => {
+])("%j is rejected", (text) => {
   expect(() => parsePoint(text, NOW_MS)).toThrow(/Use a time with its zone|in the future/);
 });

@@ -11,12 +11,12 @@ function resourcesOf({ spec }: Job) {
   return [...initContainers, ...containers].map(({ resources }) => resources);
 }
 
-test("spec.jobs.resources of the store reaches every container of every Job", () => {
+test("the store's spec.jobs.resources applies to every container of every Job", () => {
   const jobs = Object.values(everyJob({ ...BUCKET, jobs: { resources: JOB_RESOURCES } }));
   expect(jobs.flatMap(resourcesOf)).toEqual(Array.from({ length: 7 }, () => JOB_RESOURCES));
 });
 
-test("without the field no Job has a limit", () => {
+test("without spec.jobs.resources, no Job has a limit", () => {
   const all = Object.values(everyJob(BUCKET)).flatMap(resourcesOf);
   expect(all.filter((resources) => resources?.limits)).toEqual([]);
 });

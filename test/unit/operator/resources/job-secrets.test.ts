@@ -7,7 +7,7 @@ import { everyJob } from "../../../support/operator-jobs.ts";
 const storeContainer = ({ initContainers, containers }: PodSpec) => (initContainers ?? containers)[0];
 
 test.each(Object.entries(everyJob(BUCKET)))(
-  "a Job that is to %s has what is secret as files: nothing in its environment comes from a Secret",
+  "the %s Job mounts its secrets as files, and takes no environment variable from a Secret",
   (_purpose, job) => {
     const { initContainers = [], containers, volumes } = job.spec.template.spec;
     for (const container of [...initContainers, ...containers]) {
@@ -19,7 +19,7 @@ test.each(Object.entries(everyJob(BUCKET)))(
   },
 );
 
-test("a Job that is to use the role of its ServiceAccount never uses that of its node", () => {
+test("a Job that uses its ServiceAccount's role never falls back to the node's role", () => {
   const jobs = everyJob({ s3: { bucket: "b", serviceAccountName: "backups" } });
   for (const { spec } of Object.values(jobs)) {
     expect(spec.template.spec.serviceAccountName).toBe("backups");
@@ -27,7 +27,7 @@ test("a Job that is to use the role of its ServiceAccount never uses that of its
   }
 });
 
-test("the key of the encryption is with the Jobs that read or write a snapshot, and with no other", () => {
+test("only the Jobs that read or write a snapshot get the encryption key", () => {
   const jobs = Object.entries(everyJob({ ...BUCKET, encryption: { keySecretRef: { name: "backup-key" } } }));
   const jobsWithKey = jobs.filter(([, { spec }]) => JSON.stringify(spec.template.spec.volumes).includes("backup-key"));
   expect(jobsWithKey.map(([purpose]) => purpose)).toEqual(["upload", "verify", "check", "restore"]);
@@ -39,7 +39,7 @@ test("the key of the encryption is with the Jobs that read or write a snapshot, 
   }
 });
 
-test("every Job is told the store's proxy, and has its login as files", () => {
+test("every Job gets the store's proxy settings, and mounts the proxy credentials as files", () => {
   const proxy = { url: "http://proxy:3128", noProxy: ["a", ".b"], credentialsSecretRef: { name: "login" } };
   for (const { spec } of Object.values(everyJob({ s3: { bucket: "b", serviceAccountName: "backups", proxy } }))) {
     expect(storeContainer(spec.template.spec)?.command.filter((arg) => arg.includes("proxy"))).toEqual([
@@ -54,7 +54,7 @@ test("every Job is told the store's proxy, and has its login as files", () => {
   }
 });
 
-test("every Job of a store in Azure has the account's key as a file, and asks for no identity", () => {
+test("every Job of an Azure store mounts the account key as a file, and requests no workload identity", () => {
   const azure = { account: "acme", container: "backups", prefix: "a/b", credentialsSecretRef: { name: "key" } };
   for (const { spec } of Object.values(everyJob({ azure }))) {
     expect(storeContainer(spec.template.spec)?.command.filter((arg) => arg.includes("az"))).toEqual([

@@ -19,7 +19,7 @@ import type {
   StatefulSet,
 } from "../../../../operator/resources/kubernetes-objects.ts";
 
-test("what is written is what Kubernetes' own types allow, judged by the compiler", () => {
+test("the operator's object types are assignable to the official Kubernetes types", () => {
   expectTypeOf<PodSpec>().toExtend<JsonOf<V1PodSpec>>();
   expectTypeOf<StatefulSet>().toExtend<JsonOf<V1StatefulSet>>();
   expectTypeOf<Service>().toExtend<JsonOf<V1Service>>();

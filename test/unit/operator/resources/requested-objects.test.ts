@@ -7,21 +7,21 @@ import { etcdBackupSchedule, etcdCluster, etcdRestore } from "../../../support/o
 const AT_NINE = Date.UTC(2026, 10, 21, 9);
 const SNAPSHOT = { storeRef: { name: "s" }, key: "u/a.db", sha256: "0".repeat(64) };
 
-test("the same time of a schedule gives the same backup, another time another one", () => {
+test("the same scheduled time gives the same backup, and another time gives another name", () => {
   const schedule = etcdBackupSchedule();
   expect(scheduledBackup(schedule, AT_NINE)).toEqual(scheduledBackup(schedule, AT_NINE));
   expect(scheduledBackup(schedule, AT_NINE).metadata.name).toBe("h-20261121090000");
   expect(scheduledBackup(schedule, AT_NINE + 60_000).metadata.name).toBe("h-20261121090100");
 });
 
-test("a scheduled backup knows its schedule and its time, and takes its snapshot along when it is deleted", () => {
+test("a scheduled backup records its schedule and time, and its snapshot is deleted with it", () => {
   const { metadata, spec } = scheduledBackup(etcdBackupSchedule(), AT_NINE);
   expect(metadata.labels[LABELS.schedule]).toBe("h");
   expect(metadata.annotations?.[ANNOTATIONS.scheduledFor]).toBe("2026-11-21T09:00:00Z");
   expect(spec).toEqual({ clusterRef: { name: "x" }, storeRef: { name: "s" }, deletionPolicy: "Delete" });
 });
 
-test("the last backup goes where the spec says, outlives its cluster, and keeps its snapshot", () => {
+test("the final backup uses the store in the spec, outlives its cluster, and retains its snapshot", () => {
   const cluster = etcdCluster({ deletionPolicy: "SnapshotThenDelete", finalBackup: { storeRef: { name: "s" } } });
   const backup = finalBackup(cluster, 1, "Final");
   expect(backup?.spec).toEqual({
@@ -35,7 +35,7 @@ test("the last backup goes where the spec says, outlives its cluster, and keeps 
   expect(finalBackup(etcdCluster(), 1, "Final")).toBeUndefined();
 });
 
-test("a restored cluster is what the template says, and begins with the snapshot", () => {
+test("a restored cluster follows the template, and bootstraps from the snapshot", () => {
   const { metadata, spec } = restoredCluster(etcdRestore({ template: { replicas: 5 } }), SNAPSHOT);
   expect(metadata).toMatchObject({ name: "y", namespace: "ns", annotations: { [ANNOTATIONS.restoreUid]: "uid-of-r" } });
   expect(metadata).not.toHaveProperty("ownerReferences");

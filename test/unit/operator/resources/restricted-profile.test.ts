@@ -47,16 +47,16 @@ function profileViolations(pod: PodSpec): readonly string[] {
 const member = podTemplate(etcdCluster(), PLATFORM).spec;
 const jobs = [BUCKET, VOLUME].flatMap((store) => Object.values(everyJob(store)));
 
-describe("the restricted profile of the Pod Security Standards has nothing against", () => {
+describe("the restricted profile of the Pod Security Standards", () => {
   test.each<[string, PodSpec]>([
     ["a member", member],
     ...jobs.map(({ metadata, spec }) => [`the Job ${metadata.name}`, spec.template.spec] as [string, PodSpec]),
-  ])("%s", (_, pod) => {
+  ])("allows %s", (_, pod) => {
     expect(profileViolations(pod)).toEqual([]);
     expect(pod.automountServiceAccountToken).toBe(false);
   });
 
-  test("but it would have against others", () => {
+  test("rejects an insecure pod", () => {
     const security = { allowPrivilegeEscalation: true, capabilities: { add: ["SYS_ADMIN"] } };
     const insecurePod = {
       ...member,
@@ -76,7 +76,7 @@ describe("the restricted profile of the Pod Security Standards has nothing again
   });
 });
 
-test.each([true, false])("members and Jobs name their user unless admission assigns one: %s", (assignsUserIds) => {
+test.each([true, false])("members and Jobs set their user IDs unless admission assigns them: %s", (assignsUserIds) => {
   const platform = { ...PLATFORM, assignsUserIds };
   const job = restoreJob(etcdCluster(), { store: etcdBackupStore(BUCKET), key: "k" }, platform);
   for (const { spec } of [podTemplate(etcdCluster(), platform), job.spec.template]) {

@@ -12,7 +12,7 @@ test("members find each other by name before they are ready", () => {
   expect(spec.ports.map(({ name, port }) => `${name} ${String(port)}`)).toEqual(["client 2379", "peer 2380"]);
 });
 
-test("clients find the members that are ready, on the client port alone", () => {
+test("the client Service selects only ready members, and exposes only the client port", () => {
   const { metadata, spec } = clientService(etcdCluster());
   expect(metadata.name).toBe("x-client");
   expect(spec).not.toHaveProperty("publishNotReadyAddresses");
@@ -21,7 +21,7 @@ test("clients find the members that are ready, on the client port alone", () => 
   expect(spec.ports.map(({ port }) => port)).toEqual([2379]);
 });
 
-test("the Service says what the spec says of it, and leaves the rest to whoever chooses it", () => {
+test("the client Service has the settings from the spec, and leaves other fields unset", () => {
   const { metadata, spec } = clientService(
     etcdCluster({
       service: {

@@ -7,13 +7,13 @@ const up = { type: "Available", status: "True", reason: "ClusterAvailable", mess
 const down = { type: "Available", status: "False", reason: "QuorumLost", message: "1 of 3 voters." } as const;
 const busy = { type: "Progressing", status: "True", reason: "ScalingUp", message: "x-1 joins." } as const;
 
-test("a condition begins when it is first set", () => {
+test("a new condition gets the current time as its transition time", () => {
   expect(setCondition(undefined, up, 4, AT_NINE)).toEqual([
     { ...up, observedGeneration: 4, lastTransitionTime: "2026-11-21T09:00:00Z" },
   ]);
 });
 
-test("a new reason does not restart the clock of a wait, a new status does", () => {
+test("a new status updates the transition time, and a new reason does not", () => {
   const first = setCondition(undefined, up, 1, AT_NINE);
   const reworded = setCondition(first, { ...up, reason: "Other", message: "Still." }, 2, AT_TEN);
   expect(reworded).toMatchObject([
@@ -24,7 +24,7 @@ test("a new reason does not restart the clock of a wait, a new status does", () 
   ]);
 });
 
-test("the others and their order are kept, and what was given is not touched", () => {
+test("setting a condition keeps the others and their order, and does not modify its input", () => {
   const both = setCondition(setCondition(undefined, up, 1, AT_NINE), busy, 1, AT_NINE);
   const frozen = Object.freeze(both);
   const changed = setCondition(frozen, down, 1, AT_TEN);
@@ -32,7 +32,7 @@ test("the others and their order are kept, and what was given is not touched", (
   expect(frozen[0]?.status).toBe("True");
 });
 
-test("a condition that is not there is not true", () => {
+test("a missing or unknown condition is not true", () => {
   const conditions = setCondition(setCondition(undefined, up, 1, AT_NINE), { ...busy, status: "Unknown" }, 1, AT_NINE);
   expect(isTrue(conditions, "Available")).toBe(true);
   expect(isTrue(conditions, "Progressing")).toBe(false);
@@ -41,6 +41,6 @@ test("a condition that is not there is not true", () => {
   expect(findCondition(conditions, "Available")?.reason).toBe("ClusterAvailable");
 });
 
-test("a moment has whole seconds, as metav1.Time", () => {
+test("a timestamp has whole seconds, like metav1.Time", () => {
   expect(timestamp(AT_NINE)).toBe("2026-11-21T09:00:00Z");
 });

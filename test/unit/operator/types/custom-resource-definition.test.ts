@@ -23,23 +23,23 @@ function fieldsOf(schema: Schema, path: string): readonly SchemaField[] {
 const FIELDS = KINDS.flatMap(({ kind, schema }) => fieldsOf(schema, kind));
 const pathsOf = (fields: readonly SchemaField[]): readonly string[] => fields.map(({ path }) => path);
 
-test("there is a file for each kind, and no other", () => {
+test("crds/ has exactly one file for each kind", () => {
   expect(readdirSync("crds").toSorted()).toEqual(KINDS.map(({ plural }) => `kvorum.io_${plural}.yaml`).toSorted());
 });
 
 describe("every field", () => {
-  test("explains itself in a sentence", () => {
+  test("has a description that is a sentence", () => {
     const named = FIELDS.filter(({ path }) => !path.endsWith("[]") && !path.endsWith("{}"));
     expect(pathsOf(named.filter(({ schema }) => !/^[A-Z].*\.$/.test(schema.description ?? "")))).toEqual([]);
     expect(named.length).toBeGreaterThan(100);
   });
 
-  test("takes no word that YAML reads as something else than text", () => {
+  test("avoids enum values that YAML would not parse as strings", () => {
     const values = FIELDS.flatMap(({ path, schema }) => (path.includes(".spec.") ? (schema.enum ?? []) : []));
     expect(values.filter((value) => /^(y|n|yes|no|on|off|true|false|null|~|[-+.0-9]+)$/i.test(value))).toEqual([]);
   });
 
-  test("has a bound, because rules over unbounded fields are refused for their cost", () => {
+  test("has a size limit, because the API server rejects rules over unbounded fields as too expensive", () => {
     const strings = FIELDS.filter(
       ({ schema }) => schema.type === "string" && !schema.enum && schema.format !== "date-time",
     );
@@ -50,26 +50,26 @@ describe("every field", () => {
     expect(pathsOf(maps.filter(({ schema }) => schema.maxProperties === undefined))).toEqual([]);
   });
 
-  test("is in camelCase, its choices in CamelCase unless they are versions", () => {
+  test("has a camelCase name, and enum values in CamelCase unless they are versions", () => {
     const names = FIELDS.map(({ path }) => path.split(".").at(-1) ?? "").map((name) => name.replace(/[[\]{}]/g, ""));
     expect(names.filter((name) => !/^[a-z][a-zA-Z0-9]*$/.test(name))).toEqual([]);
     const choices = FIELDS.flatMap(({ schema }) => schema.enum ?? []);
     expect(choices.filter((choice) => !/^([A-Z][A-Za-z]*|v\d+\.\d+)$/.test(choice))).toEqual([]);
   });
 
-  test("that is a list says how lists are merged", () => {
+  test("declares its list type if it is a list", () => {
     const lists = FIELDS.filter(({ schema }) => schema.type === "array");
     expect(pathsOf(lists.filter(({ schema }) => schema["x-kubernetes-list-type"] === undefined))).toEqual([]);
   });
 
-  test("that refuses something says what to write, in one line", () => {
+  test("has a one-line message for each validation rule", () => {
     const rules = FIELDS.flatMap(({ schema }) => schema["x-kubernetes-validations"] ?? []);
     expect(rules.length).toBeGreaterThan(40);
     expect(rules.filter(({ message }) => message.includes("\n") || message.length < 15)).toEqual([]);
   });
 });
 
-test("an object that would be taken by default has its defaults written out to the leaves", () => {
+test("an object's default value includes the defaults of its nested fields", () => {
   const definitions = JSON.parse(JSON.stringify(KINDS.map(customResourceDefinition))) as readonly {
     readonly spec: { readonly versions: readonly { readonly schema: { readonly openAPIV3Schema: Schema } }[] };
   }[];
@@ -77,7 +77,7 @@ test("an object that would be taken by default has its defaults written out to t
   expect(spec?.properties?.["server"]?.default).toEqual({ heartbeatInterval: "100ms", electionTimeout: "1s" });
 });
 
-test("reasons are CamelCase words with a meaning", () => {
+test("reasons are in CamelCase and have a description", () => {
   const reasons = [...Object.keys(EVENT_REASONS), ...Object.keys(CLUSTER_REASONS)];
   expect(reasons.filter((reason) => !/^[A-Z][A-Za-z]+$/.test(reason))).toEqual([]);
   const meanings = [...Object.values(EVENT_REASONS).map(({ meaning }) => meaning), ...Object.values(CLUSTER_REASONS)];

@@ -40,13 +40,13 @@ test.each([
   ["x-1a", "letters after digits"],
   ["x--1", "a sign"],
   ["y-1", "another cluster"],
-  ["x-y-1", "a cluster whose name begins alike"],
-  ["x-9999999999", "more than any StatefulSet has"],
-])("%s is no pod of x: %s", (pod) => {
+  ["x-y-1", "a cluster whose name has the same prefix"],
+  ["x-9999999999", "an ordinal too large for a StatefulSet"],
+])("%s is not a pod of x: %s", (pod) => {
   expect(ordinalOfPod("x", pod)).toBeUndefined();
 });
 
-test("names, URLs and ordinals lead back to each other for every cluster and ordinal", () => {
+test("the ordinal can be parsed back from the pod name, claim name and peer URL of any cluster", () => {
   fc.assert(
     fc.property(clusterName, clusterName, fc.nat(12), (name, namespace, ordinal) => {
       const cluster = { name, namespace };
@@ -57,7 +57,7 @@ test("names, URLs and ordinals lead back to each other for every cluster and ord
   );
 });
 
-describe("whose a peer URL is", () => {
+describe("the ordinal of a peer URL", () => {
   test.each([
     ["http://x-1.x-peers.ns.svc:2380", 1],
     ["https://x-1.x-peers.ns.svc:2380", 1],
@@ -72,13 +72,13 @@ describe("whose a peer URL is", () => {
   });
 });
 
-test("what a client types and what members tell each other are different addresses", () => {
+test("the cluster's client URL, a member's client URL and its peer URL are distinct", () => {
   expect(clientUrl(CLUSTER)).toBe("http://x-client.ns.svc:2379");
   expect(memberClientUrl(CLUSTER, 2)).toBe("http://x-2.x-peers.ns.svc:2379");
   expect(peerUrl(CLUSTER, 2)).toBe("http://x-2.x-peers.ns.svc:2380");
 });
 
-test("every name that follows from an allowed name is a DNS label", () => {
+test("every name derived from a valid cluster name is a DNS label", () => {
   fc.assert(
     fc.property(clusterName, fc.nat(6), uid, (cluster, ordinal, clusterUid) => {
       const names = [
@@ -96,14 +96,14 @@ test("every name that follows from an allowed name is a DNS label", () => {
   );
 });
 
-test("a scheduled backup of the longest schedule still has room for its Jobs", () => {
+test("the longest schedule name still gives valid backup and Job names", () => {
   const backup = scheduledBackupName("s".repeat(SCHEDULE_NAME_MAX), Date.UTC(2026, 10, 21, 9, 30));
   expect(backup).toBe(`${"s".repeat(SCHEDULE_NAME_MAX)}-20261121093000`);
   expect(backup.length).toBeLessThanOrEqual(BACKUP_NAME_MAX);
   expect(backupJobName("b".repeat(BACKUP_NAME_MAX), "upload").length).toBeLessThanOrEqual(LABEL_MAX);
 });
 
-test("the last backup has another name in each life of a cluster's name, and no double dash", () => {
+test("the final backup's name differs between clusters with the same name, and has no double dash", () => {
   const name = `${"a".repeat(40)}-b`;
   expect(finalBackupName(name, "858e6a0d-2b04-4e18-9c1b-9b0fbf93591e")).toBe(`${"a".repeat(40)}-final-858e6a0d`);
   expect(finalBackupName("x", "11111111-0000-4000-8000-000000000000")).not.toBe(
@@ -111,7 +111,7 @@ test("the last backup has another name in each life of a cluster's name, and no 
   );
 });
 
-test("the selector is part of the labels, and as text what kubectl takes", () => {
+test("the labels include the selector, and a selector is formatted in kubectl's syntax", () => {
   expect(clusterLabels("x")).toMatchObject(memberSelector("x"));
   expect(formatLabelSelector({ a: "1", "b/c": "2" })).toBe("a=1,b/c=2");
 });
@@ -121,6 +121,6 @@ test.each([
   ["/a//b/./c", "a/b/c"],
   ["../../etc/passwd", "etc/passwd"],
   ["..", "snapshot.db"],
-])("the snapshot with the key %s is handed over as %s", (key, path) => {
+])("the snapshot with the key %s is fetched to %s", (key, path) => {
   expect(fetchedSnapshotPath(key)).toBe(path);
 });

@@ -13,7 +13,7 @@ import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/runbook-pages.
 import { observed } from "../plan/observed.ts";
 
 test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(
-  "the message of %s ends with its page, and fits however long it was",
+  "the message of %s ends with its runbook link, and is truncated to the length limit",
   (reason) => {
     const backups = backupReadiness({ clusterUid: "u", backups: [], schedules: [], lastBackup: undefined });
     const decision = wait(reason, "word ".repeat(1000), 1000);
@@ -32,12 +32,12 @@ test("every page is about one reason and is in the index", () => {
   }
 });
 
-test("links between the pages lead somewhere", () => {
+test("links between the pages resolve", () => {
   const links = [...RUNBOOK_PAGES.values()].join("").match(/(?<=\]\()[a-z-]+\.md[^)]*/g);
   expect(links?.filter((link) => !RUNBOOK_PAGES.has(link) && !RUNBOOK_COMMANDS.has(link))).toEqual([]);
 });
 
-test("the end-to-end scenarios follow exactly the remedies that there are", () => {
+test("the end-to-end scenarios reference every remedy in the runbooks, and no others", () => {
   const folder = join(repositoryRoot, "test/e2e/scenarios");
   const sources = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
   const remedies = [...RUNBOOK_COMMANDS.keys()].filter((link) => !link.endsWith("#look"));

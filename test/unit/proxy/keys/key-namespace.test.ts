@@ -18,17 +18,17 @@ const NONE = new Uint8Array();
 test.each([
   ["a key", "ns/", "a", "", "ns/a", ""],
   ["a range", "ns/", "a", "b", "ns/a", "ns/b"],
-  ["to the end: to the end of the namespace", "ns/", "a", "\0", "ns/a", "ns0"],
+  ["an open-ended range, which stops at the end of the namespace", "ns/", "a", "\0", "ns/a", "ns0"],
   ["the whole namespace", "ns/", "", "\0", "ns/", "ns0"],
-  ["a prefix that ends with the highest byte", "n\xff", "a", "\0", "n\xffa", "o"],
-  ["a prefix of nothing but the highest byte: to the end", "\xff\xff", "a", "\0", "\xff\xffa", "\0"],
-])("an interval in a namespace: %s", (_label, prefix, key, end, expectedKey, expectedEnd) => {
+  ["a prefix that ends in 0xff", "n\xff", "a", "\0", "n\xffa", "o"],
+  ["a prefix of only 0xff bytes, which leaves the range open-ended", "\xff\xff", "a", "\0", "\xff\xffa", "\0"],
+])("maps an interval into a namespace: %s", (_label, prefix, key, end, expectedKey, expectedEnd) => {
   const namespace = new KeyNamespace(bytes(prefix));
   const interval = namespace.interval({ key: bytes(key), rangeEnd: bytes(end) });
   expect([latin1(interval.key), latin1(interval.rangeEnd)]).toEqual([expectedKey, expectedEnd]);
 });
 
-test("a key is in an interval exactly if it is there under the namespace, and comes back as it was", () => {
+test("prefixing preserves whether a key is in an interval, and stripping restores the key", () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 4 }).map((array) => Uint8Array.from(array));
   const prefix = fc.uint8Array({ minLength: 1, maxLength: 3 }).map((array) => Uint8Array.from(array));
   fc.assert(
@@ -47,12 +47,12 @@ function contains({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }, 
   return Buffer.compare(key, candidate) <= 0 && (isOpenEnded || Buffer.compare(candidate, rangeEnd) < 0);
 }
 
-test("a key of somebody else is not inside", () => {
+test("stripPrefix returns undefined for a key outside the namespace", () => {
   const namespace = new KeyNamespace(bytes("ns/"));
   expect([namespace.stripPrefix(bytes("ns")), namespace.stripPrefix(bytes("other"))]).toEqual([undefined, undefined]);
 });
 
-test("an empty key is refused, for with the prefix it would be one", () => {
+test("rejects an empty key, which the prefix would otherwise make valid", () => {
   const namespace = new KeyNamespace(bytes("ns/"));
   const empty = { case: "requestPut", value: { value: bytes("v") } } as const;
   for (const call of [
@@ -64,7 +64,7 @@ test("an empty key is refused, for with the prefix it would be one", () => {
   }
 });
 
-test("a transaction is moved in with its comparisons and with the transactions in it", () => {
+test("prefixes the keys of a transaction, including comparisons and nested transactions", () => {
   const put = (key: string) => ({ request: { case: "requestPut", value: { key: bytes(key) } } }) as const;
   const request = create(TxnRequestSchema, {
     compare: [{ key: bytes("c"), rangeEnd: bytes("d") }],
@@ -90,7 +90,7 @@ function asText(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-test("answers lose the prefix wherever they name a key", () => {
+test("strips the prefix from every key in a response", () => {
   const namespace = new KeyNamespace(bytes("ns/"));
   const range = create(RangeResponseSchema, { kvs: [{ key: bytes("ns/a") }] });
   const deleted = create(DeleteRangeResponseSchema, { prevKvs: [{ key: bytes("ns/b") }] });

@@ -19,7 +19,7 @@ function setUp(maxOwned?: number) {
   return { clock, keys, own };
 }
 
-test("what is over before the answer has come is not owned", () => {
+test("does not own a key if the ownership ended before the acquisition's response arrived", () => {
   const { keys } = setUp();
   const acquisition = keys.beginAcquisition(KEY);
   keys.endOwnership(KEY, 5n);
@@ -29,7 +29,7 @@ test("what is over before the answer has come is not owned", () => {
   expect(keys.read(KEY)?.revision).toBe(6n);
 });
 
-test("the end of an earlier time does not end a later one", () => {
+test("the end of an earlier ownership does not affect a later one", () => {
   const { keys, own } = setUp();
   own("k", 9n);
   keys.endOwnership(KEY, 8n);
@@ -38,7 +38,7 @@ test("the end of an earlier time does not end a later one", () => {
   expect(keys.read(KEY)).toBe(undefined);
 });
 
-test("an acquisition of a session that is over gives nothing", () => {
+test("ignores an acquisition from a session that has ended", () => {
   const { keys } = setUp();
   const acquisition = keys.beginAcquisition(KEY);
   keys.forgetAll();
@@ -52,7 +52,7 @@ test("an acquisition of a session that is over gives nothing", () => {
   expect(keys.mayAcquire(KEY)).toBe(true);
 });
 
-test("a key is not acquired while it is owned, acquired, given up, held or postponed", () => {
+test("does not acquire a key that is owned, being acquired, being released, blocked or postponed", () => {
   const { clock, keys, own } = setUp();
   const mayAcquire = () => keys.mayAcquire(KEY);
   const acquisition = keys.beginAcquisition(KEY);
@@ -75,7 +75,7 @@ test("a key is not acquired while it is owned, acquired, given up, held or postp
   expect(mayAcquire()).toBe(true);
 });
 
-test("with no room left the key that was not read for longest goes, if that is long ago", () => {
+test("at capacity, evicts the least recently read key once it has been idle for a minute", () => {
   const { clock, keys, own } = setUp(2);
   own("a");
   expect(keys.evictionCandidate()).toBe(undefined);
@@ -88,7 +88,7 @@ test("with no room left the key that was not read for longest goes, if that is l
   expect(text(keys.evictionCandidate()?.[0])).toBe("b");
 });
 
-test("too many changes of a key under way hold up the next one until they are over", async () => {
+test("too many in-flight writes to a key block the next one until they complete", async () => {
   const { keys, own } = setUp();
   own("k");
   const owned = keys.owned(KEY)!;

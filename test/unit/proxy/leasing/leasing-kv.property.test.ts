@@ -81,7 +81,7 @@ async function run(seed: number): Promise<{ readonly calls: number; readonly rea
   const operations: Promise<void>[] = [];
   let started = 0;
   for (let step = 0; started < OPERATIONS || inFlight.size > 0; step++) {
-    if (step > MAX_STEPS) throw new Error(`${String(inFlight.size)} calls never end`);
+    if (step > MAX_STEPS) throw new Error(`${String(inFlight.size)} calls never completed`);
     if (started === OPERATIONS) {
       losesCalls = false;
       partitioned.clear();
@@ -157,9 +157,9 @@ async function readInTxn(cluster: LeasedCluster, kv: UpstreamKv, random: Random)
   for (let revision = startRevision; revision <= cluster.revision; revision++) window.push(revision);
   const description = `${keys.join(" and ")} read together as ${observed.join(" and ")}, ${String(succeeded)}`;
   if (!window.some(matchesRevision))
-    throw new Error(`${description}: so it never was from ${String(startRevision)} on`);
+    throw new Error(`${description}: this matches no revision from ${String(startRevision)} on`);
   if (!matchesRevision(header!.revision))
-    throw new Error(`${description}: so it was not at ${String(header!.revision)}`);
+    throw new Error(`${description}: this does not match revision ${String(header!.revision)}`);
 }
 
 let written = 0;
@@ -208,7 +208,7 @@ async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random):
   }
 }
 
-test("whatever two proxies do at the same time, and whatever gets lost, each read is of the present", async () => {
+test("reads through two concurrent proxies are linearizable despite lost messages and partitions", async () => {
   await assert(
     asyncProperty(integer(), async (seed) => {
       await run(seed);

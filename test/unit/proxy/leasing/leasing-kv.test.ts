@@ -24,7 +24,7 @@ function partitionableLink() {
   return Object.assign(link, { isCut: () => link.cut });
 }
 
-test("the first read of a key makes it the proxy's, with its lease, and the next ones ask nobody", async () => {
+test("the first read acquires a key under the proxy's lease, and later reads come from the cache", async () => {
   const { cluster, first } = await setUp();
   await put(cluster.direct, "k", "1");
   const responses = [
@@ -38,7 +38,7 @@ test("the first read of a key makes it the proxy's, with its lease, and the next
   expect(cluster.keyAt("leasing/k", cluster.revision)?.lease).toBe(cluster.leases[0]);
 });
 
-test("also that there is no such key is known", async () => {
+test("caches the absence of a key", async () => {
   const { cluster, first } = await setUp();
   await read(first.kv, "k");
   const callsBefore = first.calls.length;
@@ -58,7 +58,7 @@ test.each([
   [{ minCreateRevision: 3n }],
   [{ maxCreateRevision: 2n }],
   [{ maxCreateRevision: 1n }],
-])("a read with %o is answered from memory as by the cluster", async (options) => {
+])("a cached read with %o returns the same result as the cluster", async (options) => {
   const { cluster, first } = await setUp();
   for (const value of ["1", "2", "3"]) await put(cluster.direct, "k", value);
   await read(first.kv, "k");
@@ -70,7 +70,7 @@ test.each([
 });
 
 test.each([[{ revision: 2n }], [{ rangeEnd: bytes("l") }], [{ sortOrder: 9 as never }]])(
-  "a read with %o is the cluster's",
+  "forwards a read with %o to the cluster",
   async (options) => {
     const { cluster, first } = await setUp();
     await put(cluster.direct, "k", "1");
@@ -81,7 +81,7 @@ test.each([[{ revision: 2n }], [{ rangeEnd: bytes("l") }], [{ sortOrder: 9 as ne
   },
 );
 
-test("who gives a name is answered by the cluster, which knows what the user may read", async () => {
+test("forwards authenticated reads to the cluster, which checks the user's permissions", async () => {
   const { cluster, first } = await setUp();
   const authenticated = originWith({ token: "t" });
   for (let attempt = 0; attempt < 2; attempt++) {
@@ -91,7 +91,7 @@ test("who gives a name is answered by the cluster, which knows what the user may
   expect(cluster.leasingKeys()).toEqual([]);
 });
 
-test("own changes are known without asking, as the cluster has made them", async () => {
+test("updates the cache from the proxy's own writes so that it matches the cluster", async () => {
   const { cluster, first } = await setUp();
   await read(first.kv, "k");
   const expectCacheMatchesCluster = async () => {
@@ -121,7 +121,7 @@ test("own changes are known without asking, as the cluster has made them", async
   expect(cluster.leasingKeys()).toEqual(["leasing/k="]);
 });
 
-test("answers to own changes that overtake each other leave the last change", async () => {
+test("caches the last write when the responses to the proxy's writes arrive out of order", async () => {
   const heldMessages: (() => void)[] = [];
   let isHeld = false;
   const pause = () => (isHeld ? new Promise<void>((resolve) => heldMessages.push(resolve)) : Promise.resolve());
@@ -153,7 +153,7 @@ test("answers to own changes that overtake each other leave the last change", as
   await concurrentRead;
 });
 
-test("a key of another is asked for, given up and then changed, and the other reads what was written", async () => {
+test("a write revokes another proxy's ownership first, and that proxy then reads the new value", async () => {
   const { cluster, first, second } = await setUp();
   await put(first.kv, "k", "1");
   expect(await readValue(first.kv, "k")).toBe("1");
@@ -176,7 +176,7 @@ test.each([
     "a range in a transaction",
     (kv: UpstreamKv) => kv.txn(create(TxnRequestSchema, { success: [deleteOp("a", "c")] }), NO_ORIGIN),
   ],
-])("who deletes %s takes all keys in it, also those that are not there", async (_label, act) => {
+])("deleting %s revokes the ownership of all affected keys, including nonexistent ones", async (_label, act) => {
   const { cluster, first, second } = await setUp();
   for (const key of ["a", "b"]) await put(first.kv, key, "1");
   for (const key of ["a", "b", "b2"]) await read(first.kv, key);
@@ -188,7 +188,7 @@ test.each([
   }
 });
 
-test("a range of other keys in which leasing keys lie takes those away from their owners first", async () => {
+test("deleting a range that contains leasing keys revokes them from their owners first", async () => {
   const { cluster, first, second } = await setUp();
   await put(first.kv, "zebra", "1");
   await read(first.kv, "zebra");
@@ -200,7 +200,7 @@ test("a range of other keys in which leasing keys lie takes those away from thei
   expect([await readValue(first.kv, "zebra"), await readValue(second.kv, "yak")]).toEqual(["2", "2"]);
 });
 
-test("while a range is deleted nobody here takes a key in it again", async () => {
+test("does not acquire a key in a range that the proxy is deleting", async () => {
   const heldMessages: (() => void)[] = [];
   let isHeld = false;
   const pause = () => (isHeld ? new Promise<void>((resolve) => heldMessages.push(resolve)) : Promise.resolve());
@@ -218,7 +218,7 @@ test("while a range is deleted nobody here takes a key in it again", async () =>
   expect(first.calls.at(-1)).toBe("txn");
 });
 
-test("a transaction takes the keys of all its branches", async () => {
+test("a transaction revokes the ownership of the keys in all its branches", async () => {
   const { first, second } = await setUp();
   for (const key of ["a", "b"]) await read(first.kv, key);
   const compare = [valueIs("x", "1")];
@@ -231,8 +231,8 @@ test("a transaction takes the keys of all its branches", async () => {
 
 test.each([
   ["deletes it in a range", deleteOp("a", "z")],
-  ["gives it a lease", putOp("k", "2", { lease: 7777n })],
-])("a transaction that puts an owned key, or on its other branch %s, gives it up", async (_label, other) => {
+  ["attaches a lease to it", putOp("k", "2", { lease: 7777n })],
+])("releases an owned key if one branch of a transaction puts it and the other %s", async (_label, other) => {
   const { cluster, first } = await setUp();
   cluster.machine.apply({ leaseGrant: { ID: 7777n, TTL: 1000n } });
   for (const [compare, value] of [
@@ -249,7 +249,7 @@ test.each([
   }
 });
 
-test("a key that gets a lease is owned by nobody: it ends with that, and asks nobody", async () => {
+test("does not own a key that has a lease, because the key can expire without a revocation", async () => {
   const { cluster, first } = await setUp();
   await read(first.kv, "k");
   const lease = cluster.grant(1000);
@@ -262,7 +262,7 @@ test("a key that gets a lease is owned by nobody: it ends with that, and asks no
   expect(await readValue(first.kv, "k")).toBe("");
 });
 
-test("what lies under the prefix and has no lease is nobody's claim, and is left as it is", async () => {
+test("treats a key under the prefix that has no lease as ordinary data", async () => {
   const { cluster, first } = await setUp();
   await put(cluster.direct, "leasing/k", "mine");
   await put(first.kv, "k", "1");
@@ -271,8 +271,8 @@ test("what lies under the prefix and has no lease is nobody's claim, and is left
   expect(await readValue(cluster.direct, "leasing/k")).toBe("still mine");
 });
 
-describe("with an owner of etcd's", () => {
-  test("it is asked by REVOKE in its leasing key, which keeps its lease, until it deletes that", async () => {
+describe("interoperation with etcd's leasing client", () => {
+  test("writes REVOKE to the owner's leasing key, keeps its lease, and waits for the owner to delete it", async () => {
     const { cluster, first } = await setUp();
     const lease = cluster.grant(1000);
     await put(cluster.direct, "leasing/k", "", { lease });
@@ -287,7 +287,7 @@ describe("with an owner of etcd's", () => {
     expect(await readValue(cluster.direct, "k")).toBe("1");
   });
 
-  test("it gets what it asks for in the same way", async () => {
+  test("releases a key when etcd's client writes REVOKE", async () => {
     const { cluster, first } = await setUp();
     await put(cluster.direct, "k", "1");
     await read(first.kv, "k");
@@ -298,7 +298,7 @@ describe("with an owner of etcd's", () => {
     expect(await readValue(first.kv, "k")).toBe("2");
   });
 
-  test("a key that it owns is read from the cluster", async () => {
+  test("reads a key that etcd's client owns from the cluster", async () => {
     const { cluster, first } = await setUp();
     await put(cluster.direct, "leasing/k", "", { lease: cluster.grant(1000) });
     await put(cluster.direct, "k", "1");
@@ -310,7 +310,7 @@ describe("with an owner of etcd's", () => {
   });
 });
 
-test("an owner that is cut off holds up a writer until its lease ends, and reads nothing old afterwards", async () => {
+test("a partitioned owner blocks a writer until its lease expires, and serves no stale reads afterward", async () => {
   const link = partitionableLink();
   const { cluster, first, second } = await setUp({ first: link });
   await put(first.kv, "k", "1");
@@ -329,7 +329,7 @@ test("an owner that is cut off holds up a writer until its lease ends, and reads
   expect(await late).toBe("2");
 });
 
-test("when the lease may have ended nothing is answered from memory, though no timer has said so", async () => {
+test("stops serving from the cache once the lease may have expired, even if no timer has fired", async () => {
   let lateMs = 0;
   const { first } = await setUp({ first: { pause: () => Promise.resolve(), lateMs: () => lateMs } });
   await read(first.kv, "k");
@@ -343,14 +343,14 @@ test("when the lease may have ended nothing is answered from memory, though no t
   expect(first.calls.slice(callsBefore)).toEqual(["range", "txn"]);
 });
 
-test("a proxy that ends gives its keys back", async () => {
+test("releases its keys when the proxy closes", async () => {
   const { cluster, first } = await setUp();
   await read(first.kv, "k");
   await first.close();
   expect(cluster.leasingKeys()).toEqual([]);
 });
 
-test("when the lease has gone, what hung on it is forgotten, and another session begins", async () => {
+test("drops the cache and starts a new session when the lease is revoked", async () => {
   const { cluster, first, second } = await setUp();
   await put(first.kv, "k", "1");
   await read(first.kv, "k");
@@ -365,7 +365,7 @@ test("when the lease has gone, what hung on it is forgotten, and another session
   expect(first.calls).toHaveLength(callsBefore);
 });
 
-test("when nobody may read any more without a name, nothing is answered from memory within a third of the lease", async () => {
+test("stops serving from the cache within a third of the lease TTL after anonymous reads are disallowed", async () => {
   const cluster = new LeasedCluster();
   let isAllowed = true;
   const proxy = cluster.proxy({
@@ -383,7 +383,7 @@ test("when nobody may read any more without a name, nothing is answered from mem
   await cluster.advance(10_000);
 });
 
-test("after a change whose answer is lost, the cluster is asked what has become of it", async () => {
+test("reads from the cluster after the response to a write is lost", async () => {
   let fails: "there" | "back" | undefined;
   const { cluster, first } = await setUp({ first: { pause: () => Promise.resolve(), fails: () => fails } });
   await put(first.kv, "k", "1");
@@ -401,7 +401,7 @@ test("after a change whose answer is lost, the cluster is asked what has become 
   expect(first.calls).toHaveLength(callsBefore);
 });
 
-test("an acquisition whose answer is lost is found again by the next one", async () => {
+test("the next acquisition recovers an ownership whose response was lost", async () => {
   const outcomes: ("back" | undefined)[] = [];
   const { cluster, first } = await setUp({ first: { pause: () => Promise.resolve(), fails: () => outcomes.shift() } });
   outcomes.push("back");
@@ -414,7 +414,7 @@ test("an acquisition whose answer is lost is found again by the next one", async
   expect(first.calls).toHaveLength(callsBefore);
 });
 
-test("a writer that leaves does not wait any more", async () => {
+test("a canceled write stops waiting for the key's owner", async () => {
   const { cluster, first } = await setUp();
   await put(cluster.direct, "leasing/k", "", { lease: cluster.grant(1000) });
   const listeners: (() => void)[] = [];

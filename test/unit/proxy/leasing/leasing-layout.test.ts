@@ -4,7 +4,7 @@ import { bytes, text } from "../../../support/test-machine.ts";
 
 const layout = new LeasingLayout(bytes("l/"));
 
-test("a leasing key is the prefix with the key behind it", () => {
+test("a leasing key is the prefix followed by the key", () => {
   expect(text(layout.leasingKey(bytes("a")))).toBe("l/a");
   expect(text(layout.keyOf(bytes("l/a")))).toBe("a");
   expect(layout.keyOf(bytes("m/a"))).toBe(undefined);
@@ -15,15 +15,18 @@ test.each([
   ["a key", "a", "", ["l/a"]],
   ["a leasing key", "l/a", "", ["l/l/a"]],
   ["a range", "a", "c", ["l/a-l/c"]],
-  ["a range over all leasing keys", "a", "z", ["l/a-l/z", "l/-l0"]],
-  ["a range that begins among them", "l/b", "z", ["l/l/b-l/z", "l/b-l0"]],
-  ["a range that ends among them", "a", "l/b", ["l/a-l/l/b", "l/-l/b"]],
-  ["a range behind them", "m", "z", ["l/m-l/z"]],
+  ["a range that covers all leasing keys", "a", "z", ["l/a-l/z", "l/-l0"]],
+  ["a range that starts inside the leasing prefix", "l/b", "z", ["l/l/b-l/z", "l/b-l0"]],
+  ["a range that ends inside the leasing prefix", "a", "l/b", ["l/a-l/l/b", "l/-l/b"]],
+  ["a range after the leasing prefix", "m", "z", ["l/m-l/z"]],
   ["everything", "\0", "\0", ["l/\0-l0", "l/-l0"]],
-  ["everything from a key behind them", "m", "\0", ["l/m-l0"]],
-])("a change of %s concerns the leasing keys of its keys, and those within it", (_label, key, rangeEnd, expected) => {
-  const found = layout.affectedLeasingKeys({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
-  expect(found.map(({ key: from, rangeEnd: to }) => text(from) + (to.length > 0 ? `-${text(to)}` : ""))).toEqual(
-    expected,
-  );
-});
+  ["an open-ended range after the leasing prefix", "m", "\0", ["l/m-l0"]],
+])(
+  "a change to %s affects the leasing keys of its keys, and any leasing keys that it contains",
+  (_label, key, rangeEnd, expected) => {
+    const found = layout.affectedLeasingKeys({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
+    expect(found.map(({ key: from, rangeEnd: to }) => text(from) + (to.length > 0 ? `-${text(to)}` : ""))).toEqual(
+      expected,
+    );
+  },
+);

@@ -46,7 +46,7 @@ function setUp() {
   return { timing, log, cluster, sinks, session };
 }
 
-test("a lease that is renewed lasts, and the watch goes on from where the lease was granted", async () => {
+test("keeps a lease that is renewed, and starts the watch after the revision of the grant", async () => {
   const { timing, log, session, sinks } = setUp();
   await timing.advance(600_000);
   expect(session.leaseId).toBe(1n);
@@ -54,7 +54,7 @@ test("a lease that is renewed lasts, and the watch goes on from where the lease 
   expect(log).toEqual([]);
 });
 
-test("nothing is owned when the lease may have ended, even if no timer has said so", async () => {
+test("reports no lease once it may have expired, even if no timer has fired", async () => {
   const { cluster, session } = setUp();
   await settled();
   cluster.lateMs = 59_499;
@@ -63,7 +63,7 @@ test("nothing is owned when the lease may have ended, even if no timer has said 
   expect(session.leaseId).toBe(undefined);
 });
 
-test("a renewal that comes after the lease may have ended is too late: others may not have been heard meanwhile", async () => {
+test("ends the session if a renewal arrives after the lease may have expired, because revocations may have been missed", async () => {
   const { cluster, timing, log, session } = setUp();
   const renewal = Promise.withResolvers<number>();
   cluster.renew = () => renewal.promise;
@@ -78,10 +78,14 @@ test("a renewal that comes after the lease may have ended is too late: others ma
 });
 
 test.each([
-  ["the lease has ended", async () => 0, "the lease expired or was revoked"],
-  ["no answer comes", () => new Promise<number>(() => undefined), "the cluster did not renew the lease in time"],
-  ["it is refused", () => Promise.reject(new Error("no")), "no"],
-])("when %s, all is over and another session begins", async (_label, renew, reason) => {
+  ["the lease has expired", async () => 0, "the lease expired or was revoked"],
+  [
+    "a renewal gets no response",
+    () => new Promise<number>(() => undefined),
+    "the cluster did not renew the lease in time",
+  ],
+  ["a renewal is rejected", () => Promise.reject(new Error("no")), "no"],
+])("ends the session and starts a new one when %s", async (_label, renew, reason) => {
   const { cluster, timing, log, session } = setUp();
   cluster.renew = renew;
   await timing.advance(60_000);
@@ -96,7 +100,7 @@ test.each([
   expect(session.leaseId).toBeGreaterThan(1n);
 });
 
-test("when the watch ends, all is over: nobody would be heard any more", async () => {
+test("ends the session when its watch is canceled, because revocations would be missed", async () => {
   const { timing, log, session, sinks } = setUp();
   await settled();
   sinks[0]!.deliver(create(WatchResponseSchema, { canceled: true, compactRevision: 20n }));
@@ -109,17 +113,17 @@ test("when the watch ends, all is over: nobody would be heard any more", async (
 
 test.each([
   ["an event", { events: [{ kv: { modRevision: 30n } }], header: { revision: 40n } }, 31n],
-  ["a word on how far it has come", { header: { revision: 40n } }, 41n],
-  ["its beginning", { created: true, header: { revision: 40n } }, 11n],
-  ["a word from a member that is behind", { header: { revision: 5n } }, 11n],
-])("after %s the watch would go on at the right revision", async (_label, response, next) => {
+  ["a progress notification", { header: { revision: 40n } }, 41n],
+  ["the creation response", { created: true, header: { revision: 40n } }, 11n],
+  ["a progress notification from a lagging member", { header: { revision: 5n } }, 11n],
+])("tracks the revision at which to resume the watch after %s", async (_label, response, next) => {
   const { sinks } = setUp();
   await settled();
   sinks[0]!.deliver(create(WatchResponseSchema, response));
   expect(sinks[0]!.nextRevision).toBe(next);
 });
 
-test("what is closed gives the lease back and begins no other", async () => {
+test("closing the session revokes its lease and starts no new session", async () => {
   const { timing, log, session } = setUp();
   await settled();
   await session.close();

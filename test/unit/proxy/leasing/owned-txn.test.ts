@@ -43,30 +43,30 @@ const NO_CALLS: readonly string[] = [];
 
 test.each<readonly [what: string, txn: Init]>([
   ["reads", { success: [readOp("a"), readOp("b"), readOp("a", { keysOnly: true })] }],
-  ["a compare that holds, and no more", { compare: [valueIs("a", "1")] }],
-  ["a compare that does not hold, and no more", { compare: [valueIs("a", "2")] }],
-  ["a branch of reads", { compare: [valueIs("a", "1")], success: [readOp("a")], failure: [readOp("c")] }],
+  ["only a true comparison", { compare: [valueIs("a", "1")] }],
+  ["only a false comparison", { compare: [valueIs("a", "2")] }],
+  ["a read-only branch", { compare: [valueIs("a", "1")], success: [readOp("a")], failure: [readOp("c")] }],
   [
-    "a branch of reads, the other one changes",
+    "a read-only branch and writes in the untaken branch",
     { compare: [valueIs("a", "2")], success: [putOp("a", "3"), deleteOp("c")], failure: [readOp("a")] },
   ],
-  ["a compare that does not hold, before one that is not known", { compare: [valueIs("b", "1"), valueIs("c", "1")] }],
-])("a transaction with %s of owned keys is answered from memory, as by the cluster", async (_label, txn) => {
+  ["a false comparison before one that needs the cluster", { compare: [valueIs("b", "1"), valueIs("c", "1")] }],
+])("a transaction on owned keys with %s is served from the cache and matches the cluster", async (_label, txn) => {
   const { cluster, first, upstreamCallsFor } = await setUp();
   expect(await upstreamCallsFor(txn)).toEqual(NO_CALLS);
   expect(comparable(await run(first.kv, txn))).toEqual(comparable(await run(cluster.direct, txn)));
 });
 
 test.each<readonly [what: string, txn: Init]>([
-  ["nothing in it", {}],
+  ["no comparisons or operations", {}],
   ["a read of a key that is not owned", { success: [readOp("a"), readOp("c")] }],
-  ["a compare of a key that is not owned", { compare: [valueIs("c", "1")], success: [readOp("a")] }],
-  ["a compare of a range", { compare: [create(CompareSchema, { key: bytes("a"), rangeEnd: bytes("c") })] }],
+  ["a comparison of a key that is not owned", { compare: [valueIs("c", "1")], success: [readOp("a")] }],
+  ["a comparison of a range", { compare: [create(CompareSchema, { key: bytes("a"), rangeEnd: bytes("c") })] }],
   ["a read of a range", { success: [readOp("a", { rangeEnd: bytes("c") })] }],
-  ["a read of the past", { success: [readOp("a", { revision: 2n })] }],
-  ["a change on the branch that it takes", { compare: [valueIs("a", "1")], success: [putOp("a", "2")] }],
-  ["a transaction within", { success: [{ request: { case: "requestTxn", value: { success: [readOp("a")] } } }] }],
-  ["more in it than a cluster may take", { success: Array.from({ length: 129 }, () => readOp("a")) }],
+  ["a read at an earlier revision", { success: [readOp("a", { revision: 2n })] }],
+  ["a write in the chosen branch", { compare: [valueIs("a", "1")], success: [putOp("a", "2")] }],
+  ["a nested transaction", { success: [{ request: { case: "requestTxn", value: { success: [readOp("a")] } } }] }],
+  ["more operations than a cluster may allow", { success: Array.from({ length: 129 }, () => readOp("a")) }],
 ])("a transaction with %s goes to the cluster", async (_label, txn) => {
   const { upstreamCallsFor } = await setUp();
   expect(await upstreamCallsFor(txn)).toEqual(["txn"]);
@@ -76,32 +76,35 @@ test.each<readonly [what: string, txn: Init]>([
   ["a key put twice", { success: [putOp("a", "3"), putOp("a", "4")] }],
   ["a key put and deleted", { success: [putOp("a", "3"), deleteOp("a")] }],
   ["a put without a key", { success: [putOp("", "3")] }],
-  ["a value to ignore", { success: [putOp("a", "3", { ignoreValue: true })] }],
-  ["a lease to ignore", { success: [putOp("a", "3", { ignoreLease: true, lease: 1n })] }],
-  ["a deletion of no key", { success: [deleteOp("")] }],
-  ["a read of no key", { success: [readOp("")] }],
-  ["a sort order that there is not", { success: [readOp("a", { sortOrder: 9 })] }],
-  ["an operation that is none", { success: [{ request: { case: undefined } }] }],
-  ["a compare of no key", { compare: [valueIs("a", "2"), valueIs("", "1")] }],
-])("a transaction with %s on the branch that it does not take is for the cluster to refuse", async (_label, txn) => {
-  const { upstreamCallsFor } = await setUp();
-  const calls = await upstreamCallsFor({ compare: [valueIs("a", "2")], failure: [readOp("a")], ...txn });
-  expect(calls).not.toEqual(NO_CALLS);
-});
+  ["both a value and ignoreValue", { success: [putOp("a", "3", { ignoreValue: true })] }],
+  ["both a lease and ignoreLease", { success: [putOp("a", "3", { ignoreLease: true, lease: 1n })] }],
+  ["a delete without a key", { success: [deleteOp("")] }],
+  ["a read without a key", { success: [readOp("")] }],
+  ["an unknown sort order", { success: [readOp("a", { sortOrder: 9 })] }],
+  ["an empty operation", { success: [{ request: { case: undefined } }] }],
+  ["a comparison without a key", { compare: [valueIs("a", "2"), valueIs("", "1")] }],
+])(
+  "forwards a transaction with %s in a part that is not evaluated, so that the cluster can reject it",
+  async (_label, txn) => {
+    const { upstreamCallsFor } = await setUp();
+    const calls = await upstreamCallsFor({ compare: [valueIs("a", "2")], failure: [readOp("a")], ...txn });
+    expect(calls).not.toEqual(NO_CALLS);
+  },
+);
 
-test("who gives a name is answered by the cluster, which knows what the user may read", async () => {
+test("forwards an authenticated transaction to the cluster, which checks the user's permissions", async () => {
   const { upstreamCallsFor } = await setUp();
   expect(await upstreamCallsFor({ success: [readOp("a")] }, originWith({ token: "t" }))).toEqual(["txn"]);
 });
 
-test("after another one has changed a key of it, a transaction sees that", async () => {
+test("a transaction sees a write that another proxy made to one of its keys", async () => {
   const { first, second } = await setUp();
   await put(second.kv, "a", "2");
   const { succeeded, responses } = await run(first.kv, { compare: [valueIs("a", "2")], success: [readOp("b")] });
   expect([succeeded, responses.length]).toEqual([true, 1]);
 });
 
-test("while a change of a key in it is on its way, the cluster is asked; when it has come, nobody is", async () => {
+test("forwards a transaction while a write to its key is in flight, and uses the cache afterward", async () => {
   const heldMessages: (() => void)[] = [];
   let isHeld = false;
   const pause = () => (isHeld ? new Promise<void>((resolve) => heldMessages.push(resolve)) : Promise.resolve());
@@ -127,7 +130,7 @@ test("while a change of a key in it is on its way, the cluster is asked; when it
   expect(proxy.calls).toHaveLength(callsBefore + 1);
 });
 
-test("whatever is compared with whatever, and read however: the answer is the cluster's", async () => {
+test("cached transactions match the cluster for arbitrary comparisons and read options", async () => {
   const { cluster, first, upstreamCallsFor } = await setUp();
   const key = fc.constantFrom("a", "b");
   const small = fc.bigInt({ min: 0n, max: 5n });

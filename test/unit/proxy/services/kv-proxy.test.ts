@@ -57,13 +57,13 @@ test("a second read comes from the cache, and hits and misses are counted", asyn
   expect([counts.hits, counts.misses, counts.keys]).toEqual([1, 1, 1]);
 });
 
-test("RangeStream is unimplemented as in etcd's proxy, so that clients go back to Range", () => {
+test("RangeStream is unimplemented, as in etcd's proxy, so that clients fall back to Range", () => {
   expect(() => setUp().service.rangeStream(CALL as never)).toThrow(
     expect.objectContaining({ code: Code.UNIMPLEMENTED }),
   );
 });
 
-test("what was read while a change was on its way is not kept", async () => {
+test("does not keep a read that was cached while a write was in flight", async () => {
   const { service, readCount, release } = setUp();
   const put = service.put(create(PutRequestSchema, { key: KEY }), CALL);
   expect(await readCount()).toBe(1n);
@@ -72,14 +72,14 @@ test("what was read while a change was on its way is not kept", async () => {
   expect(await readCount()).toBe(2n);
 });
 
-test("the reads of a transaction that changes nothing are kept", async () => {
+test("caches the reads of a read-only transaction", async () => {
   const { service, readCount } = setUp();
   const success = [{ request: { case: "requestRange" as const, value: { key: KEY } } }];
   await service.txn(create(TxnRequestSchema, { success }), CALL);
   expect(await readCount()).toBe(100n);
 });
 
-test("a transaction makes forget what it may change and what it compares", async () => {
+test("a transaction invalidates the keys that it compares or may write", async () => {
   const { service, readCount } = setUp();
   await readCount();
   await service.txn(create(TxnRequestSchema, { compare: [{ key: KEY }] }), CALL);
@@ -90,7 +90,7 @@ test("a transaction makes forget what it may change and what it compares", async
   expect(await readCount()).toBe(3n);
 });
 
-test("after a compaction older revisions are refused without asking", async () => {
+test("after a compaction, rejects older revisions without calling the cluster", async () => {
   const { service, counts } = setUp();
   const old = create(RangeRequestSchema, { key: KEY, serializable: true, revision: 3n });
   await service.range(old, CALL);

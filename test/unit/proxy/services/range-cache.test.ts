@@ -16,13 +16,13 @@ function cacheWith(...requests: readonly RangeRequest[]): RangeCache {
   return cache;
 }
 
-test("what was read linearizably answers a serializable read of the same", () => {
+test("serves a serializable read from the cached result of the same linearizable read", () => {
   const cache = new RangeCache();
   cache.begin(rangeRequest("a", "", { serializable: false }), "").store(rangeResponse(7n));
   expect(cache.get(rangeRequest("a"), "")?.count).toBe(7n);
 });
 
-test("an answer is for the caller who got it and for the same question alone", () => {
+test("serves a cached response only to the same caller and for the same request", () => {
   const cache = new RangeCache();
   cache.begin(rangeRequest("a"), "alice").store(rangeResponse(1n));
   expect(cache.get(rangeRequest("a"), "alice")?.count).toBe(1n);
@@ -31,23 +31,23 @@ test("an answer is for the caller who got it and for the same question alone", (
 });
 
 test.each([
-  ["the key itself", rangeRequest("b"), keys("b"), true],
+  ["the cached key", rangeRequest("b"), keys("b"), true],
   ["another key", rangeRequest("b"), keys("a"), false],
-  ["a key that begins with it", rangeRequest("b"), keys("b\0"), false],
-  ["a range over it", rangeRequest("b"), keys("a", "c"), true],
-  ["a range that ends before it", rangeRequest("b"), keys("a", "b"), false],
-  ["a key in its range", rangeRequest("a", "c"), keys("b"), true],
-  ["the end of its range", rangeRequest("a", "c"), keys("c"), false],
-  ["a key behind, in a range to the end", rangeRequest("a", "\0"), keys("zz"), true],
+  ["a key that starts with the cached key", rangeRequest("b"), keys("b\0"), false],
+  ["a range that contains the cached key", rangeRequest("b"), keys("a", "c"), true],
+  ["a range that ends before the cached key", rangeRequest("b"), keys("a", "b"), false],
+  ["a key in the cached range", rangeRequest("a", "c"), keys("b"), true],
+  ["the exclusive end of the cached range", rangeRequest("a", "c"), keys("c"), false],
+  ["a key in a cached open-ended range", rangeRequest("a", "\0"), keys("zz"), true],
   ["everything", rangeRequest("m"), keys("\0", "\0"), true],
-  ["a range before a range to the end", rangeRequest("m", "\0"), keys("a", "m"), false],
-])("a change of %s", (_label, request, changed, isInvalidated) => {
+  ["a range before a cached open-ended range", rangeRequest("m", "\0"), keys("a", "m"), false],
+])("invalidates only overlapping entries on a write to %s", (_label, request, changed, isInvalidated) => {
   const cache = cacheWith(request);
   cache.invalidate(changed);
   expect(cache.get(request, "") === undefined).toBe(isInvalidated);
 });
 
-test("what was read at a revision stays whatever changes, until it is compacted", () => {
+test("keeps a read at a fixed revision despite writes, until that revision is compacted", () => {
   const old = rangeRequest("a", "", { revision: 5n });
   const cache = cacheWith(old);
   cache.invalidate(keys("a"));
@@ -59,7 +59,7 @@ test("what was read at a revision stays whatever changes, until it is compacted"
   expect(cache.size).toBe(0);
 });
 
-test("an answer that a change overtook is not kept", () => {
+test("does not cache a response if its keys changed while the read was in flight", () => {
   const cache = new RangeCache();
   const stale = cache.begin(rangeRequest("a", "c"), "");
   const untouched = cache.begin(rangeRequest("x"), "");
@@ -70,7 +70,7 @@ test("an answer that a change overtook is not kept", () => {
   expect(cache.get(rangeRequest("x"), "")?.count).toBe(2n);
 });
 
-test("the answer that was not asked for longest makes room", () => {
+test("evicts the least recently used response", () => {
   const cache = new RangeCache(2);
   for (const key of ["a", "b"]) cache.begin(rangeRequest(key), "").store(rangeResponse(1n));
   cache.get(rangeRequest("a"), "");
@@ -78,7 +78,7 @@ test("the answer that was not asked for longest makes room", () => {
   expect(["a", "b", "c"].filter((key) => cache.get(rangeRequest(key), ""))).toEqual(["a", "c"]);
 });
 
-test("whatever is asked, kept and changed: nothing older than the last change of its keys is answered", () => {
+test("never returns a stale response for any sequence of reads and writes", () => {
   const key = fc.constantFrom("a", "b", "c", "d");
   const step = fc.record({ write: fc.boolean(), key, end: fc.constantFrom("", "c", "e", "\0") });
   fc.assert(

@@ -8,7 +8,7 @@ function picks(picker: RemotePicker<Remote>, count: number): (number | undefined
   return Array.from({ length: count }, () => picker.pick()?.port);
 }
 
-test("without weights each has its turn, and who is away is passed over until it is back", () => {
+test("picks unweighted remotes round-robin and skips inactive ones until they are reactivated", () => {
   const remotes = [remote(1), remote(2), remote(3)];
   const picker = new RemotePicker(remotes, seededRandom(1));
   expect(picks(picker, 4)).toEqual([1, 2, 3, 1]);
@@ -18,7 +18,7 @@ test("without weights each has its turn, and who is away is passed over until it
   expect(new Set(picks(picker, 3))).toEqual(new Set([1, 2, 3]));
 });
 
-test("a lower priority is used before a higher one, which is used when nobody else is left", () => {
+test("prefers the lowest priority value, and uses a higher one only when no other remote is active", () => {
   const remotes = [remote(1, 20), remote(2, 10), remote(3, 10)];
   const picker = new RemotePicker(remotes, seededRandom(1));
   expect(new Set(picks(picker, 6))).toEqual(new Set([2, 3]));
@@ -30,7 +30,7 @@ test("a lower priority is used before a higher one, which is used when nobody el
   expect(picker.pick()).toBeUndefined();
 });
 
-test("weights are shares, and who has none is picked once in a hundred times", () => {
+test("picks remotes in proportion to their weights, and a remote with weight 0 about 1% of the time", () => {
   const picker = new RemotePicker([remote(1, 0, 30), remote(2, 0, 10), remote(3, 0, 0)], seededRandom(7));
   const all = picks(picker, 20_000);
   const share = (port: number): number => all.filter((picked) => picked === port).length / all.length;

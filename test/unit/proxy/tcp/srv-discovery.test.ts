@@ -26,7 +26,7 @@ const discoveryOptions = (serviceName: string, lookup: (name: string) => Promise
   lookup,
 });
 
-test("records of both services are endpoints, by priority and weight, those with TLS first", async () => {
+test("returns the endpoints of both services by priority and weight, with TLS endpoints first", async () => {
   const { lookup } = fakeDns({
     "_etcd-client-ssl._tcp.example.com": [
       { name: "b", priority: 2 },
@@ -39,19 +39,19 @@ test("records of both services are endpoints, by priority and weight, those with
   expect(found[0]).toMatchObject({ host: "a", port: 2379, priority: 1, weight: 5 });
 });
 
-test("the name of the service is put behind", async () => {
+test("appends the service name to the SRV query", async () => {
   const { queriedNames, lookup } = fakeDns({ "_etcd-client-blue._tcp.example.com": [{}] });
   expect(await discoverEndpoints(discoveryOptions("blue", lookup))).toHaveLength(1);
   expect(queriedNames).toEqual(["_etcd-client-ssl-blue._tcp.example.com", "_etcd-client-blue._tcp.example.com"]);
 });
 
-test("without a record of either service the errors of both are told", async () => {
+test("reports both lookup errors if neither service has a record", async () => {
   await expect(discoverEndpoints(discoveryOptions("", fakeDns({}).lookup))).rejects.toThrow(
     "dns lookup errors: querySrv ENOTFOUND _etcd-client-ssl._tcp.example.com and querySrv ENOTFOUND _etcd-client._tcp",
   );
 });
 
-test("unless insecure records are accepted, an endpoint without TLS is left out", async () => {
+test("omits endpoints without TLS unless insecure records are allowed", async () => {
   const { lookup } = fakeDns({ "_etcd-client._tcp.example.com": [{}] });
   expect(await discoverEndpoints(discoveryOptions("", lookup, false))).toEqual([]);
 });

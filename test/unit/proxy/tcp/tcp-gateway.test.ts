@@ -53,7 +53,7 @@ function send(port: number, message: string): Promise<string> {
   });
 }
 
-test("connections go to the members in turn, and each side may end before the other", async () => {
+test("distributes connections round-robin and supports half-close", async () => {
   const { port, lines } = await startGateway([await startMember("a"), await startMember("b")]);
   expect([await send(port, "1"), await send(port, "2"), await send(port, "3")]).toEqual([
     "a heard 1",
@@ -63,7 +63,7 @@ test("connections go to the members in turn, and each side may end before the ot
   expect(lines).toEqual(["ready to proxy client requests"]);
 });
 
-test("who refuses is left alone until the delay is over, and used again when it answers then", async () => {
+test("skips an unreachable member, retries it after each delay, and uses it again once it accepts connections", async () => {
   const stopped = await startMember("gone");
   await stopped.stop();
   const { port, clock, lines } = await startGateway([stopped, await startMember("b")]);
@@ -75,20 +75,20 @@ test("who refuses is left alone until the delay is over, and used again when it 
   expect(lines[2]).toBe(`failed to activate endpoint (stay inactive for another interval) ${address}`);
   await startMember("back", stopped.port);
   clock.advance(1000);
-  await waitUntil("it is used again", () => (lines.length === 4 ? true : undefined));
+  await waitUntil("the endpoint is reactivated", () => (lines.length === 4 ? true : undefined));
   expect(lines[3]).toBe(`activated ${address}`);
   const responses = [await send(port, "3"), await send(port, "4")];
   expect(new Set(responses.map((response) => response.split(" ")[0]))).toEqual(new Set(["b", "back"]));
 });
 
-test("with nobody left a client is hung up on", async () => {
+test("disconnects a client if no member is reachable", async () => {
   const stopped = await startMember("gone");
   await stopped.stop();
   const { port } = await startGateway([stopped]);
   expect(await send(port, "1")).toBe("");
 });
 
-test("a bug that is met for one client hangs up on that client alone", async () => {
+test("an internal error while serving one client disconnects only that client", async () => {
   let isBroken = true;
   const random = {
     below: (): number => {

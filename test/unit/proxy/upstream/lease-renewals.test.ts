@@ -47,7 +47,7 @@ function fakeCluster(): { readonly upstream: Upstream; readonly streams: FakeStr
   return { upstream: { duplex } as unknown as Upstream, streams };
 }
 
-test("two who renew a lease at the same time share a renewal, and the next one is another", async () => {
+test("concurrent renewals of a lease share one request, and a later renewal sends a new one", async () => {
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, undefined);
   renewals.join();
@@ -59,7 +59,7 @@ test("two who renew a lease at the same time share a renewal, and the next one i
   expect(streams.map(({ sent }) => sent)).toEqual([[7n, 7n]]);
 });
 
-test("what a member that went away has not answered is sent to another one", async () => {
+test("resends pending renewals on a new stream when the member becomes unavailable", async () => {
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, undefined);
   renewals.join();
@@ -71,7 +71,7 @@ test("what a member that went away has not answered is sent to another one", asy
   expect((await renewal).TTL).toBe(60n);
 });
 
-test("a refusal is told to all who wait", async () => {
+test("rejects all pending renewals when the cluster denies permission", async () => {
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, "token");
   renewals.join();
@@ -80,7 +80,7 @@ test("a refusal is told to all who wait", async () => {
   for (const renewal of all) await expect(renewal).rejects.toMatchObject({ code: Code.PERMISSION_DENIED });
 });
 
-test("the stream ends when the last one leaves", () => {
+test("cancels the stream when its last user leaves", () => {
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, undefined);
   for (let user = 0; user < 2; user++) renewals.join();

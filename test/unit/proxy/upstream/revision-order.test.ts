@@ -12,7 +12,7 @@ function fakeMembers(...revisions: bigint[]) {
   };
 }
 
-test("an answer from the past is thrown away and the next member asked", async () => {
+test("discards a stale response and retries the read", async () => {
   const order = new RevisionOrder(() => 3);
   await order.read(fakeMembers(10n).request);
   const members = fakeMembers(8n, 9n, 10n);
@@ -20,7 +20,7 @@ test("an answer from the past is thrown away and the next member asked", async (
   expect(members.requestCount).toBe(3);
 });
 
-test("a read is measured by what was known when it began", async () => {
+test("compares a response with the highest revision known when the read started", async () => {
   const order = new RevisionOrder(() => 1);
   await order.read(fakeMembers(10n).request);
   const slow = Promise.withResolvers<{ header: { revision: bigint } }>();
@@ -30,7 +30,7 @@ test("a read is measured by what was known when it began", async () => {
   expect((await read).header.revision).toBe(10n);
 });
 
-test("it ends when each member has answered from the past several times", async () => {
+test("fails after each member has returned a stale revision several times", async () => {
   const order = new RevisionOrder(() => 2);
   await order.read(fakeMembers(10n).request);
   const stale = fakeMembers(1n);

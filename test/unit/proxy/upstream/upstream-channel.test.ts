@@ -9,6 +9,6 @@ test.each([
   ["https://127.0.0.1:2379", false, true],
   ["unix:///run/etcd.sock", true, false],
   ["unixs:///run/etcd.sock", false, true],
-])("%s, with certificates: %s, is encrypted: %s", (endpoint, hasTls, expected) => {
+])("%s (certificates configured: %s) is encrypted: %s", (endpoint, hasTls, expected) => {
   expect(isEncrypted(endpoint, hasTls ? {} : undefined)).toBe(expected);
 });

@@ -27,16 +27,16 @@ async function unreachableEndpoint(): Promise<string> {
   return endpoint;
 }
 
-test("calls go to the connected endpoints in turn", async () => {
+test("distributes calls across the connected endpoints", async () => {
   const upstream = createUpstream((await member(1n)).endpoint, (await member(2n)).endpoint);
   const responders = new Set<bigint>();
-  await waitUntil("both have answered", async () => {
+  await waitUntil("both members have responded", async () => {
     responders.add((await upstream.unary(range, RANGE)).count);
     return responders.size === 2 ? true : undefined;
   });
 });
 
-test("neither a read nor a change is lost at an endpoint where nobody is", async () => {
+test("an unreachable endpoint causes no read or write to fail", async () => {
   const good = await member(1n);
   const upstream = createUpstream(await unreachableEndpoint(), good.endpoint);
   for (let round = 0; round < 3; round++) {
@@ -46,7 +46,7 @@ test("neither a read nor a change is lost at an endpoint where nobody is", async
   expect(good.calls).toEqual(["Range", "Put", "Range", "Put", "Range", "Put"]);
 });
 
-test("a read that a member cannot answer is asked of the next one, a change is not: it may have happened", async () => {
+test("retries a failed read on the next member, but does not retry a write, which may have been applied", async () => {
   const bad = await fakeEtcd({ kv: { range: unavailable, put: unavailable } });
   const good = await member(1n);
   const both = createUpstream(bad.endpoint, good.endpoint);
@@ -61,7 +61,7 @@ const refuse = (): never => {
   throw new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");
 };
 
-test("a refusal comes back as it is", async () => {
+test("passes a permission error through unchanged", async () => {
   const upstream = createUpstream((await fakeEtcd({ kv: { range: refuse } })).endpoint);
   await expect(upstream.unary(range, RANGE)).rejects.toMatchObject({
     code: Code.PERMISSION_DENIED,
@@ -69,7 +69,7 @@ test("a refusal comes back as it is", async () => {
   });
 });
 
-test("when the caller gives up, so does the call of the cluster", async () => {
+test("cancels the upstream call when the caller cancels", async () => {
   const upstream = createUpstream((await fakeEtcd({ kv: { range: () => new Promise(() => {}) } })).endpoint);
   const cancellation = Promise.withResolvers<void>();
   const origin = { metadata: () => undefined, onCancelled: (run: () => void) => void cancellation.promise.then(run) };
@@ -79,7 +79,7 @@ test("when the caller gives up, so does the call of the cluster", async () => {
   for (const call of calls) await expect(call).rejects.toMatchObject({ code: Code.CANCELED });
 });
 
-test("new endpoints are asked from then on, and those that are gone no more", async () => {
+test("uses only the new endpoints after they are replaced", async () => {
   const [old, fresh] = [await member(1n), await member(2n)];
   const upstream = createUpstream(old.endpoint);
   await upstream.unary(range, RANGE);

@@ -71,7 +71,7 @@ const put = (...revisions: bigint[]) => ({
   events: revisions.map((modRevision) => ({ kv: { modRevision }, prevKv: { modRevision: 1n } })),
 });
 
-test("a watcher that has joined one at a compacted revision goes on without it", () => {
+test("a watcher continues on a new watch when the watcher that it joined is canceled by compaction", () => {
   const { ranges, watches } = fakeCluster();
   const [old, recent] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
   ranges.add(KEYS, old.receiver, "old");
@@ -89,7 +89,7 @@ test("a watcher that has joined one at a compacted revision goes on without it",
   expect(recent.revisions()).toEqual([5n]);
 });
 
-test("a watcher goes on in its own name when the token of the one whom it has joined is refused", () => {
+test("a watcher continues with its own token when the token of the watcher that it joined is rejected", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   ranges.add(KEYS, first.receiver, "expired");
@@ -100,7 +100,7 @@ test("a watcher goes on in its own name when the token of the one whom it has jo
   expect(watches[1]).toMatchObject({ token: "good", sink: { nextRevision: 11n } });
 });
 
-test("two watchers that begin together share one watch of the cluster, and both hear that it was created", () => {
+test("two watchers that start together share one upstream watch, and both get a creation response", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   for (const { receiver } of [first, second]) ranges.add(KEYS, receiver, undefined);
@@ -113,7 +113,7 @@ test("two watchers that begin together share one watch of the cluster, and both 
   expect([ranges.coalescedWatchers, ranges.coalescedEvents]).toEqual([1, 2]);
 });
 
-test("a watcher that comes later for what comes next gets a watch of its own until both are at the same place", () => {
+test("a later watcher without a start revision gets its own watch until both reach the same revision", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   ranges.add(KEYS, first.receiver, undefined);
@@ -127,7 +127,7 @@ test("a watcher that comes later for what comes next gets a watch of its own unt
   expect(ranges.coalescedWatchers).toBe(1);
 });
 
-test("a watcher that names a revision which is still to come joins at once and is told that it was created", () => {
+test("a watcher with a future start revision joins immediately and gets a creation response", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher({ startRevision: 12n })];
   ranges.add(KEYS, first.receiver, undefined);
@@ -143,7 +143,7 @@ test("a watcher that names a revision which is still to come joins at once and i
   expect(watches).toHaveLength(1);
 });
 
-test("who reads history is not joined to the others before its events are", () => {
+test("a watcher that replays history is merged only after its events have caught up", () => {
   const { ranges, watches } = fakeCluster();
   const [now, old] = [watcher(), watcher({ startRevision: 2n })];
   ranges.add(KEYS, now.receiver, undefined);
@@ -160,7 +160,7 @@ test("who reads history is not joined to the others before its events are", () =
   expect(now.revisions()).toEqual([11n]);
 });
 
-test("each gets what it wants: filters, previous values and progress", () => {
+test("applies each watcher's own options for filters, previous values and progress notifications", () => {
   const { ranges, watches } = fakeCluster();
   const all = watcher({ includePrevKv: true, progressNotify: true });
   const deletes = watcher({ noPut: true });
@@ -181,7 +181,7 @@ test("each gets what it wants: filters, previous values and progress", () => {
   ]);
 });
 
-test("the watch of the cluster ends with the last watcher, and not before", () => {
+test("closes the upstream watch only when its last watcher is removed", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   for (const { receiver } of [first, second]) ranges.add(KEYS, receiver, undefined);
@@ -194,7 +194,7 @@ test("the watch of the cluster ends with the last watcher, and not before", () =
   expect(ranges.coalescedWatchers).toBe(0);
 });
 
-test("what the cluster cancels is told to all and is gone: the next watcher begins anew", () => {
+test("reports an upstream cancellation to all watchers, and opens a new watch for the next one", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher({ startRevision: 3n }), watcher({ startRevision: 3n })];
   for (const { receiver } of [first, second]) ranges.add(KEYS, receiver, undefined);
@@ -207,7 +207,7 @@ test("what the cluster cancels is told to all and is gone: the next watcher begi
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([false, true]);
 });
 
-test("a watch of the future is not joined by who begins before it, whatever revision its progress says", () => {
+test("a watcher does not join a watch that starts at a later revision, regardless of that watch's progress notifications", () => {
   const { ranges, watches } = fakeCluster();
   const [future, present] = [watcher({ startRevision: 7n }), watcher({ startRevision: 6n })];
   ranges.add(KEYS, future.receiver, undefined);
@@ -220,14 +220,14 @@ test("a watch of the future is not joined by who begins before it, whatever revi
   expect([future.revisions(), present.revisions()]).toEqual([[], [6n]]);
 });
 
-test("other keys are another watch, even where key and end are the same bytes one after the other", () => {
+test("different ranges get separate watches, even if their key and range end concatenate to the same bytes", () => {
   const { ranges, watches } = fakeCluster();
   ranges.add({ key: bytes("a"), rangeEnd: bytes("bc") }, watcher().receiver, undefined);
   ranges.add({ key: bytes("ab"), rangeEnd: bytes("c") }, watcher().receiver, "token");
   expect(watches.map(({ token }) => token)).toEqual([undefined, "token"]);
 });
 
-test("whoever comes and goes, and however watches keep pace and break: each gets every event from its beginning, once", () => {
+test("each watcher gets every event from its start revision exactly once, despite joins, removals, delays and reconnects", () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant("join" as const), back: fc.nat(4), isNow: fc.boolean() }),
     fc.record({ kind: fc.constant("leave" as const), which: fc.nat(5) }),

@@ -36,21 +36,25 @@ function setUp(...others: readonly (readonly EntryOutcome[])[]) {
   return { subject, machine, failures };
 }
 
-test.each<[string, readonly (readonly EntryOutcome[])[], "passed over" | "alone"]>([
-  ["a lone member", [], "passed over"],
-  ["one of two", [["failed"]], "passed over"],
-  ["one of two, the other has applied it", [["applied"]], "alone"],
-  ["one of three that come to it one after the other", [["pending", "pending", "failed"], ["pending"]], "passed over"],
-  ["one of three, the others have applied it", [["applied"], ["pending", "applied"]], "alone"],
-  ["one of three, the others differ", [["applied"], ["pending", "failed"]], "passed over"],
-])("%s with an entry that it cannot work out", async (_, others, expected) => {
+test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]>([
+  ["a sole member skips it", [], "skipped"],
+  ["one of two members skips it if the other failed too", [["failed"]], "skipped"],
+  ["one of two members diverges if the other applied it", [["applied"]], "diverged"],
+  ["one of three members skips it if another fails later", [["pending", "pending", "failed"], ["pending"]], "skipped"],
+  ["one of three members diverges if both others applied it", [["applied"], ["pending", "applied"]], "diverged"],
+  [
+    "one of three members skips it if one peer applied it and one failed",
+    [["applied"], ["pending", "failed"]],
+    "skipped",
+  ],
+])("an entry that fails to apply: %s", async (_, others, expected) => {
   const { subject } = setUp(...others);
   const confirmation = subject.confirmSkip(7, new Error("a bug"));
-  if (expected === "alone") await expect(confirmation).rejects.toThrow(DivergenceError);
+  if (expected === "diverged") await expect(confirmation).rejects.toThrow(DivergenceError);
   else await confirmation;
 });
 
-test("a member that has applied what most others could not ends, and does not start again on that data", async () => {
+test("a member that applied an entry that failed on the majority exits, and records the divergence for its next start", async () => {
   const { subject, machine, failures } = setUp(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
   expect(subject.reportOutcome(3)).toBe("pending");
@@ -60,7 +64,7 @@ test("a member that has applied what most others could not ends, and does not st
   expect(machine.restarted().machine.failedEntries.divergedAt).toBe(2);
 });
 
-test("a member that is asked by one that is alone with its bug goes on", async () => {
+test("a member keeps running if the entry failed only on a minority", async () => {
   const { subject, machine, failures } = setUp(["failed"], ["applied"]);
   machine.put("a", "1");
   expect(subject.reportOutcome(1)).toBe("applied");

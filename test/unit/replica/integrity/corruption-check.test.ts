@@ -71,7 +71,7 @@ function setUp(
       hashKv: async ([url = ""]: readonly string[], revision: number) => {
         requests.push([BigInt(url), revision]);
         const response = peers[Number(url) - 2]?.(revision);
-        if (response === undefined || response instanceof Error) throw response ?? new Error("nobody");
+        if (response === undefined || response instanceof Error) throw response ?? new Error("no such peer");
         return response;
       },
     } as unknown as PeerCalls,
@@ -101,20 +101,20 @@ const corruptAlarm = (memberID: bigint): Command => ({
   alarm: { action: AlarmAction.ACTIVATE, memberID, alarm: AlarmType.CORRUPT },
 });
 
-describe("before it serves, a member", () => {
+describe("in the initial check, a member", () => {
   test.each<[string, readonly Peer[]]>([
-    ["whose peers have the same", [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]],
-    ["whose peers say nothing", [down, compactedFurther]],
-    ["whose peer has hashed another range", [(rev) => hash(rev, 6, 3)]],
-    ["whose peer has hashed up to another revision", [(rev) => ({ ...hash(rev, 6), hashRevision: rev - 1 })]],
-    ["that is alone", []],
-  ])("%s goes on", async (_, peers) => {
+    ["whose peers have the same hash", [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]],
+    ["whose peers return no hash", [down, compactedFurther]],
+    ["whose peer has hashed a different range", [(rev) => hash(rev, 6, 3)]],
+    ["whose peer has hashed up to a different revision", [(rev) => ({ ...hash(rev, 6), hashRevision: rev - 1 })]],
+    ["without peers", []],
+  ])("%s passes", async (_, peers) => {
     const { check, requests, proposed } = setUp([[20, 5]], peers);
     await expect(check.runInitialCheck()).resolves.toBeUndefined();
     expect([requests.length, proposed]).toEqual([peers.length, []]);
   });
 
-  test("whose peer has other data refuses, and names it", async () => {
+  test("whose peer has a different hash fails, and names that peer", async () => {
     const initialCheck = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 6)]).check.runInitialCheck();
     await expect(initialCheck).rejects.toThrow(CorruptionError);
     await expect(initialCheck).rejects.toThrow("differs from that of 3");
@@ -122,16 +122,16 @@ describe("before it serves, a member", () => {
 });
 
 describe("the check of finished compactions", () => {
-  test("raises the alarm against the member whose hash is another", async () => {
+  test("raises the alarm against the member whose hash differs", async () => {
     const { proposed, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 6)]);
     await runInterval();
     expect(proposed).toEqual([corruptAlarm(3n)]);
   });
 
   test.each<[string, readonly number[], readonly bigint[]]>([
-    ["the leader, whom all others contradict", [6, 6], [SELF]],
-    ["the cluster, where all differ", [6, 7], [0n]],
-    ["both of a minority", [5, 5, 6, 7], [4n, 5n]],
+    ["the leader if all others agree on a different hash", [6, 6], [SELF]],
+    ["the whole cluster if all hashes differ", [6, 7], [0n]],
+    ["both members of a minority", [5, 5, 6, 7], [4n, 5n]],
   ])("raises the alarm against %s", async (_, values, expected) => {
     const { proposed, runInterval } = setUp(
       [[20, 5]],
@@ -141,13 +141,13 @@ describe("the check of finished compactions", () => {
     expect(proposed).toEqual(expected.map(corruptAlarm));
   });
 
-  test("is the leader's: a follower asks nobody", async () => {
+  test("runs only on the leader", async () => {
     const { requests, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 6)], { isLeader: false });
     await runInterval();
     expect(requests).toEqual([]);
   });
 
-  test("does not ask again about a compaction on which all agreed", async () => {
+  test("does not recheck a compaction on which all members agreed", async () => {
     const { requests, proposed, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]);
     await runInterval();
     await runInterval();
@@ -158,7 +158,7 @@ describe("the check of finished compactions", () => {
     expect(proposed).toEqual([]);
   });
 
-  test("asks about an older compaction when not everybody has finished the newest", async () => {
+  test("checks an older compaction if a peer has not finished the newest", async () => {
     const { requests, proposed, runInterval } = setUp(
       [
         [30, 9],
@@ -171,7 +171,7 @@ describe("the check of finished compactions", () => {
     expect(proposed).toEqual([corruptAlarm(0n)]);
   });
 
-  test("ends with the member", async () => {
+  test("does not run after it is stopped", async () => {
     const { check, requests, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5)]);
     check.stop();
     await runInterval();
@@ -179,15 +179,15 @@ describe("the check of finished compactions", () => {
   });
 });
 
-describe("the comparison of the whole data", () => {
+describe("the periodic check of all data", () => {
   const periods = { compactHashCheckMs: undefined, corruptCheckMs: INTERVAL_MS };
 
   test.each<[string, Peer]>([
     ["that agrees", same],
     ["that is down", down],
-    ["that has compacted further and says so", compactedFurther],
-    ["that has hashed another range", otherRange],
-  ])("leaves a peer alone %s", async (_, peer) => {
+    ["that reports a later compaction", compactedFurther],
+    ["that has hashed a different range", otherRange],
+  ])("raises no alarm against a peer %s", async (_, peer) => {
     const { proposed, requests, runInterval } = setUp([[20, 5]], [peer], { periods });
     await runInterval();
     expect(requests).toEqual([[2n, 20]]);
@@ -195,28 +195,28 @@ describe("the comparison of the whole data", () => {
   });
 
   test.each<[string, Peer]>([
-    ["has other data", differentHash],
-    ["is ahead of a leader that knows the whole log", ahead],
-    ["has compacted what the leader has not", compactedAheadOfLeader],
+    ["has a different hash", differentHash],
+    ["is ahead of a leader that has applied the whole log", ahead],
+    ["has compacted further than the leader", compactedAheadOfLeader],
   ])("raises one alarm against a peer that %s", async (_, peer) => {
     const { proposed, runInterval } = setUp([[20, 5]], [same, peer, peer], { periods });
     await runInterval();
     expect(proposed).toEqual([corruptAlarm(3n)]);
   });
 
-  test("takes a peer that is ahead of what the leader had before it caught up for what it is", async () => {
+  test("raises no alarm against a peer that was ahead only before the leader caught up", async () => {
     const { proposed, runInterval } = setUp([[20, 5]], [ahead], { periods, later: [21, 7, 20] });
     await runInterval();
     expect(proposed).toEqual([]);
   });
 
-  test("raises the alarm against the leader itself when its own data changes by itself", async () => {
+  test("raises the alarm against the leader if its own hash changes at the same revision", async () => {
     const { proposed, runInterval } = setUp([[20, 5]], [same], { periods, later: [20, 6] });
     await runInterval();
     expect(proposed).toEqual([corruptAlarm(SELF)]);
   });
 
-  test("is the leader's: a follower asks nobody", async () => {
+  test("does not run on a follower", async () => {
     const { requests, runInterval } = setUp([[20, 5]], [down], { periods, isLeader: false });
     await runInterval();
     expect(requests).toEqual([]);

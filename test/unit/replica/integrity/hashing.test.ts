@@ -13,7 +13,7 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test("HashKV at a compaction that has just begun is the hash that every member keeps of it", async () => {
+test("HashKV at a compaction that has just begun waits for the hash that every member caches for it", async () => {
   const compactionHash: HashKvResult = { revision: 5, compactRevision: 0, hash: 42 };
   const jobs: readonly CompactionJob[] = [{ revision: 5, previousRevision: 0, isResumed: false }];
   let cached: HashKvResult | undefined;
@@ -33,7 +33,7 @@ test("HashKV at a compaction that has just begun is the hash that every member k
   expect(result).toBe(compactionHash);
 });
 
-test("a hash whose scan is cut in the middle is computed again from the start", async () => {
+test("a hash is recomputed from the start if its scan is aborted", async () => {
   const member = new TestMachine();
   for (let i = 0; i < 10; i++) member.put(`k${String(i)}`, "v".repeat(100_000));
   const clock = new ManualClock();
@@ -65,7 +65,7 @@ test("a hash whose scan is cut in the middle is computed again from the start", 
   await expect(hashing.hash(context)).rejects.toThrow("canceled");
 });
 
-test("HashKV that a snapshot overtakes is that of the new state, not of its rows by the old one's index", async () => {
+test("HashKV uses the new state's index, not the old one's, if a snapshot is installed while it waits", async () => {
   const [before, after] = [new TestMachine(), new TestMachine()];
   for (const member of [before, after]) for (let i = 0; i < 10; i++) member.put("k", String(i));
   after.compact(10);

@@ -54,22 +54,22 @@ function settle(): Promise<void> {
 }
 
 test.each<[string, readonly MemberSpec[], bigint, bigint, string]>([
-  ["a follower moves nothing", [{}, {}], 2n, 2n, "not-leader"],
-  ["a learner cannot lead", [{}, { isLearner: true }], SELF, 2n, "bad-leader-transferee"],
-  ["nobody leads whom nobody knows", [{}, {}], SELF, 9n, "bad-leader-transferee"],
+  ["rejects a transfer on a follower", [{}, {}], 2n, 2n, "not-leader"],
+  ["rejects a transfer to a learner", [{}, { isLearner: true }], SELF, 2n, "bad-leader-transferee"],
+  ["rejects a transfer to an unknown member", [{}, {}], SELF, 9n, "bad-leader-transferee"],
 ])("%s", async (_, specs, leader, target, fault) => {
   const { transfer, transfers } = setUp(specs, leader);
   await expect(transfer.transferTo(target, 1000)).rejects.toMatchObject({ fault });
   expect(transfers).toEqual([]);
 });
 
-test("a transfer to oneself is done already", async () => {
+test("a transfer to the current leader succeeds immediately", async () => {
   const { transfer, transfers } = setUp([{}, {}]);
   await transfer.transferTo(SELF, 1000);
   expect(transfers).toEqual([]);
 });
 
-test("a transfer is over when somebody leads, and has failed if that is not the target", async () => {
+test("a transfer finishes when there is a new leader, and fails if that is not the target", async () => {
   for (const leader of [2n, 3n]) {
     const { transfer, transfers, leadership } = setUp([{}, {}, {}]);
     let outcome: unknown = "waits";
@@ -89,7 +89,7 @@ test("a transfer is over when somebody leads, and has failed if that is not the 
   }
 });
 
-test("a second transfer waits for the first, or until raft has given that up", async () => {
+test("a second transfer waits until the first has finished or Raft has aborted it", async () => {
   const { transfer, transfers, leadership, clock } = setUp([{}, { sinceMs: 1 }, {}]);
   void transfer.transferTo(3n, 1000).catch(() => undefined);
   const shutdownTransfer = transfer.transferAway(1000);
@@ -113,7 +113,7 @@ test("a second transfer waits for the first, or until raft has given that up", a
   expect(fast.transfers).toEqual([3n]);
 });
 
-test("a transfer that takes too long is told so, and a late one changes nothing", async () => {
+test("a transfer that takes too long fails with a timeout, and its late completion is ignored", async () => {
   const { transfer, leadership, clock } = setUp([{}, {}]);
   const moved = transfer.transferTo(2n, 1000);
   await settle();
@@ -124,7 +124,7 @@ test("a transfer that takes too long is told so, and a late one changes nothing"
   leadership.update(2n, false, 0);
 });
 
-test("before a shutdown the voter that has been connected longest leads on", async () => {
+test("before a shutdown, leadership goes to the voter that has been connected longest", async () => {
   const specs = [
     {},
     { sinceMs: 500 },
@@ -141,15 +141,15 @@ test("before a shutdown the voter that has been connected longest leads on", asy
 });
 
 test.each<[string, readonly MemberSpec[], bigint]>([
-  ["nobody is connected", [{}, {}], SELF],
-  ["this member does not lead", [{}, { sinceMs: 1 }], 2n],
-])("before a shutdown nothing moves when %s", async (_, specs, leader) => {
+  ["no peer is connected", [{}, {}], SELF],
+  ["this member is not the leader", [{}, { sinceMs: 1 }], 2n],
+])("before a shutdown, leadership is not transferred when %s", async (_, specs, leader) => {
   const { transfer, transfers } = setUp(specs, leader);
   expect(await transfer.transferAway(1000)).toBe(false);
   expect(transfers).toEqual([]);
 });
 
-test("a leader that is to go is relieved by this follower, which waits for it only so long", async () => {
+test("a follower requests leadership from a departing leader, and waits only until the timeout", async () => {
   const { transfer, transfers, clock } = setUp([{}, {}], 2n);
   let isFinished = false;
   const moved = transfer.transferFrom(2n, 100).then(() => {
@@ -165,7 +165,7 @@ test("a leader that is to go is relieved by this follower, which waits for it on
   await moved;
 });
 
-test("a learner relieves nobody, and who does not lead need not be relieved", async () => {
+test("leadership is not requested by a learner, or from a member that is not the leader", async () => {
   const learner = setUp([{ isLearner: true }, {}], 2n);
   await learner.transfer.transferFrom(2n, 100);
   expect(learner.transfers).toEqual([]);

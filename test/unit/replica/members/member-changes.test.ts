@@ -81,8 +81,8 @@ function proposeIf(canPropose: () => boolean): ChangesLog["proposeConfChange"] {
   return () => (canPropose() ? Promise.reject(new Error("proposed")) : Promise.resolve("dropped"));
 }
 
-describe("a change that nobody waits for any more is never begun", () => {
-  test("when there is no way to a leader until its time is over", async () => {
+describe("an abandoned change is never proposed", () => {
+  test("if no leader is reachable before it times out", async () => {
     const clock = new ManualClock();
     let canPropose = false;
     const withdrawProposals = vi.fn();
@@ -98,7 +98,7 @@ describe("a change that nobody waits for any more is never begun", () => {
     expect(withdrawProposals).toHaveBeenCalled();
   });
 
-  test("when its caller hangs up", async () => {
+  test("if its caller disconnects", async () => {
     const clock = new ManualClock();
     const context = { isCancelled: false };
     let canPropose = false;
@@ -115,18 +115,18 @@ describe("a change that nobody waits for any more is never begun", () => {
   });
 });
 
-describe("with the strict reconfiguration check, as etcd", () => {
+describe("the strict reconfiguration check matches etcd's", () => {
   // etcd server/etcdserver/api/membership: IsReadyToAddVotingMember; server.go: mayAddMember.
   test.each<[string, readonly MemberKind[], string]>([
-    ["one member may grow to two", ["healthy"], "proposed"],
-    ["no third is added while the second has not started", ["healthy", "unstarted"], "not-enough-started"],
-    ["a third may come when two are healthy", ["healthy", "healthy"], "proposed"],
-    ["a third may not come while one of two is down", ["healthy", "down"], "unhealthy"],
-    ["a third may not come while one of two is only just connected", ["healthy", "fresh"], "unhealthy"],
-    ["a fourth may come when three are healthy", ["healthy", "healthy", "healthy"], "proposed"],
-    ["a fourth may not come while one of three is down", ["healthy", "healthy", "down"], "unhealthy"],
-    ["learners do not count", ["healthy", "healthy", "learner"], "proposed"],
-  ])("voters: %s", async (_, kinds, expected) => {
+    ["allows a second voter", ["healthy"], "proposed"],
+    ["rejects a third voter while the second has not started", ["healthy", "unstarted"], "not-enough-started"],
+    ["allows a third voter when two are healthy", ["healthy", "healthy"], "proposed"],
+    ["rejects a third voter while one of two is down", ["healthy", "down"], "unhealthy"],
+    ["rejects a third voter while one of two has only just connected", ["healthy", "fresh"], "unhealthy"],
+    ["allows a fourth voter when three are healthy", ["healthy", "healthy", "healthy"], "proposed"],
+    ["rejects a fourth voter while one of three is down", ["healthy", "healthy", "down"], "unhealthy"],
+    ["does not count learners", ["healthy", "healthy", "learner"], "proposed"],
+  ])("addition: %s", async (_, kinds, expected) => {
     await expect(createMemberChanges(kinds).add(["http://new:2380"], false, INTERNAL_CONTEXT)).rejects.toThrow(
       expected,
     );
@@ -134,21 +134,21 @@ describe("with the strict reconfiguration check, as etcd", () => {
 
   // etcd: mayRemoveMember, IsReadyToRemoveVotingMember.
   test.each<[string, readonly MemberKind[], bigint, string]>([
-    ["one of three healthy ones may go", ["healthy", "healthy", "healthy"], 2n, "proposed"],
-    ["one that is down may go", ["healthy", "healthy", "down"], 3n, "proposed"],
-    ["a healthy one may not go while another is down", ["healthy", "healthy", "down"], 2n, "unhealthy"],
-    ["one of two may go", ["healthy", "healthy"], 2n, "proposed"],
-    ["the started one of two may not go", ["healthy", "unstarted"], 1n, "not-enough-started"],
-    ["one that never started may go", ["healthy", "unstarted"], 2n, "proposed"],
-    ["a learner may always go", ["healthy", "down", "learner"], 3n, "proposed"],
+    ["allows removing one of three healthy voters", ["healthy", "healthy", "healthy"], 2n, "proposed"],
+    ["allows removing a voter that is down", ["healthy", "healthy", "down"], 3n, "proposed"],
+    ["rejects removing a healthy voter while another is down", ["healthy", "healthy", "down"], 2n, "unhealthy"],
+    ["allows removing one of two voters", ["healthy", "healthy"], 2n, "proposed"],
+    ["rejects removing the only started voter of two", ["healthy", "unstarted"], 1n, "not-enough-started"],
+    ["allows removing a voter that never started", ["healthy", "unstarted"], 2n, "proposed"],
+    ["always allows removing a learner", ["healthy", "down", "learner"], 3n, "proposed"],
   ])("removal: %s", async (_, kinds, id, expected) => {
     await expect(createMemberChanges(kinds).remove(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });
 
   test.each<[string, boolean, string]>([
-    ["who is heard again is healthy as before", true, "proposed"],
-    ["who says nothing is not", false, "unhealthy"],
-  ])("after a standstill nobody is trusted before it is heard: %s", async (_, isBack, expected) => {
+    ["a peer that responds again is healthy", true, "proposed"],
+    ["a silent peer is unhealthy", false, "unhealthy"],
+  ])("after a process pause, a change waits for contact with each peer: %s", async (_, isBack, expected) => {
     const clock = new ManualClock();
     let isSeenSincePause = false;
     const clusterProgress = async (): Promise<ClusterProgress> => {
@@ -172,10 +172,16 @@ describe("with the strict reconfiguration check, as etcd", () => {
 
   // etcd: isLearnerReady, with readyPercentThreshold 0.9.
   test.each<[string, readonly MemberKind[], readonly number[], bigint, string]>([
-    ["a learner with nine tenths of the log may vote", ["healthy", "learner"], [100, 90], 2n, "proposed"],
-    ["one with less may not", ["healthy", "learner"], [100, 89], 2n, "learner-not-ready"],
-    ["a voter is no learner", ["healthy", "healthy"], [100, 100], 2n, "member-not-learner"],
-    ["nobody is promoted whom nobody knows", ["healthy"], [100], 9n, "member-not-found"],
+    ["allows a learner that has 90 percent of the log", ["healthy", "learner"], [100, 90], 2n, "proposed"],
+    [
+      "rejects a learner that has less than 90 percent of the log",
+      ["healthy", "learner"],
+      [100, 89],
+      2n,
+      "learner-not-ready",
+    ],
+    ["rejects a voter", ["healthy", "healthy"], [100, 100], 2n, "member-not-learner"],
+    ["rejects an unknown member", ["healthy"], [100], 9n, "member-not-found"],
   ])("promotion: %s", async (_, kinds, match, id, expected) => {
     await expect(createMemberChanges(kinds, match).promote(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });

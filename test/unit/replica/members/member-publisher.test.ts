@@ -27,7 +27,7 @@ function setUp(attributes: typeof OWN_ATTRIBUTES | undefined) {
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 
-test("a new member is there as soon as a database that it received names it", async () => {
+test("a new member is published as soon as a received snapshot contains its attributes", async () => {
   const { clock, state, isPublished } = setUp(undefined);
   // These are attributes as recorded at bootstrap. A member that was discovered through DNS has a different name, and
   // its client URLs are unknown.
@@ -43,7 +43,7 @@ test("a new member is there as soon as a database that it received names it", as
   expect(isPublished).toHaveBeenCalled();
 });
 
-test("one that starts again is there when the cluster has heard of it anew", async () => {
+test("a restarted member is published only once its new proposal has succeeded", async () => {
   const { clock, proposal, isPublished } = setUp(OWN_ATTRIBUTES);
   clock.advance(1000);
   await settle();
@@ -53,7 +53,7 @@ test("one that starts again is there when the cluster has heard of it anew", asy
   expect(isPublished).toHaveBeenCalled();
 });
 
-test("a proposal that a leader does not answer is followed by another, less and less often", async () => {
+test("a proposal that gets no response from the leader is retried with backoff", async () => {
   const { clock, state, proposal, propose } = setUp(OWN_ATTRIBUTES);
   const proposalsAfter = (ms: number): number => {
     clock.advance(ms);

@@ -61,11 +61,11 @@ function monitorWith(
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 
-describe("the cluster's version", () => {
+describe("the cluster version", () => {
   test.each([
-    ["ours if all others are as new", [peerVersion("3.6.16"), peerVersion("3.6.1")], "3.6.0"],
+    ["this member's if no peer is older", [peerVersion("3.6.16"), peerVersion("3.6.1")], "3.6.0"],
     ["that of the oldest member", [peerVersion("3.5.9"), peerVersion("3.6.1")], "3.5.0"],
-    ["the lowest there is while somebody does not answer", [peerVersion("3.6.1"), undefined], "3.0.0"],
+    ["the minimum version while a peer does not respond", [peerVersion("3.6.1"), undefined], "3.0.0"],
   ])("is %s", async (_, versions, expected) => {
     const { leadership, proposed } = monitorWith(versions);
     leadership.update(1n, true, 0);
@@ -73,7 +73,7 @@ describe("the cluster's version", () => {
     expect(proposed).toEqual([expected]);
   });
 
-  test("is decided as soon as a new leader is confirmed, also if it asks the others just then", async () => {
+  test("is decided as soon as a new leader is confirmed, even while it is polling its peers", async () => {
     const pauseDetector = { isCurrent: false, check: () => undefined };
     const { monitor, leadership, proposed } = monitorWith(
       [peerVersion("3.6.1"), peerVersion("3.6.1")],
@@ -99,9 +99,9 @@ describe("the cluster's version", () => {
 
 describe("a downgrade to 3.6", () => {
   test.each<[string, readonly [string, string], readonly string[], readonly boolean[]]>([
-    ["makes 3.6 the cluster's version", ["3.7.0", "3.7.4"], ["3.6.0"], []],
-    ["waits for the last member once that is so", ["3.6.0", "3.7.4"], [], []],
-    ["is done when all members are of that version", ["3.6.0", "3.6.9"], [], [false]],
+    ["sets the cluster version to 3.6", ["3.7.0", "3.7.4"], ["3.6.0"], []],
+    ["then waits until every member runs 3.6", ["3.6.0", "3.7.4"], [], []],
+    ["finishes when all members run 3.6", ["3.6.0", "3.6.9"], [], [false]],
   ])("%s", async (_, [clusterVersion, serverVersion], expected, expectedDowngradeUpdates) => {
     const { machine, leadership, proposed, downgradeUpdates } = monitorWith([
       peerVersion(serverVersion),
@@ -114,7 +114,7 @@ describe("a downgrade to 3.6", () => {
     expect([proposed, downgradeUpdates]).toEqual([expected, expectedDowngradeUpdates]);
   });
 
-  test("changes nothing while somebody does not answer", async () => {
+  test("changes nothing while a peer does not respond", async () => {
     const { machine, leadership, proposed, downgradeUpdates } = monitorWith([peerVersion("3.6.1"), undefined]);
     machine.membership.setClusterVersion("3.6.0");
     machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
@@ -124,8 +124,8 @@ describe("a downgrade to 3.6", () => {
   });
 });
 
-describe("the store's version", () => {
-  test("is the cluster's again four seconds after it was not, on every member", async () => {
+describe("the storage version", () => {
+  test("catches up with the cluster version after four seconds, even on a follower", async () => {
     const { machine, leadership, clock } = monitorWith([peerVersion("3.6.1"), peerVersion("3.6.1")]);
     leadership.update(2n, false, 0);
     machine.membership.setClusterVersion("3.6.0");
@@ -143,7 +143,7 @@ describe("the store's version", () => {
     expect([machine.storageVersion.row, machine.storageVersion.detected]).toEqual([undefined, "3.5.0"]);
   });
 
-  test("stays while the log holds what 3.5 does not know, until a snapshot leaves that behind", async () => {
+  test("is not lowered while the log holds an entry that 3.5 does not support, until a snapshot covers it", async () => {
     const { monitor, machine, log } = monitorWith([peerVersion("3.5.9"), peerVersion("3.5.9")]);
     const request = create(InternalRaftRequestSchema, { downgradeVersionTest: { ver: "3.6.0" } });
     const data = toBinary(InternalRaftRequestSchema, request);
@@ -165,14 +165,14 @@ describe("the store's version", () => {
 
 describe("joint changes", () => {
   test.each([
-    ["are used if every member is Kvorum's", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")], true],
-    ["are not used beside an etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
-    ["are not used beside a member that was never heard", [peerVersion("3.6.1", "0.1.0"), undefined], false],
+    ["are used if every member runs Kvorum", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")], true],
+    ["are not used if a member runs etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
+    ["are not used if a member has never responded", [peerVersion("3.6.1", "0.1.0"), undefined], false],
   ])("%s", async (_, versions, expected) => {
     expect(await monitorWith(versions).monitor.allAreKvorum()).toBe(expected);
   });
 
-  test("are used beside a Kvorum member that has died since it was heard", async () => {
+  test("are used if a member that is known to run Kvorum has since gone down", async () => {
     const { monitor, peerVersions } = monitorWith([peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")]);
     await monitor.allAreKvorum();
     peerVersions[1] = undefined;
@@ -180,7 +180,7 @@ describe("joint changes", () => {
     expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
   });
 
-  test("are used beside a member that has not started", async () => {
+  test("are used even if a member has not started yet", async () => {
     const { monitor } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
     expect(await monitor.allAreKvorum()).toBe(true);
   });

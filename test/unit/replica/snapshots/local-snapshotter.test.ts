@@ -70,14 +70,14 @@ describe("the local snapshotter", () => {
     await new Promise(setImmediate);
   }
 
-  test("releases log only below what a synced batch of the store holds, and says so in the log before", async () => {
+  test("releases the WAL only after it has synced the store and then a snapshot marker", async () => {
     await apply(9);
     expect(journal).toEqual([]);
     await apply(1);
     expect(journal).toEqual(["store synced", "marker 10 synced", "released below 10"]);
   });
 
-  test("does not wait for the count after 32 MiB, however much memory there is: a start reads them", async () => {
+  test("takes a snapshot after 32 MiB of entries regardless of their count, because a restart must read them", async () => {
     snapshotter.onCommitted([{ type: EntryType.Normal, term: 2, index: 1, data: new Uint8Array(32 * 1024 * 1024) }]);
     await apply(1);
     expect(journal).toContain("marker 1 synced");
@@ -89,7 +89,7 @@ describe("the local snapshotter", () => {
     expect(log.snapshot().metadata.index).toBe(10);
   });
 
-  test("does not wait for many entries when it is forced, once", async () => {
+  test("takes one early snapshot when it is forced", async () => {
     await apply(2);
     snapshotter.force();
     await apply(1);
@@ -100,7 +100,7 @@ describe("the local snapshotter", () => {
     expect(journal).toContain("marker 13 synced");
   });
 
-  test("waits for an entry when it is forced where a snapshot is", async () => {
+  test("waits for the next entry when it is forced at the index of an existing snapshot", async () => {
     await apply(10);
     snapshotter.force();
     snapshotter.onApplied();
@@ -110,7 +110,7 @@ describe("the local snapshotter", () => {
     expect(journal).toContain("marker 11 synced");
   });
 
-  test("counts from a snapshot that was installed", async () => {
+  test("counts entries from an installed snapshot", async () => {
     await apply(8);
     snapshotter.onInstalled(8);
     await apply(9);

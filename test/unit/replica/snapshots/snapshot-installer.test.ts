@@ -115,7 +115,7 @@ describe("a received snapshot", () => {
 
   const install = () => installer.install({ data: undefined, metadata: metadata() }, replica);
 
-  test("takes the place of the state, and the old store goes", async () => {
+  test("replaces the state, and the old store is deleted", async () => {
     installer.accept(index, await installer.receive(metadata(), body()));
     await install();
     expect(replica.machine.mvcc.keyCount).toBe(5);
@@ -128,16 +128,19 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test.each([true, false])("keeps memory as the cause of an alarm only if it has the alarm (%s)", async (hasAlarm) => {
-    if (hasAlarm) leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
-    await takeSnapshot();
-    replica.machine.indexMemory.setCausedAlarm(true);
-    installer.accept(index, await installer.receive(metadata(), body()));
-    await install();
-    expect(replica.machine.indexMemory.hasCausedAlarm).toBe(hasAlarm);
-  });
+  test.each([true, false])(
+    "keeps memory as the recorded cause of an alarm only if it contains the alarm (%s)",
+    async (hasAlarm) => {
+      if (hasAlarm) leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
+      await takeSnapshot();
+      replica.machine.indexMemory.setCausedAlarm(true);
+      installer.accept(index, await installer.receive(metadata(), body()));
+      await install();
+      expect(replica.machine.indexMemory.hasCausedAlarm).toBe(hasAlarm);
+    },
+  );
 
-  test("is whole even if the same one comes twice at the same time, and one of them is not wanted", async () => {
+  test("is intact even if it arrives twice concurrently and one copy is discarded", async () => {
     const [first, second] = await Promise.all([
       installer.receive(metadata(), body()),
       installer.receive(metadata(), body()),
@@ -149,7 +152,7 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test("that breaks off leaves nothing behind", async () => {
+  test("that is interrupted leaves no files behind", async () => {
     const [chunk] = [snapshotBytes.subarray(0, 4096)];
     async function* broken(): AsyncGenerator<Uint8Array> {
       if (chunk) yield chunk;
@@ -159,22 +162,19 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test.each(["snap.db", "store-"])(
-    "that finds the disk full at its %s leaves the old state and nothing else",
-    async (part) => {
-      disk.hook = (operation, path) => {
-        const isWrite = operation === "write" || operation === "open";
-        if (isWrite && path.includes("/snap") && path.includes(part)) throw diskFullError(operation, path);
-      };
-      const received = installer.receive(metadata(), body());
-      await expect(received).rejects.toThrow("the disk is full: free up disk space");
-      await expect(received).rejects.toBeInstanceOf(DiskError);
-      expect(await disk.list(folder.snapshots)).toEqual(["db"]);
-      expect(replica.storeFolder).toBe("/data/member/store-0");
-    },
-  );
+  test.each(["snap.db", "store-"])("that fills the disk while writing %s leaves only the old state", async (part) => {
+    disk.hook = (operation, path) => {
+      const isWrite = operation === "write" || operation === "open";
+      if (isWrite && path.includes("/snap") && path.includes(part)) throw diskFullError(operation, path);
+    };
+    const received = installer.receive(metadata(), body());
+    await expect(received).rejects.toThrow("the disk is full: free up disk space");
+    await expect(received).rejects.toBeInstanceOf(DiskError);
+    expect(await disk.list(folder.snapshots)).toEqual(["db"]);
+    expect(replica.storeFolder).toBe("/data/member/store-0");
+  });
 
-  test("that nobody installs is discarded once its index is applied", async () => {
+  test("that is never installed is discarded once its index is applied", async () => {
     installer.accept(index, await installer.receive(metadata(), body()));
     await installer.discardObsolete(index - 1);
     expect(await disk.list(folder.snapshots)).toHaveLength(2);
@@ -182,7 +182,7 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test("leaves the old store open for reads that began before", async () => {
+  test("leaves the old store open for reads that are in progress", async () => {
     const old = replica.store;
     const unpin = pins.pin();
     installer.accept(index, await installer.receive(metadata(), body()));

@@ -21,15 +21,15 @@ async function grantOrder(requestCounts: Record<string, number>, releaseCount: n
   return grants.map(({ name }) => name).join(" ");
 }
 
-test("a connection leaves a slot for its host, and a host one for other hosts", async () => {
+test("a connection leaves a slot for others from its host, and a host leaves one for other hosts", async () => {
   expect(await grantOrder({ a1: 400, a2: 400, a3: 400, b1: 1 }, 0)).toBe("a1 a1 a2 b1");
 });
 
-test("hosts take turns, and so do the connections of each", async () => {
+test("hosts are served round-robin, and so are the connections of each host", async () => {
   expect(await grantOrder({ a1: 400, a2: 400, a3: 1, b1: 400, c1: 1 }, 6)).toBe("a1 a1 a2 b1 a1 b1 c1 a2 b1 a3");
 });
 
-test("a reader that has left takes no slot", async () => {
+test("a reader that has disconnected gets no slot", async () => {
   const acquisition = new SnapshotSlots().acquire({ host: "a", connection: {}, onFinished: (run) => run() });
   await expect(acquisition).rejects.toMatchObject({ fault: "canceled" });
 });

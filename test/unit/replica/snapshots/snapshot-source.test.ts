@@ -33,7 +33,7 @@ async function countKeys(snapshotBytes: Uint8Array): Promise<number> {
   return (await gather(readDatabase(file))).filter(({ bucket }) => bucket === "key").length;
 }
 
-describe("a database on its way", () => {
+describe("an outgoing snapshot", () => {
   let clock: ManualClock;
   let member: TestMachine;
   let store: MemoryStore;
@@ -70,7 +70,7 @@ describe("a database on its way", () => {
     }
   }
 
-  test("shows one moment, however much is written meanwhile, and the same at every attempt", async () => {
+  test("shows one point in time despite later writes, and is identical on every read", async () => {
     const snapshot = await source.take();
     member.put("later", "value");
     await flusher.flush();
@@ -81,7 +81,7 @@ describe("a database on its way", () => {
     expect(views.count).toBe(0);
   });
 
-  test("costs nothing more once its client has hung up: before, while it is laid out, and while it is sent", async () => {
+  test("is canceled and released if its client disconnects before it starts, during layout, or during sending", async () => {
     let totalChecks = 0;
     await sendTo(() => ++totalChecks > 0);
     expect(totalChecks).toBeGreaterThan(6);
@@ -96,7 +96,7 @@ describe("a database on its way", () => {
     }
   });
 
-  test("waits while as many as may are read by clients, and a follower's does not", async () => {
+  test("waits while clients hold all slots, unless it is for a follower", async () => {
     const running = await Promise.all(
       Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), alwaysWanted)),
     );

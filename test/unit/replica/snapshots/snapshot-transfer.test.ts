@@ -11,14 +11,14 @@ function createTransfer(take: () => Promise<never>): SnapshotTransfer {
 }
 
 test.each([
-  ["was cut while it was read", new ScanAbortedError()],
-  ["is not wanted any more", new DomainError("canceled")],
-])("a database that %s is not offered, and the member goes on", async (_, error) => {
+  ["was aborted during its scan", new ScanAbortedError()],
+  ["was canceled", new DomainError("canceled")],
+])("a snapshot that %s is not offered, and the member keeps running", async (_, error) => {
   const transfer = createTransfer(() => Promise.reject(error));
   expect(await transfer.offerSnapshot(() => true)).toBeUndefined();
 });
 
-test("a store that cannot be read ends the member", async () => {
+test("an I/O error from the store is propagated as a fatal error", async () => {
   const transfer = createTransfer(() => Promise.reject(new Error("I/O error")));
   await expect(transfer.offerSnapshot(() => true)).rejects.toThrow("I/O error");
 });

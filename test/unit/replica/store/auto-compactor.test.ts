@@ -25,7 +25,7 @@ function setUp(policy: AutoCompaction, isLeader = true) {
   return { clock, mvcc, compacted, compactor, leadership };
 }
 
-test("in mode revision the leader keeps so many revisions, looking every five minutes", async () => {
+test("in revision mode, the leader checks every five minutes and retains the configured number of revisions", async () => {
   const { clock, mvcc, compacted } = setUp({ mode: "revision", retention: 1000 });
   mvcc.currentRevision = 900;
   clock.advance(5 * MINUTE_MS);
@@ -39,7 +39,7 @@ test("in mode revision the leader keeps so many revisions, looking every five mi
   expect(compacted).toEqual([1500]);
 });
 
-test("in mode periodic history of the period stays, and compaction comes once a period", () => {
+test("in periodic mode, the leader compacts once per period and retains one period of history", () => {
   const { clock, mvcc, compacted } = setUp({ mode: "periodic", retentionMs: 10 * MINUTE_MS });
   for (let minute = 1; minute <= 40; minute++) {
     mvcc.currentRevision = 100 * minute;
@@ -49,7 +49,7 @@ test("in mode periodic history of the period stays, and compaction comes once a 
   expect(compacted).toEqual([100, 1100, 2100]);
 });
 
-test("a long period is compacted every hour, to what was current a period ago", () => {
+test("with a long period, the leader compacts every hour to the revision from one period earlier", () => {
   const { clock, mvcc, compacted } = setUp({ mode: "periodic", retentionMs: 180 * MINUTE_MS });
   for (let minute = 1; minute <= 310; minute++) {
     mvcc.currentRevision = minute + 1;
@@ -59,7 +59,7 @@ test("a long period is compacted every hour, to what was current a period ago", 
   expect(Math.max(...compacted)).toBeLessThanOrEqual(310 - 180 + 1);
 });
 
-test("a follower compacts nothing, and knows what was when it leads", () => {
+test("a follower does not compact, but samples revisions for when it becomes leader", () => {
   const { clock, mvcc, compacted, leadership } = setUp({ mode: "periodic", retentionMs: 10 * MINUTE_MS }, false);
   for (let minute = 1; minute <= 25; minute++) {
     mvcc.currentRevision = 100 * minute;

@@ -48,7 +48,7 @@ function setUp() {
   return { replica, pins, views, hashing, compactor, failures, runIterations };
 }
 
-test("a compaction waits for the answer to the entry just before it, which takes its pin a moment later", async () => {
+test("a compaction waits for the response to the preceding entry, which takes its pin a moment later", async () => {
   const { replica, pins, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   mvcc.scheduleCompaction(50);
@@ -62,7 +62,7 @@ test("a compaction waits for the answer to the entry just before it, which takes
   expect(mvcc.compactionJobs).toHaveLength(0);
 });
 
-test("a compaction that waits for a read is forgotten when a snapshot brings another state, compacted further", async () => {
+test("a compaction that waits for a read is dropped when a snapshot installs a state that is compacted further", async () => {
   const { replica, pins, compactor, failures, runIterations } = setUp();
   const unpin = pins.pin();
   replica.machine.mvcc.scheduleCompaction(50);
@@ -76,7 +76,7 @@ test("a compaction that waits for a read is forgotten when a snapshot brings ano
   expect(failures).toEqual([]);
 });
 
-test("whoever waits for a compaction does not wait for later ones", async () => {
+test("a caller that waits for one compaction does not wait for later ones", async () => {
   const { replica, pins, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
@@ -89,7 +89,7 @@ test("whoever waits for a compaction does not wait for later ones", async () => 
   expect(await remainingJobs).toEqual([60]);
 });
 
-test("HashKV that waits for a queued compaction goes on when a snapshot overtakes the one before", async () => {
+test("HashKV stops waiting for a queued compaction when a snapshot supersedes the preceding one", async () => {
   const { replica, hashing, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);

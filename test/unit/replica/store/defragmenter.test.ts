@@ -20,21 +20,21 @@ function runFailingDefragmentation(
   return new Defragmenter({ replica, flusher, clock: new ManualClock(), logger: silentLogger } as never).run();
 }
 
-test("a snapshot that takes the store's place has done the work", async () => {
+test("succeeds if a snapshot replaces the store meanwhile", async () => {
   await expect(runFailingDefragmentation(({ replica }) => (replica.store = {}))).resolves.toBeUndefined();
 });
 
-test("a member that stops says so", async () => {
+test("fails with the stopped fault if the member is stopping", async () => {
   await expect(runFailingDefragmentation(({ flusher }) => (flusher.isStopped = true))).rejects.toMatchObject({
     fault: "stopped",
   });
 });
 
-test("any other failure of the store is passed on", async () => {
+test("propagates any other store failure", async () => {
   await expect(runFailingDefragmentation(() => undefined)).rejects.toBe(CLOSED);
 });
 
-test("a failure is reported for ten minutes, or until a defragmentation succeeds", async () => {
+test("reports a failure for ten minutes, or until a defragmentation succeeds", async () => {
   const clock = new ManualClock();
   const store = { compact: (): Promise<void> => Promise.reject(CLOSED) };
   const replica = { machine: new TestMachine().machine, store };

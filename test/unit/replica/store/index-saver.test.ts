@@ -78,7 +78,7 @@ function compact(member: TestMachine, revision: number, isFinished: boolean): vo
 }
 
 test.each(Array.from({ length: 40 }, (_, seed) => seed))(
-  "a start from the saved index and what came after it finds what was there (seed %d)",
+  "a restart rebuilds the same state from the saved index and the later records (seed %d)",
   async (seed) => {
     const random = seededRandom(seed);
     const { member, store, clock, flusher, saver, failures } = setUp(20);
@@ -114,7 +114,7 @@ function putKeys({ member }: Fixture, count: number, lease = 0n): void {
   for (let i = 0; i < count; i++) member.put(`k${String(i)}`, "", lease);
 }
 
-test("new records are added to what is saved, a page for some of them", async () => {
+test("new records are appended to the saved index, one page per batch", async () => {
   const fixture = setUp(100);
   const saved = new Map<number, string>();
   for (let i = 0; i < 200; i++) {
@@ -125,7 +125,7 @@ test("new records are added to what is saved, a page for some of them", async ()
   expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
 });
 
-test("a key that has left its lease on a later page is on none after a start", async () => {
+test("a key that a later page detaches from its lease has no lease after a restart", async () => {
   const fixture = setUp(100);
   fixture.member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
   putKeys(fixture, 100, 5n);
@@ -135,7 +135,7 @@ test("a key that has left its lease on a later page is on none after a start", a
   expect(contents(await loadFromStore(fixture.store))).toEqual(contents(fixture.member.machine));
 });
 
-test("a start in the middle of a large revocation finds all keys on their lease, and the index is saved after it", async () => {
+test("a restart during a large revocation finds all keys still attached, and the index is saved after the revocation", async () => {
   const fixture = setUp(100);
   const { member, store, flusher } = fixture;
   member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
@@ -149,7 +149,7 @@ test("a start in the middle of a large revocation finds all keys on their lease,
   expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
 });
 
-test("compactions that stay behind the saved index do not let it grow without end", async () => {
+test("the saved index stays bounded when compactions lag behind it", async () => {
   const fixture = setUp(100);
   let revision = 0;
   for (let round = 0; round < 20; round++) {
@@ -163,7 +163,7 @@ test("compactions that stay behind the saved index do not let it grow without en
   expect(contents(await loadFromStore(fixture.store))).toEqual(contents(fixture.member.machine));
 });
 
-test("it rests before it saves all again after a compaction, but not before it adds", async () => {
+test("the saver waits before it rewrites the index after a compaction, but not before it appends", async () => {
   const fixture = setUp(100);
   const savedRevisionWithoutDelay = async (): Promise<number | undefined> => {
     fixture.saver.onApplied();
@@ -184,7 +184,7 @@ test("it rests before it saves all again after a compaction, but not before it a
   expect(await savedRevisionWithoutDelay()).toBe(201);
 });
 
-test("versions on pages that were compacted since do not count against the quota after a start", async () => {
+test("saved versions that have since been compacted do not count against the quota after a restart", async () => {
   const fixture = setUp(100);
   const { member, store, flusher } = fixture;
   putKeys(fixture, 1000);

@@ -36,7 +36,7 @@ describe("the store flusher", () => {
     flusher = new StoreFlusher(replica, clock, (error) => failures.push(error));
   });
 
-  test("writes what was applied a little later, in one synced batch", async () => {
+  test("writes applied changes after a short delay, in one synced batch", async () => {
     source.put("a", "1");
     flusher.onApplied();
     source.put("b", "2");
@@ -50,7 +50,7 @@ describe("the store flusher", () => {
     expect(source.machine.buffer.bytes).toBe(0);
   });
 
-  test("does not wait once there is much to write", async () => {
+  test("flushes immediately once enough data is buffered", async () => {
     source.put("a", "x".repeat(600_000));
     flusher.onApplied();
     await nextIteration();
@@ -73,7 +73,7 @@ describe("the store flusher", () => {
     expect(writes).toHaveLength(1);
   });
 
-  test("flushes at the configured number of rows, also beyond the default size", async () => {
+  test("flushes at the configured number of rows, even beyond the default size", async () => {
     flusher = flusherWithLimits(0, 10);
     while (source.machine.buffer.activeRows < 10) {
       flusher.onApplied();
@@ -107,7 +107,7 @@ describe("the store flusher", () => {
     expect(flushLimits(3_600_000, 1e9)).toMatchObject({ intervalMs: 10_000, rows: 100_000, bytes: 16 * 1024 * 1024 });
   });
 
-  test("says how far the store is, with the configuration there", async () => {
+  test("returns the flushed index and term, with the configuration at that index", async () => {
     source.put("a", "1");
     expect(await flusher.flush()).toEqual({ index: 1, term: 2, confState });
   });
@@ -123,7 +123,7 @@ describe("the store flusher", () => {
     expect(writes).toHaveLength(2);
   });
 
-  test("begins no flush while the store is exchanged", async () => {
+  test("starts no flush while the store is being replaced", async () => {
     const exchange = Promise.withResolvers<undefined>();
     const exchanged = flusher.whileStopped(() => exchange.promise);
     source.put("a", "1");
@@ -136,7 +136,7 @@ describe("the store flusher", () => {
     expect(writes).toHaveLength(1);
   });
 
-  test("reports a store that is full, and counts nothing of the batch as written", async () => {
+  test("reports a full disk, and counts none of the batch as written", async () => {
     const diskFullError = new DiskError(
       "write",
       "/data/member/store-0",
@@ -151,7 +151,7 @@ describe("the store flusher", () => {
     expect(flusher.flushedRevision).toBe(0);
   });
 
-  test("flushes a last time when it stops", async () => {
+  test("flushes one last time when it stops", async () => {
     source.put("a", "1");
     flusher.onApplied();
     await flusher.stop();

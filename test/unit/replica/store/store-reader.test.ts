@@ -30,7 +30,7 @@ function* slices(count: number, onSlice: (at: number) => void): Fetching<string>
   return "done";
 }
 
-test("a read is given up with whoever asked for it, and pins nothing any more", async () => {
+test("a read stops and releases its pin when its request is canceled", async () => {
   const { reader, unpin } = setUp();
   const context = { isCancelled: false };
   const sliceNumbers: number[] = [];
@@ -53,7 +53,7 @@ function createConsumer(isBehind: boolean) {
   return { host: "a", connection: {}, copies: 1, isBehind, onFinished, abort: finished.resolve };
 }
 
-test("a read for a client that is behind begins when there is room, whatever was compacted meanwhile; one that is done does not wait", async () => {
+test("a read for a slow client waits for memory and survives a compaction, but a request that has taken effect does not wait", async () => {
   const replica = { machine: { mvcc: { compactRevision: 0 } } };
   const budget = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, new ManualClock());
   const reader = new StoreReader(
@@ -77,7 +77,7 @@ test("a read for a client that is behind begins when there is room, whatever was
 
 const createStore = (name: string) => ({ getMany: () => Promise.resolve([Buffer.from(name)]) });
 
-test("a read goes on in the store that it began with, also if a snapshot replaces it", async () => {
+test("a read continues in its original store even if a snapshot replaces that store", async () => {
   const replica = { store: createStore("old"), machine: { mvcc: { compactRevision: 0 } } };
   const reader = new StoreReader(
     replica as never,
@@ -97,7 +97,7 @@ test("a read goes on in the store that it began with, also if a snapshot replace
   expect(await read).toEqual(["old", "old"]);
 });
 
-test("a read that is wanted, or that nobody can give up, is done to its end", async () => {
+test("a read runs to completion if it is not canceled or has no request context", async () => {
   const { reader } = setUp();
   expect(
     await reader.run(

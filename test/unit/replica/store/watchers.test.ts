@@ -72,7 +72,7 @@ describe("watchers", () => {
   const watch = (startRevision: Revision, sink: WatchSink) =>
     watchers.add({ key: bytes("a"), rangeEnd: bytes("z"), noPut: false, noDelete: false }, startRevision, sink);
 
-  test("are told the present revision with history, and with what happens that of the event", async () => {
+  test("get the current revision in the header of past events, and the event's own revision for live events", async () => {
     for (const value of ["1", "2", "3"]) source.put("a", value);
     const sink = new TestSink();
     watch(2, sink);
@@ -82,7 +82,7 @@ describe("watchers", () => {
     expect(sink.headers).toEqual([4, 4, 4, 5]);
   });
 
-  test("that read slowly are given history piece by piece, and it is not read to its end for nobody", async () => {
+  test("that read slowly get history in chunks, without repeated scans to its end", async () => {
     const [rows, value] = [3000, "v".repeat(1000)];
     for (let at = 0; at < rows; at++) source.put("a", value);
     await flusher.flush();
@@ -109,7 +109,7 @@ describe("watchers", () => {
     expect(rowsRead).toBeLessThan(5 * rows);
   });
 
-  test("get history from the store, then what is buffered, then what is applied, each once and in order", async () => {
+  test("get stored, buffered and then live events, each once and in order", async () => {
     source.put("a", "1");
     source.put("b", "2");
     await flusher.flush();
@@ -122,7 +122,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
   });
 
-  test("read history again if the store is opened again under them", async () => {
+  test("reread history if the store is reopened during their scan", async () => {
     for (const value of ["1", "2", "3"]) source.put("a", value);
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
@@ -137,7 +137,7 @@ describe("watchers", () => {
     expect(scanCount).toBe(2);
   });
 
-  test("go on in another pass if that has been in vain too often", async () => {
+  test("continue in a later pass if the scan is aborted too often", async () => {
     source.put("a", "1");
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
@@ -155,7 +155,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1"]);
   });
 
-  test("miss nothing if it refuses and is ready again before the pass has ended", async () => {
+  test("miss nothing if the sink fills up and is ready again before the pass ends", async () => {
     for (let i = 0; i < 6; i++) source.put("a", String(i));
     const sink = new TestSink();
     sink.accepts = 2;
@@ -171,7 +171,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=0", "3 a=1", "4 a=2", "5 a=3", "6 a=4", "7 a=5"]);
   });
 
-  test("that have little to read do not wait for those who read all of history", async () => {
+  test("that have little to read do not wait for those that read the whole history", async () => {
     for (let i = 0; i < 1500; i++) source.put("a", String(i));
     await flusher.flush();
     const { store } = replica;
@@ -226,7 +226,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1 b=1 c=1"]);
   });
 
-  test("get a revision of thousands of events once, in its place, and share it", async () => {
+  test("get a revision with thousands of events once and in order, and share its events", async () => {
     const sinks = [new TestSink(), new TestSink()];
     const shared = new Set<readonly Event[]>();
     const handles = sinks.map((sink) => {
@@ -249,7 +249,7 @@ describe("watchers", () => {
     expect(handles.map(({ isSynced }) => isSynced)).toEqual([true, true]);
   });
 
-  test("that kept pace get a revision of thousands of events also if it is compacted before they have read it", async () => {
+  test("that are synced get a revision with thousands of events even if it is compacted before they read it", async () => {
     for (let i = 0; i < 1500; i++) source.put(`k${String(i)}`, "1");
     const [quick, slow] = [new TestSink(), new TestSink()];
     watch(0, quick);
@@ -268,7 +268,7 @@ describe("watchers", () => {
     expect([slow.received, slow.compactedAt]).toEqual([[], 1503]);
   });
 
-  test("are told when their history is compacted, and are no more", async () => {
+  test("are notified and removed when their history is compacted", async () => {
     for (let i = 0; i < 5; i++) source.put("a", String(i));
     source.apply({ compaction: { revision: 4n } });
     const sink = new TestSink();
@@ -278,7 +278,7 @@ describe("watchers", () => {
     expect(watchers.watcherCount).toBe(0);
   });
 
-  test("that wait for the future get nothing from before it", async () => {
+  test("that start at a future revision get no earlier events", async () => {
     const sink = new TestSink();
     const handle = watch(4, sink);
     for (let i = 0; i < 4; i++) source.put("a", String(i));
@@ -287,7 +287,7 @@ describe("watchers", () => {
     expect(handle.isSynced).toBe(true);
   });
 
-  test("that are removed while they are given history stay removed", async () => {
+  test("that are removed while they receive history stay removed", async () => {
     source.put("a", "1");
     source.put("a", "2");
     const sink = new TestSink();
@@ -303,7 +303,7 @@ describe("watchers", () => {
     expect(sink.received).not.toContain("4");
   });
 
-  test("that have seen everything are not told of a compaction in a snapshot that replaces the state", async () => {
+  test("that are synced are not canceled by a compaction in a snapshot that replaces the state", async () => {
     source.put("a", "1");
     const sink = new TestSink();
     watch(0, sink);

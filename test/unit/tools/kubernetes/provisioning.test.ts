@@ -23,7 +23,7 @@ const released = {
 } satisfies V1PersistentVolume;
 
 describe("the provisioner", () => {
-  test("makes a volume, named by its uid, for a claim whose pod has a node", () => {
+  test("creates a volume, named after the claim's UID, for a claim whose pod has a node", () => {
     expect(pendingVolumeName(claim)).toBe("pvc-1-2-3");
   });
 
@@ -38,11 +38,11 @@ describe("the provisioner", () => {
     ],
     ["that is bound", { ...claim, spec: { ...claim.spec, volumeName: "pvc-1-2-3" } }],
     ["that is being deleted", { ...claim, metadata: { ...claim.metadata, deletionTimestamp: new Date(0) } }],
-  ])("makes none for a claim %s", (_, other) => {
+  ])("creates no volume for a claim %s", (_, other) => {
     expect(pendingVolumeName(other)).toBeUndefined();
   });
 
-  test("makes a volume as large as asked, for this very claim, which goes with it", () => {
+  test("creates a volume of the requested size that is bound to the claim and deleted with it", () => {
     const { metadata, spec } = volumeFor(claim, "pvc-1-2-3", "/volumes");
     expect(metadata?.name).toBe("pvc-1-2-3");
     expect(spec).toMatchObject({
@@ -55,16 +55,16 @@ describe("the provisioner", () => {
     });
   });
 
-  test("takes back its volume when the claim is gone", () => {
+  test("reclaims its volume when the claim is deleted", () => {
     expect(shouldReclaim(released)).toBe(true);
   });
 
   test.each<readonly [string, V1PersistentVolume]>([
-    ["whose claim is there", { ...released, status: { phase: "Bound" } }],
+    ["whose claim still exists", { ...released, status: { phase: "Bound" } }],
     ["that a user retains", { ...released, spec: { persistentVolumeReclaimPolicy: "Retain" } }],
     ["of another provisioner", { ...released, metadata: { name: "pvc-1-2-3" } }],
     ["that is being deleted", { ...released, metadata: { ...released.metadata, deletionTimestamp: new Date(0) } }],
-  ])("leaves alone a volume %s", (_, other) => {
+  ])("does not reclaim a volume %s", (_, other) => {
     expect(shouldReclaim(other)).toBe(false);
   });
 });

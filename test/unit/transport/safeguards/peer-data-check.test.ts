@@ -51,18 +51,42 @@ const WITH_OLD_DISK: MemberSpec = { knownLogs: [[TWO, "dead"]] };
 // Each row ends with the mismatch that member 1 finds in member 2's headers, and the one that member 2 finds in member
 // 1's.
 test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatch | undefined]>([
-  ["founders that meet", {}, {}, undefined, undefined],
-  ["one restored and one empty", { dataOrigin: "a" }, {}, "origin", "origin"],
-  ["two that were restored from different snapshots", { dataOrigin: "a" }, { dataOrigin: "b" }, "origin", "origin"],
-  ["a founder and one that joined", { dataOrigin: "a" }, JOINED, undefined, undefined],
-  ["etcd's member, which says nothing", {}, { dataOrigin: undefined, logId: undefined }, undefined, undefined],
-  ["known logs", { knownLogs: [[TWO, "a2"]] }, { knownLogs: [[ONE, "a1"]] }, undefined, undefined],
-  ["two has lost its disk and founds again", WITH_OLD_DISK, {}, "peer-lost-disk", "self-lost-disk"],
-  ["the same, and one has a leader", { ...WITH_OLD_DISK, isLed: true }, {}, "peer-lost-disk", "superseded"],
-  ["the same, known to a member that joined", { ...WITH_OLD_DISK, ...JOINED }, {}, "peer-lost-disk", "self-lost-disk"],
-  ["two has lost its disk and joined again", { ...WITH_OLD_DISK, isLed: true }, JOINED, undefined, "rejoin-pending"],
+  ["two initial members on first contact", {}, {}, undefined, undefined],
+  ["a restored member and an empty member", { dataOrigin: "a" }, {}, "origin", "origin"],
   [
-    "two is back on its first disk after a start without it",
+    "two members that were restored from different snapshots",
+    { dataOrigin: "a" },
+    { dataOrigin: "b" },
+    "origin",
+    "origin",
+  ],
+  ["an initial member and a member that joined", { dataOrigin: "a" }, JOINED, undefined, undefined],
+  [
+    "an etcd member, which reports no data origin or log ID",
+    {},
+    { dataOrigin: undefined, logId: undefined },
+    undefined,
+    undefined,
+  ],
+  ["members with matching log IDs", { knownLogs: [[TWO, "a2"]] }, { knownLogs: [[ONE, "a1"]] }, undefined, undefined],
+  ["member 2 has lost its disk and bootstraps again", WITH_OLD_DISK, {}, "peer-lost-disk", "self-lost-disk"],
+  [
+    "member 2 bootstraps again while member 1 has a leader",
+    { ...WITH_OLD_DISK, isLed: true },
+    {},
+    "peer-lost-disk",
+    "superseded",
+  ],
+  [
+    "member 2 bootstraps again, and member 1 is not an initial member",
+    { ...WITH_OLD_DISK, ...JOINED },
+    {},
+    "peer-lost-disk",
+    "self-lost-disk",
+  ],
+  ["member 2 has lost its disk and rejoined", { ...WITH_OLD_DISK, isLed: true }, JOINED, undefined, "rejoin-pending"],
+  [
+    "member 2 is back on its first disk after a start without it",
     {
       knownLogs: [
         [TWO, "a2"],
@@ -74,14 +98,20 @@ test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatc
     undefined,
     "rejoin-pending",
   ],
-  ["another member answers than was asked", { knownLogs: [[3n, "a3"]] }, {}, undefined, undefined],
+  [
+    "the responding member is not the one whose log ID is recorded",
+    { knownLogs: [[3n, "a3"]] },
+    {},
+    undefined,
+    undefined,
+  ],
 ])("%s", (_, spec1, spec2, foundByMember1, foundByMember2) => {
   const [first, second] = [createMember(ONE, spec1).check, createMember(TWO, spec2).check];
   expect(first.findMismatch(asReceived(second.headersFor(ONE)))).toBe(foundByMember1);
   expect(second.findMismatch(asReceived(first.headersFor(TWO)))).toBe(foundByMember2);
 });
 
-test("a member's log is learned, also the new one of a member that joined again", () => {
+test("records a peer's log ID, including the new one of a peer that rejoined", () => {
   const { check, logs, rejoined } = createMember(ONE, WITH_OLD_DISK);
   const member2 = createMember(TWO, JOINED).check;
   for (let i = 0; i < 2; i++) check.recordPeer(TWO, asReceived(member2.headersFor(ONE)));
@@ -91,14 +121,14 @@ test("a member's log is learned, also the new one of a member that joined again"
   expect([logs.get(3n), rejoined]).toEqual(["a3", [TWO]]);
 });
 
-test("what another member says of its log is not taken for that of whom was asked", () => {
+test("does not record a log ID from a member other than the one that was dialed", () => {
   const { check, logs } = createMember(ONE);
   check.recordPeer(TWO, asReceived(createMember(3n).check.headersFor(ONE)));
   expect(logs.size).toBe(0);
 });
 
 test.each(["", " ", "2", "x a", "2 ", "2 x", "2 a b", "22222222222222222 a", "2 22222222222222222"])(
-  "a header %j is no log",
+  "ignores the malformed log header %j",
   (text) => {
     const { check, logs } = createMember(ONE, WITH_OLD_DISK);
     const headers = { "x-kvorum-data-origin": "empty", "x-kvorum-log": text, "x-kvorum-known-log": text };
@@ -108,15 +138,15 @@ test.each(["", " ", "2", "x a", "2 ", "2 x", "2 a b", "22222222222222222 a", "2 
 );
 
 test.each([
-  ["of its log", "a2", [7]],
-  ["unless the two do not hear each other", "dead", []],
-])("a member is told what a peer remembers %s", (_, log, expected) => {
+  ["if the log IDs match", "a2", [7]],
+  ["unless the log IDs differ", "dead", []],
+])("a member learns the applied index that a peer recorded for it, %s", (_, log, expected) => {
   const { check, recordedIndexes } = createMember(TWO);
   check.checkPeer(ONE, asReceived(createMember(ONE, { knownLogs: [[TWO, log]] }).check.headersFor(TWO)));
   expect(recordedIndexes).toEqual(expected);
 });
 
-test("a second process is a twin only while the first is heard", () => {
+test("a second process is a duplicate only while the first is connected", () => {
   const { check } = createMember(ONE);
   const [first = {}, second = {}] = ["x", "y"].map((incarnation) =>
     asReceived(createMember(TWO, { incarnation }).check.headersFor(ONE)),
@@ -127,7 +157,7 @@ test("a second process is a twin only while the first is heard", () => {
   expect(check.processes.isDuplicate(TWO, second)).toBe(false);
 });
 
-test("both sides keep apart when one of them finds two histories, until the other is a new process", () => {
+test("both members stay disconnected when one detects a diverged history, until the other restarts", () => {
   let isContradicted = true;
   const member1 = createMember(ONE, { comparison: { ...emptyLog, contradicts: () => isContradicted } }).check;
   const exchangeHeaders = (member2: PeerDataCheck) => [
@@ -140,7 +170,7 @@ test("both sides keep apart when one of them finds two histories, until the othe
   expect(exchangeHeaders(createMember(TWO, { incarnation: "next" }).check)).toEqual([undefined, undefined]);
 });
 
-test("the log of each process is held against its acknowledgements once", () => {
+test("checks the log of each peer process against its acknowledgments once", () => {
   const peersWithLostEntries: NodeId[] = [];
   const { check } = createMember(ONE, {
     comparison: { ...emptyLog, onFirstContact: () => true },

@@ -108,7 +108,7 @@ function parseSuggestedTargets({ message }) {
   ];
 }
 
-test("every offered or named point resolves, and no time resolves to the wrong writes", async () => {
+test("every point that the status offers or an error suggests resolves, and no time resolves to the wrong revision", async () => {
   const counts = { offered: 0, refused: 0, untimed: 0 };
   const property = fc.asyncProperty(scenarios, async ({ period, steps, lost }) => {
     const simulation = new ArchiveSimulation(period);

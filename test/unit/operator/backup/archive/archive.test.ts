@@ -16,14 +16,14 @@ const ROWS = [
 const FORMAT_1 =
   "S1ZPUlVNU0cBQym1kZz14dlvYy8Q0CWsMM94Wfs8lt+moKhfu/0ug1sotS/9AFgVAwDihhcbcGtzxbGREZqqUSTS6NC9iwOjf0/TpPoc35IU6thGDsf20WMbATxSntFgyxzLkHiMHh8okB+8ye9aXe24LAkihJKi5FfhdHFM8m+1HQX5t44hjk/qeULBrbdMU28CAA==";
 
-test("format 1 still opens, and so does what this release writes", async () => {
+test("decodes both a stored format 1 segment and a newly encoded segment", async () => {
   for (const bytes of [Buffer.from(FORMAT_1, "base64"), await encodeSegment(HEADER, [encodeRows(ROWS)])]) {
     const { header, rows } = await decodeSegment(bytes);
     expect([header, [...rows()]]).toEqual([HEADER, ROWS]);
   }
 });
 
-test("any changed or missing byte is noticed", async () => {
+test("detects a change to any byte of a segment, and a truncation at any offset", async () => {
   const bytes = await encodeSegment(HEADER, [encodeRows(ROWS)]);
   for (let at = 0; at < bytes.length; at++)
     for (const damaged of [bytes.with(at, bytes[at] ^ 1), bytes.subarray(0, at)])
@@ -32,7 +32,7 @@ test("any changed or missing byte is noticed", async () => {
 
 const change = (modRevision) => ({ isDeletion: true, key: Buffer.from("k"), modRevision });
 
-test("an open segment takes only whole revisions without a hole, and only the marks that it covers", () => {
+test("an open segment stores only complete, consecutive revisions and the time marks that they cover", () => {
   const open = new OpenSegment(4);
   expect([open.add([change(6)], true), open.add([change(5)], true), open.add([change(6)], false)]).toEqual([
     false,
@@ -66,7 +66,7 @@ test("an open segment takes only whole revisions without a hole, and only the ma
   });
 });
 
-test("the marks of a segment without rows are in the next one too", () => {
+test("the time marks of a segment without rows carry over to the next segment", () => {
   const open = new OpenSegment(6, [[1000, 5]]);
   const sealedAt = (timeMs) => (open.mark([timeMs, 6]), open.seal().marks.map(([ms]) => ms));
   expect([2000, 9000, 60_000].map(sealedAt).at(-1)).toEqual([1000, 2000, 60_000]);
@@ -116,11 +116,11 @@ test("an unreadable segment is a gap, unless another archiver stored its revisio
 });
 
 test.each([
-  ["the newest backup beyond keep", [base(10, 1.5), base(30, 4)], [], 3, [10, 20, 30]],
-  ["the oldest backup, if all are younger", [base(10, 1.5), base(30, 4)], [], 100, [10]],
-  ["their age, if the oldest backup may be one that is skipped", [base(30, 4)], ["archived"], 6.5, [10]],
-  ["their age, without a backup", [], [], 5.5, [10, 20]],
-  ["their age, once the timeline has ended", [base(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
+  ["the newest backup that is older than the retention period", [base(10, 1.5), base(30, 4)], [], 3, [10, 20, 30]],
+  ["the oldest backup, if all backups are within the retention period", [base(10, 1.5), base(30, 4)], [], 100, [10]],
+  ["age, if a skipped backup may be the oldest one", [base(30, 4)], ["archived"], 6.5, [10]],
+  ["age, if there is no backup", [], [], 5.5, [10, 20]],
+  ["age, once the timeline has ended", [base(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
 ])("segments expire by %s", (_label, bases, skipped, keepHours, expectedLastRevisions) => {
   const keys = expiredKeys(catalog({ bases, skipped }), keepHours * HOUR, 8 * HOUR);
   expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(expectedLastRevisions);
@@ -148,7 +148,7 @@ test("a time between distant marks is restored only if nothing was written betwe
   );
 });
 
-test("a target that fits several EtcdClusters of one name is refused", async () => {
+test("rejects a target that matches several EtcdClusters with the same name", async () => {
   const catalogs = ["a", "b"].map((clusterUid) => catalog({ timeline: { clusterUid }, bases: [base(5, 0)] }));
   for (const target of [{}, { time: new Date(2 * HOUR).toISOString() }])
     await expect(resolveTarget({}, catalogs, target)).rejects.toThrow(
@@ -168,11 +168,11 @@ test("a gap in one cluster's archive does not select the same revision of anothe
 const timesAfter = (hour) =>
   windowsOf(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, hour)] }))[0].times;
 
-test("a window has only times at which the archiver ran", () => {
+test("a window includes only times at which the archiver was running", () => {
   expect([timesAfter(1), timesAfter(4)]).toEqual([{ fromMs: 3 * HOUR, toMs: 3 * HOUR }, undefined]);
 });
 
-test("the status gives up the times before the untimed spans that it cannot list", () => {
+test("the status starts the recoverable window after the untimed spans that exceed its list limit", () => {
   const untimed = Array.from({ length: 40 }, (_, at) => ({
     fromMs: HOUR + at * 10_000,
     toMs: HOUR + at * 10_000 + 5000,
@@ -186,21 +186,21 @@ test("the status gives up the times before the untimed spans that it cannot list
 });
 
 test.each([
-  ["the newest backup has them", 3, 3, undefined],
-  ["they changed after it", 3, 4, expect.stringContaining("users or roles have changed")],
-  ["its manifest predates the field, and there never was a user", undefined, 1, undefined],
-  ["its manifest predates the field, and there are users", undefined, 2, expect.stringContaining("users or roles")],
-])("the need to back up users follows from the store and the cluster: %s", (_label, stored, current, cause) => {
+  ["not if the newest backup has the current users", 3, 3, undefined],
+  ["yes if the users changed after the newest backup", 3, 4, expect.stringContaining("users or roles have changed")],
+  ["not if the manifest has no auth revision and no user was ever added", undefined, 1, undefined],
+  ["yes if the manifest has no auth revision and users exist", undefined, 2, expect.stringContaining("users or roles")],
+])("decides from the auth revisions whether a new backup is needed: %s", (_label, stored, current, cause) => {
   const bases = [{ ...base(5, 0), authRevision: stored }];
   expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
 });
 
-test("a time gets the users of the backup before it, although a later backup has the same revision", () => {
+test("a target time selects the backup before it, for its users, even if a later backup has the same revision", () => {
   const idle = catalog({ bases: [base(5, 1), base(5, 3)] });
   expect([0, 2, 4].map((hour) => idle.bases.indexOf(findBaseBackup(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
 });
 
-test("a time past the end names the last revision of the current data, in any order of the listing", async () => {
+test("the error for a time after the archive's end names the last revision of the current data, in any listing order", async () => {
   const replaced = catalog({ segments: [segment(6, 9, 1)], bases: [base(5, 0)] });
   const current = catalog({ segments: [segment(106, 109, 3)], bases: [base(105, 2)] });
   for (const catalogs of [

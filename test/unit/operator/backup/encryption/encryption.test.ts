@@ -55,7 +55,7 @@ function fixture() {
   };
 }
 
-test("with a key nothing leaves in the clear, and the manifest says for whom it is and what the stored bytes are", async () => {
+test("with a key, the snapshot is stored encrypted, and the manifest records the recipient and the stored size and checksum", async () => {
   const { file, workFolder, take } = fixture();
   const identity = await generateX25519Identity();
   const manifest = await take(writeKeyFile(identity));
@@ -71,7 +71,7 @@ test("with a key nothing leaves in the clear, and the manifest says for whom it 
   expect(readdirSync(workFolder)).toEqual([]);
 });
 
-test("after a change of keys the former one still opens what it has encrypted", async () => {
+test("after a key rotation, the old key still decrypts its backups and new backups use the new key", async () => {
   const { take, verify, restore } = fixture();
   const [oldIdentity, newIdentity] = [await generateX25519Identity(), await generateHybridIdentity()];
   await take(writeKeyFile(oldIdentity));
@@ -82,14 +82,14 @@ test("after a change of keys the former one still opens what it has encrypted", 
   expect(encryptedFor).toBe(await identityToRecipient(newIdentity));
 });
 
-test("what an editor or a template leaves around a key does not matter", async () => {
+test("ignores whitespace and comments around a key", async () => {
   const identity = await generateX25519Identity();
   const keys = await encryptionKeys(testJobDependencies(), writeKeyFile("  # indented", `  ${identity} \t\r`, " "));
   const recipient = await identityToRecipient(identity);
   expect(keys).toEqual({ recipient, recipients: [recipient], identities: [identity] });
 });
 
-test("without the right key a restore says what to do, and leaves the volume as it was", async () => {
+test("a restore without the right key fails with a remedy and leaves the volume unchanged", async () => {
   const { data, take, restore } = fixture();
   const { encryptedFor = "" } = await take(writeKeyFile(await generateX25519Identity()));
   await expect(restore()).rejects.toMatchObject({
@@ -107,7 +107,7 @@ test("without the right key a restore says what to do, and leaves the volume as 
   expect(readdirSync(data)).toEqual([]);
 });
 
-test("the advice is not cut off behind a long key", async () => {
+test("shortens a long recipient in the error message so that the remedy is not truncated", async () => {
   const { take, verify } = fixture();
   const { encryptedFor = "" } = await take(writeKeyFile(await generateHybridIdentity()));
   expect(encryptedFor.length).toBeGreaterThan(1500);
@@ -121,7 +121,7 @@ test("the advice is not cut off behind a long key", async () => {
 test.each([
   ["-----BEGIN AGE ENCRYPTED FILE-----\nYWdl", /: encrypt it with age without -a/],
   ["age-encryption.org/v1\n-> scrypt c2FsdA 18\n", /encrypt it for the store's key with age -r$/],
-])("a file that somebody has encrypted by hand as %o is told apart from a damaged one", async (content, advice) => {
+])("a manually encrypted file that starts with %o is reported as foreign, not as damaged", async (content, advice) => {
   const { file, verify } = fixture();
   writeFileSync(file, content);
   const message = expect.stringMatching(advice) as string;
@@ -131,7 +131,7 @@ test.each([
   });
 });
 
-test("damage is found before anybody is asked for a key", async () => {
+test("reports a damaged backup before it reports a missing key", async () => {
   const { file, take, verify } = fixture();
   await take(writeKeyFile(await generateX25519Identity()));
   const stored = readFileSync(file);
@@ -140,7 +140,7 @@ test("damage is found before anybody is asked for a key", async () => {
   await expect(verify()).rejects.toMatchObject({ code: "Damaged" });
 });
 
-test("backups from before the store had a key are read as they are, even if the key is not there yet", async () => {
+test("unencrypted backups stay readable while the store's key file is missing, but a new backup fails", async () => {
   const { take, verify, restore } = fixture();
   expect((await take()).encryptedFor).toBeUndefined();
   const missing = join(tempFolder(), "key.txt");
@@ -149,7 +149,7 @@ test("backups from before the store had a key are read as they are, even if the 
   await expect(fixture().take(missing)).rejects.toMatchObject({ code: "ReferenceNotFound" });
 });
 
-test("what is kept for a restore needs no key any more", async () => {
+test("the copy that verification keeps for a restore is decrypted", async () => {
   const [root, keepFolder] = [tempFolder(), tempFolder()];
   writeFileSync(join(root, "a.age"), goldenFile("snapshots/keys100.db.age"));
   const keyFile = goldenPath("snapshots/keys100.key.txt");
@@ -159,7 +159,7 @@ test("what is kept for a restore needs no key any more", async () => {
   expect(readFileSync(join(keepFolder, "a.age")).equals(goldenFile("snapshots/keys100.db"))).toBe(true);
 });
 
-test("what the age tool has encrypted is restored, too", async () => {
+test("restores a snapshot that the age tool encrypted, and detects damage to it", async () => {
   const { file, verify, restore } = fixture();
   const encrypted = Buffer.from(goldenFile("snapshots/keys100.db.age"));
   writeFileSync(file, encrypted);
@@ -180,7 +180,7 @@ test.each([
   "secret",
   "AGE-SECRET-KEY-1QQQ",
   "age1uw4wjd6mmgrnpv6zln6p2mkppz9q0qx7x0g2ay3kdwqy9rz9cp2s3zx74g",
-])("a key file with %o is refused without a word of what is in it", async (line) => {
+])("rejects a key file that contains %o without revealing its content", async (line) => {
   const reading = encryptionKeys(testJobDependencies(), writeKeyFile(line));
   await expect(reading).rejects.toMatchObject({
     code: "StoreInvalid",

@@ -30,7 +30,7 @@ test.each([
   [new JobError("VolumeOccupied", "a sentence"), "VolumeOccupied", 2],
   [new TypeError("a bug"), "Unexpected", 1],
   ["no error at all", "Unexpected", 1],
-] as const)("%o is a failure %s with exit code %i", (error, code, exitCode) => {
+] as const)("%o maps to error code %s and exit code %i", (error, code, exitCode) => {
   const failure = toJobError(error);
   const result = failedResult(failure);
   expect(failure.code).toBe(code);
@@ -39,7 +39,7 @@ test.each([
   expect(result.error.message).not.toBe("");
 });
 
-test("the last words fit what kubelet keeps, and the controller reads them back", async () => {
+test("the termination message fits kubelet's size limit, and the controller can parse it", async () => {
   const path = join(tempFolder(), "termination-log");
   writeFileSync(path, "x".repeat(9000));
   const result = failedResult(new JobError("StoreRefused", `denied ${"…".repeat(5000)}`));
@@ -51,12 +51,15 @@ test("the last words fit what kubelet keeps, and the controller reads them back"
   expect(parseJobResult(`line 1\nline 2\n${text}`)).toEqual(result);
 });
 
-test("outside of a pod there is no place for last words, and that is no failure", async () => {
+test("skips the termination message without an error if its file does not exist, as outside a pod", async () => {
   const path = join(tempFolder(), "not-there");
   await writeTerminationMessage(nodeDisk, path, { ok: true, command: "backup-delete", key: "k" });
   expect(await nodeDisk.exists(path)).toBe(false);
 });
 
-test.each([undefined, "", "Killed", "{", "null", "7", '{"kind":"x"}', '{"ok":"yes"}'])("%o is no result", (message) => {
-  expect(parseJobResult(message)).toBeUndefined();
-});
+test.each([undefined, "", "Killed", "{", "null", "7", '{"kind":"x"}', '{"ok":"yes"}'])(
+  "%o is not parsed as a Job result",
+  (message) => {
+    expect(parseJobResult(message)).toBeUndefined();
+  },
+);

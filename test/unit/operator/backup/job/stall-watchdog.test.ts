@@ -6,7 +6,7 @@ import { ManualClock } from "../../../../support/manual-clock.ts";
 import { MemoryStore } from "../../../../support/memory-store.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
-test("a Job runs as long as it moves data, and stalls after 15 minutes without any", async () => {
+test("reports a stall only after more than 15 minutes without disk or store activity", async () => {
   const clock = new ManualClock();
   const stalls: string[] = [];
   const baseDependencies = testJobDependencies({ openMemberStore: () => Promise.resolve(new MemoryStore()) });

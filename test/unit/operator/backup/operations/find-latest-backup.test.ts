@@ -44,14 +44,14 @@ async function createStore(backupSpecs: string): Promise<VolumeStore> {
 }
 
 test.each([
-  ["the newest one", "u/a@01 u/b@03 u/c@02", undefined, "b", []],
-  ["the newest one of all clusters that had the name", "u/a@05 v/b@03", undefined, "a", ["v"]],
-  ["the newest one of a certain cluster", "u/a@05 v/b@03 v/c@01", "v", "b", ["u"]],
-  ["none without a manifest", "u/a@01 u/b@02!", undefined, "a", []],
-  ["none that was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
-  ["the last backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
-  ["the newest one beside an older one that cannot be read", "u/a@02 u/b@01?", undefined, "a", []],
-  ["the newest one of a cluster beside another cluster's that cannot be read", "u/a@01 v/b@02?", "u", "a", []],
+  ["the newest backup", "u/a@01 u/b@03 u/c@02", undefined, "b", []],
+  ["the newest backup of all clusters that had this name", "u/a@05 v/b@03", undefined, "a", ["v"]],
+  ["the newest backup of the cluster with the given UID", "u/a@05 v/b@03 v/c@01", "v", "b", ["u"]],
+  ["an older backup if the newest has no manifest", "u/a@01 u/b@02!", undefined, "a", []],
+  ["an older backup if the newest was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
+  ["the final backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
+  ["the newest backup although an older one is unreadable", "u/a@02 u/b@01?", undefined, "a", []],
+  ["a cluster's newest backup although another cluster's backup is unreadable", "u/a@01 v/b@02?", "u", "a", []],
 ])("finds %s", async (_, backupSpecs, clusterUid, name, others) => {
   const found = await findLatestBackup(await createStore(backupSpecs), { ...CLUSTER, clusterUid }, () => {});
   expect({ name: found.manifest.backupName, others: found.others }).toEqual({ name, others });
@@ -64,7 +64,7 @@ test.each([
     /no backup of EtcdCluster x in namespace ns was found in .*; check namespace, clusterName and the store/,
   ],
   ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
-])("says what to correct if there is none", async (backupSpecs, clusterUid, messagePattern) => {
+])("explains what to correct if no backup is found", async (backupSpecs, clusterUid, messagePattern) => {
   const store = await createStore(backupSpecs);
   await expect(findLatestBackup(store, { ...CLUSTER, clusterUid }, () => {})).rejects.toMatchObject({
     code: "BackupNotFound",
@@ -72,7 +72,7 @@ test.each([
   });
 });
 
-test("a newer backup that cannot be read is not passed over, and the refusal names the one before", async () => {
+test("fails instead of skipping a newer unreadable backup, and names the previous backup in the error", async () => {
   await expect(findLatestBackup(await createStore("u/a@01 u/b@02?"), CLUSTER, () => {})).rejects.toThrow(
     /the latest backup cannot be read: ns\/x\/u\/b\/manifest.json .* set source.snapshot.key to ns\/x\/u\/a\/snapshot.db/,
   );

@@ -31,7 +31,7 @@ function listFiles(folder: string): string[] {
     .toSorted();
 }
 
-test("a backup is the snapshot as it was sent, and a manifest of what is in it", async () => {
+test("stores the snapshot exactly as the member sent it, with a manifest that describes it", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const manifest = await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
@@ -67,7 +67,7 @@ test("a backup is the snapshot as it was sent, and a manifest of what is in it",
   expect(listFiles(workFolder)).toEqual([]);
 });
 
-test("a Job that is run again after it was done asks nobody and changes nothing", async () => {
+test("rerunning a completed Job contacts no member and changes nothing", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const fake = await member();
   const options = { location, endpoints: [fake.source], store, workFolder, dependencies };
@@ -79,7 +79,7 @@ test("a Job that is run again after it was done asks nobody and changes nothing"
   expect(readFileSync(join(root, key), "utf8")).toBe("changed behind its back");
 });
 
-test("what another EtcdBackup of that name has stored is neither taken for its own nor touched", async () => {
+test("neither reuses nor modifies a backup that another EtcdBackup with the same name stored", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const options = { location, endpoints: [source], store, workFolder, dependencies };
@@ -93,7 +93,7 @@ test("what another EtcdBackup of that name has stored is neither taken for its o
   expect(readFileSync(join(root, manifestKey(key)), "utf8")).toBe(stored);
 });
 
-test("a snapshot without a manifest, which a killed Job left, is no backup: it is taken again", async () => {
+test("replaces a snapshot that a killed Job left without a manifest", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   mkdirSync(dirname(join(root, key)), { recursive: true });
   writeFileSync(join(root, key), "left by a killed Job");
@@ -102,7 +102,7 @@ test("a snapshot without a manifest, which a killed Job left, is no backup: it i
   expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
 });
 
-test("when the best member breaks off or sends damaged bytes, the next one is asked", async () => {
+test("tries the next member if the preferred one disconnects or sends damaged data", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const flipped = Buffer.from(golden);
   flipped[20_000]! ^= 1;
@@ -114,7 +114,7 @@ test("when the best member breaks off or sends damaged bytes, the next one is as
   expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
 });
 
-test("when no member can send one, nothing gets to the store", async () => {
+test("stores nothing if no member can send a complete snapshot", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const members = [await member(golden, true), await member(golden.subarray(0, 30_000), false)];
   const backupPromise = takeBackup({
@@ -131,7 +131,7 @@ test("when no member can send one, nothing gets to the store", async () => {
   expect([listFiles(root), listFiles(workFolder)]).toEqual([[], []]);
 });
 
-test("a snapshot whose hash is right and whose pages are not is never stored", async () => {
+test("does not store a snapshot that has a valid hash but corrupt pages", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const { createHash } = await import("node:crypto");
   const database = Buffer.from(golden.subarray(0, -32));
@@ -144,7 +144,7 @@ test("a snapshot whose hash is right and whose pages are not is never stored", a
   expect(listFiles(root)).toEqual([]);
 });
 
-test("a store that gives back other bytes than it was given has no backup: no manifest is written", async () => {
+test("writes no manifest if the store returns different bytes than were uploaded", async () => {
   const { root, workFolder, dependencies } = fixture();
   const inner = new VolumeStore(nodeDisk, root);
   const store: ObjectStore = {
@@ -171,7 +171,7 @@ test("a store that gives back other bytes than it was given has no backup: no ma
   expect(listFiles(workFolder)).toEqual([]);
 });
 
-test("members of another cluster than the one meant are not backed up", async () => {
+test("refuses to back up members that have an unexpected cluster ID", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const { source } = await member();
   const options = { location, endpoints: [source], store, workFolder, dependencies };
@@ -183,7 +183,7 @@ test("members of another cluster than the one meant are not backed up", async ()
   await takeBackup({ ...options, clusterId: "9" });
 });
 
-test("a pod without room for the snapshot says so before it takes one", async () => {
+test("fails before requesting a snapshot if the pod has too little free space", async () => {
   const { root, workFolder, store } = fixture();
   const fake = await member();
   const dependencies = testJobDependencies({ freeBytes: () => Promise.resolve(1000) });
@@ -204,7 +204,7 @@ async function storedBackup() {
   return { root, workFolder, store, dependencies, manifest };
 }
 
-test("an intact backup is verified, also without its manifest", async () => {
+test("verifies an intact backup, with or without its manifest", async () => {
   const { root, workFolder, store, dependencies, manifest } = await storedBackup();
   const { sha256, revision } = manifest;
   const options = { store, key, workFolder, dependencies };
@@ -217,8 +217,8 @@ test("an intact backup is verified, also without its manifest", async () => {
 
 test.each([
   ["a flipped byte", (bytes: Buffer) => (bytes[9000]! ^= 1), "Damaged", "its SHA-256 is"],
-  ["a missing end", undefined, "Damaged", "its SHA-256 is"],
-] as const)("a backup with %s is not verified", async (_label, damage, code, reason) => {
+  ["a truncated snapshot", undefined, "Damaged", "its SHA-256 is"],
+] as const)("verification fails for a backup with %s", async (_label, damage, code, reason) => {
   const { root, workFolder, store, dependencies } = await storedBackup();
   const bytes = Buffer.from(golden);
   damage?.(bytes);
@@ -230,7 +230,7 @@ test.each([
   expect(listFiles(workFolder)).toEqual([]);
 });
 
-test("a manifest that says other things than the snapshot is found out", async () => {
+test("verification fails if the manifest does not match the snapshot", async () => {
   const { root, workFolder, store, dependencies, manifest } = await storedBackup();
   for (const [name, value, fact] of [
     ["hashKV", 1, "hashKv"],
@@ -247,21 +247,27 @@ test("a manifest that says other things than the snapshot is found out", async (
 
 test.each([
   [
-    "is not there",
+    "does not exist",
     async (root: string) => nodeDisk.remove(join(root, key)),
     {},
     "BackupNotFound",
     "snapshot.db does not exist in",
   ],
   [
-    "has no manifest but something else",
+    "has an invalid manifest",
     async (root: string) => writeFileSync(join(root, manifestKey(key)), "{}"),
     {},
     "Foreign",
     "is not a backup manifest",
   ],
-  ["is another one", async () => undefined, { sha256: "0".repeat(64) }, "Foreign", "is a different backup"],
-] as const)("a backup that %s is not verified", async (_label, change, extraOptions, code, reason) => {
+  [
+    "does not have the requested checksum",
+    async () => undefined,
+    { sha256: "0".repeat(64) },
+    "Foreign",
+    "is a different backup",
+  ],
+] as const)("verification fails for a backup that %s", async (_label, change, extraOptions, code, reason) => {
   const { root, workFolder, store, dependencies } = await storedBackup();
   await change(root);
   await expect(verifyBackup({ store, key, workFolder, dependencies, ...extraOptions })).rejects.toMatchObject({
@@ -270,7 +276,7 @@ test.each([
   });
 });
 
-test("a backup is deleted with its manifest first, and again without harm", async () => {
+test("deletion removes the manifest first and is idempotent", async () => {
   const { root, store } = await storedBackup();
   const deleted: string[] = [];
   const recordingStore = Object.assign(Object.create(store) as ObjectStore, {

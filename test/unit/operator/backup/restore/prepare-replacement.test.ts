@@ -71,7 +71,7 @@ async function createUsedVolume(): Promise<string> {
   return data;
 }
 
-test("other data are made beside those of a member, which keeps its own until a permit says otherwise", async () => {
+test("prepares the replacement next to the member's data, which the member keeps until it gets a Restore permit", async () => {
   const data = await createUsedVolume();
   const restored = { kind: "Restored", marker: { clusterUid: INCARNATION, revision: 1_000_000_014 } };
   expect(await prepare(data)).toMatchObject(restored);
@@ -85,7 +85,7 @@ test("other data are made beside those of a member, which keeps its own until a 
   expect(newPermitProblem).toContain("which a New permit would discard");
 });
 
-test("with the permit they take their place, and nothing is made again", async () => {
+test("does not prepare the replacement again after it has replaced the member's data", async () => {
   const data = await createUsedVolume();
   await prepare(data);
   await replaceData(nodeDisk, dataFolder(data, undefined), { keepsFormer: true });
@@ -95,7 +95,7 @@ test("with the permit they take their place, and nothing is made again", async (
   expect(await prepare(data)).toEqual({ kind: "Owned" });
 });
 
-test("revisions go on above those of the former data, however old the backup is", async () => {
+test("revisions continue above those of the replaced data, regardless of the backup's age", async () => {
   const data = await createUsedVolume();
   await prepare(data);
   await replaceData(nodeDisk, dataFolder(data, undefined), { keepsFormer: true });
@@ -105,7 +105,7 @@ test("revisions go on above those of the former data, however old the backup is"
   });
 });
 
-test("what was made for another restore makes room", async () => {
+test("discards data that was prepared for another restore", async () => {
   const data = await createUsedVolume();
   await prepare(data);
   expect(await prepare(data, testJobDependencies(), "uid.second")).toMatchObject({
@@ -115,17 +115,17 @@ test("what was made for another restore makes room", async () => {
   expect(prepared).toMatchObject({ clusterUid: "uid.second" });
 });
 
-test("an empty volume is filled, too: the member's disk may be what was lost", async () => {
+test("also prepares an empty volume, because the member's disk may have been lost", async () => {
   const data = tempFolder();
   expect(await prepare(data)).toMatchObject({ marker: { revision: 1_000_000_014 } });
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
   expect(validatePermit(permitFor(INCARNATION), podIdentity(INCARNATION), contents, NOW_MS)).toBeUndefined();
 });
 
-describe("a failure leaves the volume to the member that has it", () => {
+describe("a failure leaves the volume usable by its current member", () => {
   test.each([
-    ["there is no such backup", "BackupNotFound", testJobDependencies(), "other.db"],
-    ["there is no room", "NoSpace", { ...testJobDependencies(), freeBytes: async () => 1000 }, KEY],
+    ["when the backup does not exist", "BackupNotFound", testJobDependencies(), "other.db"],
+    ["when there is too little free space", "NoSpace", { ...testJobDependencies(), freeBytes: async () => 1000 }, KEY],
   ])("%s", async (_, code, dependencies, key) => {
     const data = await createUsedVolume();
     await expect(prepare(data, dependencies, INCARNATION, key)).rejects.toMatchObject({ code });

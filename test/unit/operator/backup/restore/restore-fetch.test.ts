@@ -60,7 +60,7 @@ const expectedMarker = {
   hashKV: 1_487_948_429,
 };
 
-test("a volume that is filled waits for a Restore permit, as the member that finds it says", async () => {
+test("a member that finds a restored volume waits for a Restore permit", async () => {
   const { root, data, restore } = fixture();
   expect(await restore()).toMatchObject({ kind: "Restored", marker: expectedMarker });
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
@@ -73,14 +73,14 @@ test("a volume that is filled waits for a Restore permit, as the member that fin
   expect(readdirSync(data).toSorted()).toEqual(["member", "restored.json"]);
 });
 
-test("what was restored is not restored again, whatever has become of the store", async () => {
+test("a repeated restore returns the first result without opening the store", async () => {
   const { restore, opened } = fixture();
   const first = await restore();
   expect(await restore()).toEqual(first);
   expect(opened()).toBe(1);
 });
 
-test("a volume that a member has is left alone, without a look at the store", async () => {
+test("leaves a volume that a member owns unchanged, without opening the store", async () => {
   const { data, restore, opened } = fixture();
   writeFileSync(join(data, "owner.json"), "{}");
   expect(await restore()).toEqual({ kind: "Owned" });
@@ -88,7 +88,7 @@ test("a volume that a member has is left alone, without a look at the store", as
   expect(readdirSync(data)).toEqual(["owner.json"]);
 });
 
-test("a file system's own folder in a fresh volume is no obstacle, nor is a folder that is not there yet", async () => {
+test("restores into a volume that contains only lost+found, and into a folder that does not exist yet", async () => {
   const { data, restore } = fixture();
   mkdirSync(join(data, "lost+found"));
   expect(await restore()).toMatchObject({ kind: "Restored" });
@@ -119,14 +119,14 @@ const refusals: readonly Refusal[] = [
     messagePattern: new RegExp(`^${name} is corrupt: its hash does not match its content; use another backup$`),
   },
   {
-    what: "cut short",
+    what: "that is truncated",
     content: golden.subarray(0, 30_000),
     code: "Damaged",
     messagePattern:
       /is corrupt: it has 30000 bytes and no trailing hash; either it is truncated .*; use another backup$/,
   },
   {
-    what: "cut short by whole pages, with bytes that look like a hash",
+    what: "that is truncated at a page boundary and ends in bytes that resemble a hash",
     content: Buffer.concat([golden.subarray(0, 8192), golden.subarray(-32)]),
     code: "Damaged",
     messagePattern: /is corrupt: its hash does not match its content/,
@@ -138,14 +138,14 @@ const refusals: readonly Refusal[] = [
     messagePattern: /no trailing hash/,
   },
   {
-    what: "that is not there",
+    what: "that does not exist",
     overrides: { key: "ns/x/uid/other/snapshot.db" },
     code: "BackupNotFound",
     messagePattern:
       /^ns\/x\/uid\/other\/snapshot.db does not exist in volume at .*; correct the key, or use another backup$/,
   },
   {
-    what: "that is a text",
+    what: "that is a text file",
     content: Buffer.from("not a database at all\n".repeat(4000)),
     code: "Foreign",
     messagePattern: new RegExp(`^${name} is not an etcd or Kvorum snapshot; correct the key$`),
@@ -157,19 +157,19 @@ const refusals: readonly Refusal[] = [
     messagePattern: /is not an etcd or Kvorum snapshot/,
   },
   {
-    what: "with another checksum than wanted",
+    what: "with an unexpected checksum",
     overrides: { sha256: "0".repeat(64) },
     code: "Damaged",
     messagePattern: /is corrupt: its SHA-256 is [0-9a-f]{64}, expected 0{64}; use another backup$/,
   },
   {
-    what: "beside something that is no manifest",
+    what: "with an invalid manifest",
     manifest: "hello",
     code: "Foreign",
     messagePattern: /manifest.json in volume at .* is not a backup manifest: it is not a JSON object$/,
   },
   {
-    what: "of a later release",
+    what: "from a newer release",
     manifest: '{"formatVersion":2}',
     code: "Foreign",
     messagePattern: /it has formatVersion 2, written by a newer release; restore it with that release$/,
@@ -183,7 +183,7 @@ const refusals: readonly Refusal[] = [
   },
 ];
 
-test.each(refusals)("a snapshot $what is refused with a sentence, and the volume stays as it was", async (refusal) => {
+test.each(refusals)("rejects a snapshot $what, explains why, and leaves the volume unchanged", async (refusal) => {
   const { data, put, restore } = fixture(refusal.content);
   mkdirSync(join(data, "lost+found"));
   if (refusal.manifest !== undefined) put(manifestKey(key), refusal.manifest);
@@ -200,7 +200,7 @@ function rejectAsUnavailable(): Promise<never> {
   return Promise.reject(new StoreError("Unavailable", "bucket b: nobody listens"));
 }
 
-test("a store that is down leaves the volume as it was", async () => {
+test("leaves the volume unchanged if the store is down", async () => {
   const { data } = fixture();
   const store = Object.assign(new VolumeStore(nodeDisk, data), {
     head: rejectAsUnavailable,
@@ -219,9 +219,13 @@ test("a store that is down leaves the volume as it was", async () => {
 });
 
 test.each([
-  ["data that nobody knows", "member", /contains member, which was not created by a restore; nothing was changed/],
-  ["something else", "photos", /contains photos, which was not created by a restore; nothing was changed/],
-])("a volume with %s is refused", async (_label, folder, messagePattern) => {
+  [
+    "member data of unknown origin",
+    "member",
+    /contains member, which was not created by a restore; nothing was changed/,
+  ],
+  ["an unrelated folder", "photos", /contains photos, which was not created by a restore; nothing was changed/],
+])("rejects a volume that contains %s", async (_label, folder, messagePattern) => {
   const { data, restore } = fixture();
   mkdirSync(join(data, folder));
   await expect(restore()).rejects.toMatchObject({
@@ -231,7 +235,7 @@ test.each([
   expect(readdirSync(data)).toEqual([folder]);
 });
 
-test("a volume that was restored for another cluster, or from another snapshot, is refused", async () => {
+test("rejects a volume that was restored for another cluster or from another snapshot", async () => {
   const { data, put, restore } = fixture();
   await restore();
   const before = readdirSync(data, { recursive: true });
@@ -247,7 +251,7 @@ test("a volume that was restored for another cluster, or from another snapshot, 
   await expect(restore()).rejects.toMatchObject({ code: "VolumeOccupied" });
 });
 
-test("restored data that are gone before a member took them over are made again", async () => {
+test("restores again if the restored data disappears before a member takes ownership", async () => {
   const { data, restore } = fixture();
   await restore();
   await nodeDisk.remove(join(data, "member"));
@@ -290,7 +294,7 @@ function crashingFile(file: DiskFile, unlessCrashed: <T>(change: () => Promise<T
   };
 }
 
-test("a restore that is killed at any change is done by the next run, and by no more than that", async () => {
+test("a single rerun completes a restore that was killed at any disk change, and leaves no stray files", async () => {
   const uninterrupted = crashingDisk(Infinity);
   await fixture().restore(testJobDependencies({ disk: uninterrupted.disk }));
   expect(uninterrupted.changes()).toBeGreaterThan(20);

@@ -19,7 +19,7 @@ interface Golden {
 }
 
 test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
-  "the facts of etcd's snapshot %s are what etcd and etcdutl said about it",
+  "the facts read from etcd's snapshot %s match what etcd and etcdutl reported",
   async (name) => {
     const golden = JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as Golden;
     const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
@@ -100,7 +100,7 @@ const histories = fc.record({
   rowsDone: fc.nat(12),
 });
 
-test("HashKV of a snapshot is that of the definition, with compactions done, under way or never begun", async () => {
+test("a snapshot's HashKV matches the naive computation with a finished, an unfinished or no compaction", async () => {
   const folder = tempFolder();
   let run = 0;
   let unfinished = 0;
@@ -155,7 +155,7 @@ function buildRows(changes: readonly (readonly { readonly key: string; readonly 
   return rows;
 }
 
-test("a file that is no snapshot is refused", async () => {
+test("rejects a database that has no meta bucket", async () => {
   const path = join(tempFolder(), "db");
   await writeDatabase(nodeDisk, path, ["key"], () => slicesOf([]));
   const file = await nodeDisk.open(path, "read");
@@ -169,7 +169,7 @@ function keyName(n: number): Uint8Array {
   return encoder.encode(`key/${String(n)}`);
 }
 
-test("the newest row of each of thirty thousand keys is known", () => {
+test("ChangedKeys tracks the newest row of each of 30,000 keys", () => {
   const keys = new ChangedKeys();
   for (let n = 0; n < 30_000; n++) keys.set(keyName(n), { main: n + 1, sub: n % 7, isTombstone: true });
   expect(keys.countLive()).toBe(0);

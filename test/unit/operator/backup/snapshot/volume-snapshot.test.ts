@@ -70,7 +70,7 @@ function modificationTimes(folder: string): readonly string[] {
   return names.map((name) => `${name} ${String(statSync(join(folder, name)).mtimeMs)}`);
 }
 
-test("a volume's backup has the writes that were in its log alone, and the volume is not touched", async () => {
+test("a volume backup includes writes that were only in the WAL, and does not modify the volume", async () => {
   const folder = copyVolume();
   const before = modificationTimes(folder);
   const result = await backUp(folder);
@@ -79,14 +79,14 @@ test("a volume's backup has the writes that were in its log alone, and the volum
   expect(modificationTimes(folder)).toEqual(before);
 });
 
-test("without its log the store is backed up, and the manifest says what may be missing", async () => {
+test("backs up the store if the WAL is missing, and reports the missing WAL in the result", async () => {
   const folder = copyVolume();
   rmSync(join(folder, "member/wal"), { recursive: true });
   const logTrouble = expect.stringContaining("has lost its WAL") as string;
   expect(await backUp(folder)).toMatchObject({ ok: true, revision: 2, logTrouble });
 });
 
-test("a damaged store and an empty volume fail with reasons that a recovery goes on with", async () => {
+test("a damaged store fails with VolumeUnreadable and an empty volume with VolumeEmpty, and neither is retried", async () => {
   const folder = copyVolume();
   const manifest = join(folder, STORE, readFileSync(join(folder, STORE, "CURRENT"), "utf8").trim());
   writeFileSync(manifest, "not what was written");
@@ -94,7 +94,7 @@ test("a damaged store and an empty volume fail with reasons that a recovery goes
   expect(await backUp(tempFolder())).toMatchObject({ error: { code: "VolumeEmpty", retryable: false } });
 });
 
-test("data of a newer release are not taken for damaged", async () => {
+test("reports data from a newer release as foreign, not as damaged", async () => {
   const folder = copyVolume();
   writeFileSync(join(folder, "member/format"), "2\n");
   expect(await backUp(folder)).toMatchObject({ error: { code: "Foreign" } });

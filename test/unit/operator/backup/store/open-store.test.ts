@@ -20,13 +20,13 @@ function mountSecret(files: Readonly<Record<string, string>>): string {
 }
 
 test.each(["b", "s3://", "s3:///prefix", "http://b", "file://relative", "file://", ""])(
-  "the store %o is refused",
+  "rejects the store URL %o",
   async (store) => {
     await expect(openStore({ store }, testJobDependencies())).rejects.toMatchObject({ code: "InvalidArguments" });
   },
 );
 
-test("a store is described as a person would find it", async () => {
+test("formats a store's description and its object URIs", async () => {
   const flags = { store: "s3://b/team-a/", s3Endpoint: "http://minio:9000" };
   expect(await describeStore(flags)).toBe("bucket b at http://minio:9000 under team-a/");
   expect(await describeStore({ store: "s3://b" })).toBe("bucket b");
@@ -35,7 +35,7 @@ test("a store is described as a person would find it", async () => {
   expect(objectUri({ store: "file:///backups" }, "k")).toBe("file:///backups/k");
 });
 
-test("keys are read from the files of the Secret, whatever an editor has put at their ends", async () => {
+test("reads credentials from the Secret's files and ignores trailing newlines", async () => {
   const fake = await fakeS3();
   const s3CredentialsFolder = mountSecret({ accessKeyId: "of-the-secret\n", secretAccessKey: "secret\n" });
   const flags = { store: "s3://b", s3Endpoint: fake.endpoint, s3ForcePathStyle: true, s3CredentialsFolder };
@@ -51,12 +51,12 @@ test.each([
   [{ accessKeyId: "\n", secretAccessKey: "" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
   // The Secret may be created by the next apply, so the Job waits for it.
   [{}, "ReferenceNotFound", /create the Secret named in the store's spec.s3.credentialsSecretRef$/],
-])("a Secret with %o is %s", async (files, code, message) => {
+])("a Secret with %o fails with %s", async (files, code, message) => {
   const opening = openStore({ store: "s3://b", s3CredentialsFolder: mountSecret(files) }, testJobDependencies());
   await expect(opening).rejects.toMatchObject({ code, message: expect.stringMatching(message) as string });
 });
 
-test("a Secret that is made a few minutes after its store is waited for", async () => {
+test("waits for a Secret that is created a few minutes after its store", async () => {
   const folder = mountSecret({});
   let pauses = 0;
   const dependencies = testJobDependencies({
@@ -69,7 +69,7 @@ test("a Secret that is made a few minutes after its store is waited for", async 
   expect(dependencies.lines).toEqual([`waiting for ${folder}: its Secret or ConfigMap does not exist yet`]);
 });
 
-test("a private authority is trusted for the store that names it, and for no other", async () => {
+test("only the store that references a private CA trusts it", async () => {
   const ca = await TestCA.make(tempFolder(), "private");
   const fake = await fakeS3(undefined, await ca.issue("s3", ["127.0.0.1"]));
   const s3CredentialsFolder = mountSecret({ accessKeyId: "id", secretAccessKey: "secret" });
@@ -91,7 +91,7 @@ test("a private authority is trusted for the store that names it, and for no oth
 test.each([
   [{}, "ReferenceNotFound", /create the object named in the store's spec.s3.caCertificateRef, with the key ca.crt$/],
   [{ "ca.crt": "AAAA" }, "StoreInvalid", /^the store's ca.crt is not a valid certificate/],
-])("an authority of %o is %s", async (files, code, message) => {
+])("a CA mount with %o fails with %s", async (files, code, message) => {
   const opening = openStore({ store: "s3://b", s3CaFile: join(mountSecret(files), "ca.crt") }, testJobDependencies());
   await expect(opening).rejects.toMatchObject({ code, message: expect.stringMatching(message) as string });
 });

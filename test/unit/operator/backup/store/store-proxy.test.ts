@@ -86,28 +86,31 @@ test.each([true, false])("a large upload goes through the proxy (TLS: %s)", asyn
   expect(s3.objects.get("k")?.equals(LARGE)).toBe(true);
 });
 
-test("a host in noProxy gets a large upload directly, with the private CA", async () => {
+test("a large upload to a host in noProxy bypasses the proxy and trusts the private CA", async () => {
   const { s3, proxy, flags } = await fixture();
   await put({ ...flags, s3Endpoint: s3.endpoint, s3NoProxy: ".example.com,127.0.0.1" }, LARGE);
   expect(s3.objects.get("k")?.equals(LARGE)).toBe(true);
   expect(proxy.targets).toEqual([]);
 });
 
-test.each(["the store", "EKS"])("the STS server that %s names is reached through the proxy", async (configuredBy) => {
-  const { s3, flags, certificate, tokenFile } = await fixture();
-  const endpoint = withProxyOnlyHost((await fakeSts(certificate, "of-the-role")).endpoint);
-  if (configuredBy === "EKS") {
-    vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/etcd-backups");
-    vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile);
-    vi.stubEnv("AWS_ENDPOINT_URL_STS", endpoint);
-    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
-  }
-  const sts = configuredBy === "EKS" ? {} : { s3StsEndpoint: endpoint, s3TokenFile: tokenFile };
-  await put({ ...flags, s3CredentialsFolder: undefined, ...sts });
-  expect(s3.requests.at(-1)?.accessKeyId).toBe("of-the-role");
-});
+test.each(["the store", "EKS"])(
+  "the STS server that %s specifies is reached through the proxy",
+  async (configuredBy) => {
+    const { s3, flags, certificate, tokenFile } = await fixture();
+    const endpoint = withProxyOnlyHost((await fakeSts(certificate, "of-the-role")).endpoint);
+    if (configuredBy === "EKS") {
+      vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/etcd-backups");
+      vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile);
+      vi.stubEnv("AWS_ENDPOINT_URL_STS", endpoint);
+      vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
+    }
+    const sts = configuredBy === "EKS" ? {} : { s3StsEndpoint: endpoint, s3TokenFile: tokenFile };
+    await put({ ...flags, s3CredentialsFolder: undefined, ...sts });
+    expect(s3.requests.at(-1)?.accessKeyId).toBe("of-the-role");
+  },
+);
 
-test("a refused login names the store's field and does not show the password", async () => {
+test("the error for a rejected proxy login names the store's field and does not reveal the password", async () => {
   const { flags } = await fixture({ password: "hunter2" });
   const message = await put(flags).catch(String);
   expect(message).toMatch(/407.*check the store's spec.s3.proxy/);

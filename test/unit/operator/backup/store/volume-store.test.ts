@@ -26,7 +26,7 @@ function fixture() {
   return { root, store: new VolumeStore(nodeDisk, root) };
 }
 
-test("what was put is read in ranges, found, listed and deleted", async () => {
+test("stores, reads ranges of, looks up, lists and deletes objects", async () => {
   const { root, store } = fixture();
   await store.put("ns/x/uid/nightly/snapshot.db", bytesSource(bytes("0123456789")));
   await store.put("ns/x/uid/nightly/manifest.json", bytesSource(bytes("{}")));
@@ -49,21 +49,21 @@ test("what was put is read in ranges, found, listed and deleted", async () => {
   expect(await store.head("ns/x/uid/nightly/snapshot.db")).toBeUndefined();
 });
 
-test("an object larger than the buffer is copied whole", async () => {
+test("copies an object larger than the buffer completely", async () => {
   const { store } = fixture();
   const content = new Uint8Array(9 * 1024 * 1024 + 17).map((_, index) => index % 253);
   await store.put("big", bytesSource(content));
   expect(Buffer.from(await store.read("big", 0, content.length)).equals(content)).toBe(true);
 });
 
-test("nothing is overwritten", async () => {
+test("refuses to overwrite an object", async () => {
   const { store } = fixture();
   await store.put("a/b", bytesSource(bytes("first")));
   await expect(store.put("a/b", bytesSource(bytes("second")))).rejects.toMatchObject({ fault: "AlreadyExists" });
   expect(await store.read("a/b", 0, 5)).toEqual(bytes("first"));
 });
 
-test("an object whose source fails does not appear, and leaves nothing behind", async () => {
+test("leaves neither an object nor a partial file if the source fails", async () => {
   const { root, store } = fixture();
   const failing: ObjectSource = {
     size: 9 * 1024 * 1024,
@@ -74,7 +74,7 @@ test("an object whose source fails does not appear, and leaves nothing behind", 
   expect(readdirSync(join(root, "a"))).toEqual([]);
 });
 
-test("what a killed pod left half written is neither listed nor in the way", async () => {
+test("a partial file from a killed pod is not listed and does not block a new upload", async () => {
   const { root, store } = fixture();
   mkdirSync(join(root, "a"));
   mkdirSync(join(root, "lost+found"), { mode: 0 });
@@ -86,7 +86,7 @@ test("what a killed pod left half written is neither listed nor in the way", asy
   chmodSync(join(root, "lost+found"), 0o700);
 });
 
-test("the data are synced before they have their name, and the name after", async () => {
+test("syncs the data before the rename, and the folder after it", async () => {
   const { root } = fixture();
   const calls: string[] = [];
   const disk: Disk = {
@@ -116,7 +116,7 @@ test("the data are synced before they have their name, and the name after", asyn
 });
 
 test.each(["../outside", "a/../../outside", "/etc/passwd", "a//b", "", ".", "a/./b"])(
-  "the key %o is refused: it is not a path within the volume",
+  "rejects the key %o because it is not a path within the volume",
   async (key) => {
     const { store } = fixture();
     const refusal = { fault: "Invalid", message: expect.stringContaining("is not a path within the volume") as string };
@@ -126,7 +126,7 @@ test.each(["../outside", "a/../../outside", "/etc/passwd", "a//b", "", ".", "a/.
   },
 );
 
-test("a volume that is not mounted is said to be so, and nothing is written where it would be", async () => {
+test("reports an unmounted volume and writes nothing at its mount path", async () => {
   const root = join(tempFolder(), "not-there");
   const store = new VolumeStore(nodeDisk, root);
   const refusal = { fault: "Invalid", message: expect.stringContaining("mount the store's PVC") as string };
@@ -142,7 +142,7 @@ test.each([
   ["EACCES", "AccessDenied", "give the pod's group write access to the volume"],
   ["EROFS", "AccessDenied", "mount the volume read-write"],
   ["EIO", "Unavailable", "the operation will be retried"],
-])("the system's %s is %s", async (code, fault, advice) => {
+])("the system error %s maps to %s", async (code, fault, advice) => {
   const root = tempFolder();
   const disk: Disk = {
     ...nodeDisk,

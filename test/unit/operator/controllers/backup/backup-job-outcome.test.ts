@@ -102,30 +102,38 @@ test.each([
   ],
   ["minimum cpu usage per Container is 100m, but request is 50m", true],
   ["exceeded quota: q, requested: pods=1, used: pods=3, limited: pods=3", false],
-])("a refused pod names spec.jobs.resources if that field can help: %s", (refusal, canHelp) => {
-  const outcome = jobOutcome(job(), [], NOW, `Error creating: pods "b-upload-x" is forbidden: ${refusal}`);
-  expect(JSON.stringify(outcome).includes("Set spec.jobs.resources in the EtcdBackupStore")).toBe(canHelp);
-});
+])(
+  "the message for a rejected pod suggests spec.jobs.resources only if that field can help: %s",
+  (refusal, canHelp) => {
+    const outcome = jobOutcome(job(), [], NOW, `Error creating: pods "b-upload-x" is forbidden: ${refusal}`);
+    expect(JSON.stringify(outcome).includes("Set spec.jobs.resources in the EtcdBackupStore")).toBe(canHelp);
+  },
+);
 
-describe("how a Job stands", () => {
+describe("the outcome of a Job", () => {
   test.each<readonly [what: string, job: StoredJob | undefined, pods: readonly StoredPod[], expected: object]>([
-    ["it is not there", undefined, [], { kind: "Missing" }],
-    ["it is being deleted", job([], { deletionTimestamp: ago(1) }), [], { kind: "Terminating" }],
-    ["it has no pod yet", job(), [], { kind: "Running" }],
+    ["is Missing if the Job does not exist", undefined, [], { kind: "Missing" }],
     [
-      "its pod is beginning",
+      "is Terminating while the Job is being deleted",
+      job([], { deletionTimestamp: ago(1) }),
+      [],
+      { kind: "Terminating" },
+    ],
+    ["is Running while the Job has no pod yet", job(), [], { kind: "Running" }],
+    [
+      "is Running while its pod is starting",
       job(),
       [pod("p", state({ waiting: { reason: "ContainerCreating" } }))],
       { kind: "Running" },
     ],
     [
-      "its pod finds no image",
+      "reports a pod that cannot pull its image",
       job(),
       [pod("p", state({ waiting: { reason: "ImagePullBackOff", message: "no such image" } }))],
       { kind: "Running", problem: { reason: "ImagePullBackOff", message: "the pod p cannot start: no such image" } },
     ],
     [
-      "its pod finds no node",
+      "reports a pod that cannot be scheduled",
       job(),
       [
         pod("p", {
@@ -135,7 +143,7 @@ describe("how a Job stands", () => {
       { kind: "Running", problem: { reason: "Unschedulable", message: "the pod p cannot be scheduled: 0/3 nodes" } },
     ],
     [
-      "no pod could begin for half an hour",
+      "is Failed if no pod starts within 30 minutes",
       job([], { creationTimestamp: ago(1800) }),
       [
         pod(
@@ -154,25 +162,25 @@ describe("how a Job stands", () => {
       },
     ],
     [
-      "a pod has run for long",
+      "is Running if its pod is running, even after two hours",
       job([], { creationTimestamp: ago(7200) }),
       [pod("p", state({ running: {} }))],
       { kind: "Running" },
     ],
     [
-      "a try failed and may pass, and the next one runs",
+      "is Running during the retry after a transient failure",
       job(),
       [pod("q", state({ running: {} }), 10), pod("p", failedWith("StoreUnreachable", "no answer"))],
       { kind: "Running", isRetrying: true, problem: { reason: "StoreUnreachable", message: "no answer" } },
     ],
     [
-      "a try failed in vain",
+      "is Failed after a permanent failure",
       job(),
       [pod("p", failedWith("StoreRefused", "wrong key"))],
       { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
-      "its image does not know its command, which no further try changes",
+      "is Failed without a retry if the image does not support the command",
       job(),
       [
         pod(
@@ -195,7 +203,7 @@ describe("how a Job stands", () => {
       },
     ],
     [
-      "the first of two containers has failed, and the second one will not begin",
+      "is Failed if the init container fails permanently, so that the main container cannot start",
       job(),
       [
         pod("p", {
@@ -206,19 +214,19 @@ describe("how a Job stands", () => {
       { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
-      "the first of two containers has worked for long",
+      "is Running if the init container is running, even after two hours",
       job([], { creationTimestamp: ago(7200) }),
       [pod("p", { ...asFetchContainer(state({ running: {} })), ...state({ waiting: { reason: "PodInitializing" } }) })],
       { kind: "Running" },
     ],
     [
-      "the first of two containers has done its work, and the second one fails",
+      "is Failed if the init container succeeds and the main container fails",
       job(),
       [pod("p", { ...asFetchContainer(deleteSucceeded), ...failedWith("StoreRefused", "no room") })],
       { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "no room" },
     ],
     [
-      "the last of its tries counts",
+      "reports the error of the last attempt",
       job([failed], {}, { failed: 2 }),
       [pod("q", failedWith("StoreUnreachable", "second"), 10), pod("p", failedWith("StoreUnreachable", "first"))],
       {
@@ -230,7 +238,7 @@ describe("how a Job stands", () => {
       },
     ],
     [
-      "its pod was killed for its memory",
+      "reports a pod that was OOM-killed",
       job([failed]),
       [pod("p", state({ terminated: { exitCode: 137, reason: "OOMKilled", message: "reading\nreading on\n" } }))],
       {
@@ -241,9 +249,14 @@ describe("how a Job stands", () => {
         message: "the pod p terminated with OOMKilled (exit code 137): reading on",
       },
     ],
-    ["it failed a moment ago and the words of its pod are still on their way", job([failed]), [], { kind: "Running" }],
     [
-      "it failed and there are no words",
+      "is Running if the Job has just failed and its pod's termination message has not arrived yet",
+      job([failed]),
+      [],
+      { kind: "Running" },
+    ],
+    [
+      "is Failed if the Job failed and no termination message arrives",
       job([{ ...failed, lastTransitionTime: ago(10) }]),
       [],
       {
@@ -255,7 +268,7 @@ describe("how a Job stands", () => {
       },
     ],
     [
-      "it took too long",
+      "is Failed if the Job exceeded its deadline",
       job([{ type: "Failed", reason: "DeadlineExceeded" }]),
       [pod("p", failedWith("StoreUnreachable", "no answer"))],
       {
@@ -267,25 +280,25 @@ describe("how a Job stands", () => {
       },
     ],
     [
-      "it succeeded",
+      "is Succeeded with the result of the successful pod",
       job([{ type: "Complete" }]),
       [pod("q", deleteSucceeded, 10), pod("p", failedWith("StoreUnreachable", "first"))],
       { kind: "Succeeded", result: { ok: true, command: "backup-delete", key: "k" } },
     ],
     [
-      "it succeeded a moment ago and its words are still on their way",
+      "is Running if the Job has just succeeded and its pod's termination message has not arrived yet",
       job([{ type: "Complete" }]),
       [],
       { kind: "Running" },
     ],
     [
-      "it succeeded and its words are lost",
+      "is Succeeded without a result if the termination message is lost",
       job([{ type: "Complete", lastTransitionTime: ago(10) }]),
       [],
       { kind: "Succeeded", result: undefined },
     ],
     [
-      "a pod of an earlier Job of that name says nothing about it",
+      "ignores a pod of an earlier Job with the same name",
       job(),
       [pod("p", failedWith("StoreRefused", "wrong key"), 600, "earlier")],
       { kind: "Running" },

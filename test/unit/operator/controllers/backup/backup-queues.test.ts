@@ -39,47 +39,51 @@ const labeledPod = (name: string, labels: Readonly<Record<string, string>>) => (
   metadata: { name, labels: { "app.kubernetes.io/managed-by": "kvorum-operator", ...labels } },
 });
 
-describe("a change is told to whom it may matter", () => {
+describe("a change enqueues the objects that it may affect", () => {
   test.each<readonly [what: string, change: () => Promise<unknown>, expected: readonly string[]]>([
     [
-      "a cluster: what backs it up and has not ended",
+      "a cluster enqueues its schedules and unfinished backups",
       () => fixture.patch("clusters", "x", { spec: { replicas: 5 } }),
       ["backup ns/waits", "schedule ns/h"],
     ],
-    ["a cluster that is restored", () => fixture.patch("clusters", "y", { spec: { replicas: 5 } }), ["restore ns/r"]],
     [
-      "a store",
+      "a cluster that is being restored enqueues its restore",
+      () => fixture.patch("clusters", "y", { spec: { replicas: 5 } }),
+      ["restore ns/r"],
+    ],
+    [
+      "a store enqueues its schedules and unfinished backups",
       () => fixture.patch("stores", "s", { metadata: { labels: { a: "b" } } }),
       ["backup ns/waits", "schedule ns/h"],
     ],
     [
-      "a backup that is restored",
+      "a backup that is being restored enqueues itself, its cluster, its restore and its schedule",
       () => fixture.patch("backups", "done", { metadata: { labels: { "kvorum.io/schedule": "h" } } }),
       ["backup ns/done", "cluster ns/x", "restore ns/r", "schedule ns/h"],
     ],
     [
-      "a Job",
+      "a Job enqueues its backup",
       () => fixture.put("jobs", labeledPod("waits-upload", { "kvorum.io/backup": "waits" })),
       ["backup ns/waits"],
     ],
     [
-      "a pod of a Job",
+      "a Job's pod enqueues its backup",
       () =>
         fixture.put("pods", labeledPod("waits-upload-1", { "kvorum.io/backup": "waits", "kvorum.io/cluster": "x" })),
       ["backup ns/waits"],
     ],
     [
-      "a pod of a cluster that is restored",
+      "a pod of a cluster that is being restored enqueues the restore",
       () => fixture.put("pods", labeledPod("y-0", { "kvorum.io/cluster": "y" })),
       ["restore ns/r"],
     ],
     [
-      "a schedule",
+      "a schedule enqueues itself and its cluster",
       () => fixture.patch("schedules", "h", { spec: { suspend: true } }),
       ["cluster ns/x", "schedule ns/h"],
     ],
     [
-      "a restore",
+      "a restore enqueues itself, its cluster and the schedules of its store",
       () => fixture.patch("restores", "r", { metadata: { labels: { a: "b" } } }),
       ["cluster ns/y", "restore ns/r", "schedule ns/h"],
     ],
@@ -88,7 +92,7 @@ describe("a change is told to whom it may matter", () => {
     expect([...enqueued].toSorted()).toEqual(expected);
   });
 
-  test("a store: a backup that is being deleted, too", async () => {
+  test("a store also enqueues a backup that is being deleted", async () => {
     await fixture.patch("backups", "done", { metadata: { finalizers: ["kvorum.io/backup"] } });
     await fixture.delete("backups", "done");
     enqueued.clear();

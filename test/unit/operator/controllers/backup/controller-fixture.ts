@@ -209,7 +209,7 @@ export class ControllerFixture {
         await this.waitForCaches();
       }
     }
-    throw new Error("it never comes to rest");
+    throw new Error("the controller did not settle");
   }
 
   /** Reconciles until the failpoint simulates a crash. Then restarts the operator and reconciles until it settles. */
@@ -225,7 +225,8 @@ export class ControllerFixture {
     } catch (error) {
       crashMessage = String(error);
     }
-    if (!crashMessage.includes(point)) throw new Error(`it never came to ${point}: ${crashMessage}`);
+    if (!crashMessage.includes(point))
+      throw new Error(`the controller did not reach failpoint ${point}: ${crashMessage}`);
     await this.restart();
     return this.drive(createController(this.dependencies), key);
   }

@@ -37,7 +37,7 @@ async function completeUpload(): Promise<void> {
 }
 
 describe("a backup", () => {
-  test("is taken from the furthest healthy follower, in a Job, and says what it holds", async () => {
+  test("is taken by a Job from the most up-to-date healthy follower, and its status describes the snapshot", async () => {
     await createClusterAndStore();
     await createBackup();
     await drive();
@@ -73,7 +73,7 @@ describe("a backup", () => {
     expect(await fixture.reasons()).toEqual(["BackupStarted", "BackupCompleted", "BackupVerified"]);
   });
 
-  test("costs no write once it is done", async () => {
+  test("causes no API writes once it is complete", async () => {
     await createClusterAndStore();
     await createBackup();
     await drive();
@@ -111,26 +111,29 @@ describe("a backup", () => {
         await fixture.put("clusters", { ...etcdCluster(), status: quorumLostStatus } as never);
       },
     ],
-  ])("waits for %s, says so and since when, and begins as soon as it is there", async (_label, reason, arrange) => {
-    await arrange();
-    await createBackup();
-    const { result } = await drive();
-    expect(condition("Complete")).toBe(`False ${reason}`);
-    expect(status()).toMatchObject({ phase: "Pending", message: expect.stringMatching(/since \d{4}-/) });
-    expect(result?.requeueAfterMs).toBeGreaterThan(0);
-    expect(fixture.names("jobs")).toEqual([]);
-    const { message } = status();
-    fixture.harness.clock.advance(60_000);
-    await drive();
-    expect(status()["message"]).toBe(message);
+  ])(
+    "waits for %s, reports why and since when, and starts as soon as it is available",
+    async (_label, reason, arrange) => {
+      await arrange();
+      await createBackup();
+      const { result } = await drive();
+      expect(condition("Complete")).toBe(`False ${reason}`);
+      expect(status()).toMatchObject({ phase: "Pending", message: expect.stringMatching(/since \d{4}-/) });
+      expect(result?.requeueAfterMs).toBeGreaterThan(0);
+      expect(fixture.names("jobs")).toEqual([]);
+      const { message } = status();
+      fixture.harness.clock.advance(60_000);
+      await drive();
+      expect(status()["message"]).toBe(message);
 
-    if (!fixture.find("stores", "s")) await fixture.put("stores", etcdBackupStore(BUCKET));
-    if (!fixture.find("clusters", "x")) await fixture.put("clusters", etcdCluster());
-    fixture.setStatus("clusters", "x", healthyStatus());
-    await fixture.waitForCaches();
-    await drive();
-    expect(status()["phase"]).toBe("Running");
-  });
+      if (!fixture.find("stores", "s")) await fixture.put("stores", etcdBackupStore(BUCKET));
+      if (!fixture.find("clusters", "x")) await fixture.put("clusters", etcdCluster());
+      fixture.setStatus("clusters", "x", healthyStatus());
+      await fixture.waitForCaches();
+      await drive();
+      expect(status()["phase"]).toBe("Running");
+    },
+  );
 
   test("falls back to the leader if no follower is healthy", async () => {
     await createClusterAndStore();
@@ -146,7 +149,7 @@ describe("a backup", () => {
     expect(status()["member"]).toBe("x-1");
   });
 
-  test("is of the cluster that is there when its Job is made, not of one that was there before", async () => {
+  test("uses the cluster that exists when its Job is created, not an earlier one with the same name", async () => {
     await createClusterAndStore();
     await createBackup();
     const controller = createController(fixture.dependencies);
@@ -160,14 +163,14 @@ describe("a backup", () => {
   });
 });
 
-describe("a backup fails with the sentence of its Job", () => {
+describe("a backup whose Job has a problem", () => {
   beforeEach(async () => {
     await createClusterAndStore();
     await createBackup();
     await drive();
   });
 
-  test("at once if only a person can mend it, and the Job tries no more", async () => {
+  test("fails at once on a permanent error, and its Job is deleted", async () => {
     await fixture.addFinishedJobPod(
       "b-upload",
       jobFailure("StoreRefused", "s3://backups refuses the access key: correct the Secret"),
@@ -183,7 +186,7 @@ describe("a backup fails with the sentence of its Job", () => {
     expect(await fixture.events()).toContain("BackupFailed: s3://backups refuses the access key: correct the Secret");
   });
 
-  test("after its tries if it might have passed; until then it runs and says what is the matter", async () => {
+  test("keeps running and reports a transient error, and fails once the retries are exhausted", async () => {
     await fixture.addFinishedJobPod("b-upload", jobFailure("StoreUnreachable", "s3://backups does not respond"));
     await drive();
     expect(status()).toMatchObject({
@@ -198,7 +201,7 @@ describe("a backup fails with the sentence of its Job", () => {
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
   });
 
-  test("if its pod was evicted", async () => {
+  test("fails with the eviction message if its pod was evicted", async () => {
     await fixture.addJobPod(
       "b-upload",
       {},
@@ -210,7 +213,7 @@ describe("a backup fails with the sentence of its Job", () => {
     expect(condition("Failed")).toBe("True Evicted");
   });
 
-  test("cut to what a status can hold if it is very long", async () => {
+  test("truncates a very long message to fit the status", async () => {
     await fixture.addFinishedJobPod("b-upload", "x".repeat(4096));
     await drive();
     expect(String(status()["message"]).length).toBeLessThan(2100);
@@ -220,7 +223,7 @@ describe("a backup fails with the sentence of its Job", () => {
     expect(JSON.stringify(status()["conditions"])).not.toContain("x".repeat(2100));
   });
 
-  test("if it took too long", async () => {
+  test("fails if the Job exceeds its deadline", async () => {
     await fixture.finishJob("b-upload", "Failed", "DeadlineExceeded");
     fixture.harness.clock.advance(20_000);
     await drive();
@@ -228,7 +231,7 @@ describe("a backup fails with the sentence of its Job", () => {
     expect(condition("Failed")).toBe("True DeadlineExceeded");
   });
 
-  test("if its Job is deleted twice; the first time it is begun again", async () => {
+  test("re-creates a deleted Job once, and fails if it is deleted again", async () => {
     await fixture.delete("jobs", "b-upload");
     await drive();
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
@@ -241,7 +244,7 @@ describe("a backup fails with the sentence of its Job", () => {
     expect(fixture.names("jobs")).toEqual([]);
   });
 
-  test("not if only the result is lost: another Job finds what is stored", async () => {
+  test("does not fail if only the result is lost, because another Job finds the stored backup", async () => {
     await fixture.finishJob("b-upload", "Complete");
     await drive();
     expect(status()["phase"]).toBe("Running");
@@ -255,7 +258,7 @@ describe("a backup fails with the sentence of its Job", () => {
 });
 
 describe("old Jobs", () => {
-  test("go an hour after the backup succeeded", async () => {
+  test("are deleted an hour after the backup succeeded", async () => {
     await createClusterAndStore();
     await createBackup();
     await drive();
@@ -282,7 +285,7 @@ describe("the deletion of a backup", () => {
     expect(fixture.names("jobs")).toEqual([]);
   });
 
-  test("stops the upload, then deletes what is stored, then lets the object go", async () => {
+  test("stops the upload, then deletes the stored files, then removes the finalizer", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await drive();
@@ -299,7 +302,7 @@ describe("the deletion of a backup", () => {
     expect(await fixture.reasons()).toEqual(["BackupStarted"]);
   });
 
-  test("waits for a pod that may still write", async () => {
+  test("waits for a pod that may still be writing", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await drive();
@@ -315,7 +318,7 @@ describe("the deletion of a backup", () => {
     expect(fixture.names("jobs")).toEqual(["b-delete"]);
   });
 
-  test("needs nothing if nothing was begun", async () => {
+  test("completes at once if the backup never started", async () => {
     await createBackup("Delete");
     await drive();
     await fixture.delete("backups", "b");
@@ -323,7 +326,7 @@ describe("the deletion of a backup", () => {
     expect(isGone()).toBe(true);
   });
 
-  test("tries again after a Job that failed", async () => {
+  test("retries after the delete Job fails", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await drive();
@@ -341,8 +344,8 @@ describe("the deletion of a backup", () => {
 
   test.each([
     ["that was stored", true],
-    ["of which nothing is known to be stored", false],
-  ])("waits a minute for a store that is gone: a backup %s", async (_label, isStored) => {
+    ["whose upload has not completed", false],
+  ])("waits a minute for a deleted store before it proceeds, for a backup %s", async (_label, isStored) => {
     await createClusterAndStore();
     await createBackup("Delete");
     await drive();
@@ -362,7 +365,7 @@ describe("the deletion of a backup", () => {
     expect(blocked).toContain("may remain in EtcdBackupStore s and must be deleted manually");
   });
 
-  test("does not hold up the deletion of its namespace", async () => {
+  test("does not block the deletion of its namespace", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await drive();
@@ -381,8 +384,8 @@ describe("the deletion of a backup", () => {
   });
 });
 
-describe("whatever happens on the way", () => {
-  test("a process that ends after it made the Job makes no second one", async () => {
+describe("crashes, API errors and name collisions", () => {
+  test("a crash after creating the Job does not create a second Job", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await fixture.crashAt("after-create-backup-job", createController, "ns/b");
@@ -393,7 +396,7 @@ describe("whatever happens on the way", () => {
     expect(await fixture.reasons()).toEqual(["BackupStarted"]);
   });
 
-  test("a process that ends after it wrote the result has written it", async () => {
+  test("a crash after recording the result does not lose it", async () => {
     await createClusterAndStore();
     await createBackup();
     await drive();
@@ -402,7 +405,7 @@ describe("whatever happens on the way", () => {
     expect(status()).toMatchObject({ phase: "Verified", revision: 900 });
   });
 
-  test("an answer that is lost when the Job is made makes no second one", async () => {
+  test("a lost response to the Job's creation does not create a second Job", async () => {
     await createClusterAndStore();
     await createBackup();
     fixture.harness.kube.fail(
@@ -417,7 +420,7 @@ describe("whatever happens on the way", () => {
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
   });
 
-  test("a Job of that name that is somebody else's is left alone", async () => {
+  test("a foreign Job with the same name is left unchanged", async () => {
     await createClusterAndStore();
     await fixture.put("jobs", { apiVersion: "batch/v1", kind: "Job", metadata: { name: "b-upload" } } as never);
     await createBackup();
@@ -427,7 +430,7 @@ describe("whatever happens on the way", () => {
     expect(status()["phase"]).toBe("Running");
   });
 
-  test("a Job of an earlier backup of that name says nothing about this one, and is waited for to go", async () => {
+  test("a backup ignores the result of an earlier backup's Job with the same name, and waits for its deletion", async () => {
     await createClusterAndStore();
     const labels = { "app.kubernetes.io/managed-by": "kvorum-operator", "kvorum.io/backup": "b" };
     const ownerReferences = [{ apiVersion: "kvorum.io/v1alpha1", kind: "EtcdBackup", name: "b", uid: "earlier" }];
@@ -442,7 +445,7 @@ describe("whatever happens on the way", () => {
     expect(status()["phase"]).toBe("Running");
   });
 
-  test("a Job that admission refuses is said to be, and tried again", async () => {
+  test("a Job that admission rejects is reported and retried", async () => {
     await createClusterAndStore();
     await createBackup();
     fixture.harness.kube.fail(({ verb }) =>
@@ -455,7 +458,7 @@ describe("whatever happens on the way", () => {
     expect(status()["phase"]).toBe("Running");
   });
 
-  test("a conflict at every write comes to the same end", async () => {
+  test("a conflict on every write does not change the outcome", async () => {
     fixture.conflictOnce();
     await createClusterAndStore();
     await createBackup("Delete");

@@ -85,7 +85,7 @@ async function createOldBackup(
 }
 
 describe("a schedule", () => {
-  test("begins a backup at each of its times and says when the next one is", async () => {
+  test("starts a backup at each scheduled time and reports the next time", async () => {
     await createSchedule();
     const { result } = await drive();
     expect(backupNames()).toEqual([]);
@@ -119,7 +119,7 @@ describe("a schedule", () => {
     expect(backupNames()).toEqual([name, backupNameAt(first + HOUR)]);
   });
 
-  test("costs no write while nothing is due", async () => {
+  test("causes no API writes while no backup is due", async () => {
     await createSchedule();
     await drive();
     const before = fixture.writes;
@@ -139,7 +139,7 @@ describe("a schedule", () => {
     expect(status()["active"]).toHaveLength(1);
   });
 
-  test("begins none while one runs: it counts the ones that it skips and says so", async () => {
+  test("skips runs while a backup is running, and counts and reports them", async () => {
     await createSchedule();
     await drive();
     advanceToHour(1);
@@ -163,7 +163,7 @@ describe("a schedule", () => {
     expect(status()).toMatchObject({ skippedRuns: 2 });
   });
 
-  test("begins the newest of several that were missed, unless it is too late", async () => {
+  test("starts only the newest of several missed runs, unless its starting deadline has passed", async () => {
     await createSchedule({ startingDeadlineSeconds: 600 });
     await drive();
     advanceToHour(3, 9);
@@ -178,7 +178,7 @@ describe("a schedule", () => {
     expect((await fixture.events()).at(-1)).toContain("startingDeadlineSeconds allows 600 seconds");
   });
 
-  test("begins one at once if it is to, and no second one", async () => {
+  test("starts exactly one backup at once if immediate is set", async () => {
     await createSchedule({ immediate: true });
     await drive();
     const created = Date.parse(String(fixture.get("schedules", "h").metadata["creationTimestamp"]));
@@ -189,7 +189,7 @@ describe("a schedule", () => {
     expect(backupNames()).toEqual([]);
   });
 
-  test("begins its first one at once even before there is a cluster, if it is to", async () => {
+  test("starts the immediate backup even if the cluster does not exist yet", async () => {
     await fixture.delete("clusters", "x");
     await createSchedule({ immediate: true });
     await drive();
@@ -197,7 +197,7 @@ describe("a schedule", () => {
     expect(readyCondition()).toBe("False ClusterNotFound");
   });
 
-  test("begins none for a cluster that is not there", async () => {
+  test("skips a scheduled run if the cluster does not exist", async () => {
     await createSchedule();
     await drive();
     await fixture.delete("clusters", "x");
@@ -211,7 +211,7 @@ describe("a schedule", () => {
     expect(readyCondition()).toBe("True Scheduled");
   });
 
-  test("rests while it is suspended, and what came meanwhile neither runs nor counts", async () => {
+  test("starts no backups while suspended, and neither runs nor counts the missed ones after it resumes", async () => {
     await createSchedule();
     await drive();
     await fixture.patch("schedules", "h", { spec: { suspend: true } });
@@ -226,7 +226,7 @@ describe("a schedule", () => {
     expect(status()).toMatchObject({ skippedRuns: 0, nextScheduleTime: timestamp(fixture.nowMs + HOUR) });
   });
 
-  test("follows a change of its times", async () => {
+  test("follows a change of its cron expression", async () => {
     await createSchedule({ schedule: "0 0 1 1 *" });
     await drive();
     await fixture.patch("schedules", "h", { spec: { schedule: "30 * * * *" } });
@@ -241,17 +241,20 @@ describe("a schedule", () => {
     ["50-10 * * * *", "UTC", "is invalid"],
     ["0 0 31 2 *", "UTC", "never matches"],
     ["0 * * * *", "Mars/Base", "unknown time zone"],
-  ])("that no clock can keep (%s in %s) says so and is no failure of the operator", async (text, timeZone, problem) => {
-    await createSchedule({ schedule: text, timeZone });
-    await drive();
-    expect(readyCondition()).toBe("False InvalidSchedule");
-    expect(JSON.stringify(status())).toContain(problem);
-    await fixture.patch("schedules", "h", { spec: { schedule: "0 * * * *", timeZone: "UTC" } });
-    await drive();
-    expect(readyCondition()).toBe("True Scheduled");
-  });
+  ])(
+    "that is invalid (%s in %s) reports the problem without failing the reconcile",
+    async (text, timeZone, problem) => {
+      await createSchedule({ schedule: text, timeZone });
+      await drive();
+      expect(readyCondition()).toBe("False InvalidSchedule");
+      expect(JSON.stringify(status())).toContain(problem);
+      await fixture.patch("schedules", "h", { spec: { schedule: "0 * * * *", timeZone: "UTC" } });
+      await drive();
+      expect(readyCondition()).toBe("True Scheduled");
+    },
+  );
 
-  test("is not ready after a backup that failed, until one succeeds", async () => {
+  test("is not ready after a failed backup, until a backup succeeds", async () => {
     await createSchedule();
     await drive();
     advanceToHour(1);
@@ -268,7 +271,7 @@ describe("a schedule", () => {
 });
 
 describe("the retention of a schedule", () => {
-  test("deletes what is beyond it, and nothing of another schedule, cluster or person", async () => {
+  test("deletes excess backups, but not manual ones or those of another schedule or cluster", async () => {
     for (const hours of [1, 2, 3, 4]) await createOldBackup(`b${String(hours)}`, hours);
     await fixture.put("backups", etcdBackup({}, "by-hand"));
     await createOldBackup("other", 900);
@@ -281,7 +284,7 @@ describe("the retention of a schedule", () => {
     expect((await fixture.events()).filter((event) => event.startsWith("BackupDeleted"))).toHaveLength(2);
   });
 
-  test("keeps the backups of a cluster that was deleted and made again, empty, under its name", async () => {
+  test("keeps the backups of a cluster that was deleted and re-created empty with the same name", async () => {
     for (const hours of [30, 40]) await createOldBackup(`before-${String(hours)}`, hours);
     for (const name of ["before-30", "before-40"]) fixture.setStatus("backups", name, { clusterUID: "former" });
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
@@ -294,7 +297,7 @@ describe("the retention of a schedule", () => {
     ]);
   });
 
-  test("keeps the newest verified one for ever, and one that is being restored until that is over", async () => {
+  test("always keeps the newest verified backup, and keeps another until its restore completes", async () => {
     for (const hours of [30, 40, 50]) await createOldBackup(`b${String(hours)}`, hours);
     await createOldBackup("f20", 20, "Failed");
     await fixture.put("restores", {
@@ -314,7 +317,7 @@ describe("the retention of a schedule", () => {
     expect(backupNames()).toEqual(["b30"]);
   });
 
-  test("spares a backup whose restore begins during the reconcile", async () => {
+  test("keeps a backup whose restore starts during the reconcile", async () => {
     for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ retention: { keepLast: 1 } });
     const reconciling = createController(fixture.dependencies).reconcile("ns/h");
@@ -323,7 +326,7 @@ describe("the retention of a schedule", () => {
     expect(backupNames()).toEqual(["b1", "b2"]);
   });
 
-  test("spares a backup whose snapshot a restore reads by its key, until the restore ends", async () => {
+  test("keeps a backup whose snapshot a restore reads by key, until the restore finishes", async () => {
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
     for (const name of backupNames()) fixture.setStatus("backups", name, { key: `${name}/snapshot.db` });
     const snapshot = { storeRef: { name: "s" }, key: "b3/snapshot.db" };
@@ -340,7 +343,7 @@ describe("the retention of a schedule", () => {
     expect(backupNames()).toEqual(["b1"]);
   });
 
-  test("does not count what is going already", async () => {
+  test("does not count a backup that is already being deleted", async () => {
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
     await fixture.patch("backups", "b1", { metadata: { finalizers: ["kvorum.io/backup"] } });
     await fixture.delete("backups", "b1");
@@ -350,7 +353,7 @@ describe("the retention of a schedule", () => {
     expect(status()["retained"]).toEqual([{ name: "b1", reason: "Deleting" }]);
   });
 
-  test("is looked at again when the next one grows too old", async () => {
+  test("requeues the schedule for the time when the next backup reaches maxAge", async () => {
     for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ schedule: "0 0 1 1 *", retention: { maxAge: "150m" } });
     const { result } = await drive();
@@ -359,8 +362,8 @@ describe("the retention of a schedule", () => {
   });
 });
 
-describe("whatever happens on the way", () => {
-  test("a process that ends after it made the backup makes no second one, and counts none as skipped", async () => {
+describe("crashes, concurrent operators and conflicts", () => {
+  test("a crash after creating a backup neither creates a second one nor counts a skipped run", async () => {
     await createSchedule();
     await drive();
     advanceToHour(1);
@@ -369,7 +372,7 @@ describe("whatever happens on the way", () => {
     expect(status()).toMatchObject({ lastScheduleTime: timestamp(fixture.nowMs), skippedRuns: 0 });
   });
 
-  test("a process that ends before it deletes a backup deletes it the next time", async () => {
+  test("a backup is deleted after the restart if the operator crashes before deleting it", async () => {
     await createSchedule({ retention: { keepLast: 1 } });
     await drive();
     for (let hour = 0; hour < 2; hour++) {
@@ -383,7 +386,7 @@ describe("whatever happens on the way", () => {
     expect(backupNames()).toEqual([newest]);
   });
 
-  test("two operators at once make one backup", async () => {
+  test("two concurrent operators create only one backup", async () => {
     await createSchedule();
     await drive();
     advanceToHour(1);
@@ -395,7 +398,7 @@ describe("whatever happens on the way", () => {
     expect(status()).toMatchObject({ lastScheduleTime: timestamp(fixture.nowMs), skippedRuns: 0 });
   });
 
-  test("a conflict at every write comes to the same end", async () => {
+  test("a conflict on every write does not change the outcome", async () => {
     fixture.conflictOnce();
     await createSchedule({ retention: { keepLast: 1 } });
     await drive();

@@ -10,10 +10,10 @@ function formatScheduleTimes(schedule: string, timeZone: string, from: string, n
   return `${result.dueMs.map(formatTime).join(" ")} then ${formatTime(result.nextMs)}`;
 }
 
-describe("the times of a schedule", () => {
+describe("scheduleTimes", () => {
   test.each<readonly [what: string, schedule: string, zone: string, from: string, now: string, expected: string]>([
     [
-      "after one moment up to another",
+      "returns the times after the start, up to and including the current time",
       "0 * * * *",
       "UTC",
       "2026-11-01T10:00:00Z",
@@ -21,7 +21,7 @@ describe("the times of a schedule", () => {
       "2026-11-01T11:00 2026-11-01T12:00 then 2026-11-01T13:00",
     ],
     [
-      "none has come yet",
+      "returns no due time before the first one arrives",
       "0 12 * * *",
       "UTC",
       "2026-11-01T10:00:00Z",
@@ -29,7 +29,7 @@ describe("the times of a schedule", () => {
       " then 2026-11-01T12:00",
     ],
     [
-      "an abbreviation, at midnight there",
+      "runs @daily at midnight in the given time zone",
       "@daily",
       "Asia/Kolkata",
       "2026-11-01T10:00:00Z",
@@ -37,7 +37,7 @@ describe("the times of a schedule", () => {
       "2026-11-01T18:30 then 2026-11-02T18:30",
     ],
     [
-      "a step with a beginning, as a CronJob takes it",
+      "interprets a step with a start value as a CronJob does",
       "5/20 * * * *",
       "UTC",
       "2026-11-01T10:00:00Z",
@@ -45,7 +45,7 @@ describe("the times of a schedule", () => {
       "2026-11-01T10:05 2026-11-01T10:25 then 2026-11-01T10:45",
     ],
     [
-      "a time that the clock skips in spring comes when the hour is over",
+      "moves a time that daylight saving time skips to the end of the skipped hour",
       "30 2 * * *",
       "Europe/Berlin",
       "2026-03-28T12:00:00Z",
@@ -53,7 +53,7 @@ describe("the times of a schedule", () => {
       "2026-03-29T01:00 then 2026-03-30T00:30",
     ],
     [
-      "a time that comes twice in autumn comes once",
+      "returns a time only once if the end of daylight saving time repeats it",
       "30 2 * * *",
       "Europe/Berlin",
       "2026-10-24T12:00:00Z",
@@ -61,7 +61,7 @@ describe("the times of a schedule", () => {
       "2026-10-25T00:30 then 2026-10-26T01:30",
     ],
     [
-      "either the day of the month or the day of the week",
+      "matches either the day of the month or the day of the week",
       "0 0 1 * MON",
       "UTC",
       "2026-10-31T12:00:00Z",
@@ -72,7 +72,7 @@ describe("the times of a schedule", () => {
     expect(formatScheduleTimes(schedule, zone, from, now)).toBe(expected);
   });
 
-  test("only the newest hundred after a long time", () => {
+  test("returns only the newest 100 times after a long gap", () => {
     const result = scheduleTimes(
       { schedule: "* * * * *", timeZone: "UTC" },
       Date.parse("2026-01-01T00:00:00Z"),
@@ -93,7 +93,7 @@ describe("the times of a schedule", () => {
       "Mars/Base",
       'unknown time zone "Mars/Base": set spec.timeZone to an IANA name such as Europe/Berlin',
     ],
-  ])("what the API server lets pass and no clock can keep is said to be so: %s in %s", (schedule, zone, problem) => {
+  ])("reports an invalid schedule that the API server accepts: %s in %s", (schedule, zone, problem) => {
     expect(formatScheduleTimes(schedule, zone, "2026-11-01T10:00:00Z", "2026-11-01T12:00:00Z")).toBe(problem);
   });
 });

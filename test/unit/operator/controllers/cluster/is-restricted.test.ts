@@ -9,11 +9,11 @@ const WITHOUT_POLICY = {
 } as unknown as ControllerDependencies;
 
 test.each<[string, EtcdClusterStatus, boolean]>([
-  ["a new cluster is", {}, true],
-  ["also if an earlier release has looked at it", { observedGeneration: 1 }, true],
-  ["one that has data is not", { clusterID: "c1" }, false],
-  ["nor while a restore in place replaces them", { life: "uid-of-x.r" }, false],
-  ["unless it was before", { clusterID: "c1", restricted: true }, true],
-])("behind a policy without a StatefulSet and a policy: %s", (_, status, expected) => {
+  ["a new cluster is restricted", {}, true],
+  ["a new cluster is restricted even if an earlier release has reconciled it", { observedGeneration: 1 }, true],
+  ["a cluster that has data is not restricted", { clusterID: "c1" }, false],
+  ["a cluster is not restricted while an in-place restore replaces its data", { life: "uid-of-x.r" }, false],
+  ["a cluster that has data stays restricted if it was before", { clusterID: "c1", restricted: true }, true],
+])("without a StatefulSet or a NetworkPolicy, %s", (_, status, expected) => {
   expect(isRestricted(WITHOUT_POLICY, { ...etcdCluster(), status }, undefined)).toBe(expected);
 });

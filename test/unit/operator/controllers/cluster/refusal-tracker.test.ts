@@ -7,7 +7,7 @@ const REFUSAL = { reason: "ObjectRefused", message: "no" } as const;
 const cluster = etcdCluster();
 const neverResolved = (): boolean => false;
 
-test("attempts come more and more seldom, and at least every 40 seconds", () => {
+test("the retry delay doubles up to 40 seconds", () => {
   const tracker = new RefusalTracker();
   const waits: number[] = [];
   for (let nowMs = 0; waits.length < 7;) {
@@ -19,21 +19,21 @@ test("attempts come more and more seldom, and at least every 40 seconds", () => 
   expect(waits).toEqual([2000, 4000, 8000, 16_000, 32_000, 40_000, 40_000]);
 });
 
-test("the same words are no news", () => {
+test("a refusal counts as new only the first time or when its message changes", () => {
   const tracker = new RefusalTracker();
   expect(tracker.record(cluster, STEP, REFUSAL, 0)).toBe(true);
   expect(tracker.record(cluster, STEP, REFUSAL, 0)).toBe(false);
   expect(tracker.record(cluster, STEP, { ...REFUSAL, message: "not yet" }, 0)).toBe(true);
 });
 
-test("another spec is tried at once", () => {
+test("a refused step is retried at once after the spec changes", () => {
   const tracker = new RefusalTracker();
   tracker.record(cluster, STEP, REFUSAL, 0);
   const changed = { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };
   expect(tracker.current(changed, 500, neverResolved)).toMatchObject([{ retryAtMs: 500 }]);
 });
 
-test("what was done, is over, or is not wanted any more is forgotten", () => {
+test("a refusal is dropped once it is cleared, resolved or expired", () => {
   const tracker = new RefusalTracker();
   tracker.record(cluster, STEP, REFUSAL, 0);
   tracker.clear(cluster.metadata.uid, STEP);

@@ -13,7 +13,7 @@ const remove: Decision = {
   message: "x-3 leaves",
 };
 
-test("a step is news once, however often it is asked for", () => {
+test("a step counts as new only if it differs from the cluster's previous step", () => {
   const tracker = new StepTracker();
   expect(tracker.recordStart("u", promote.step)).toBe(true);
   expect(tracker.recordStart("u", promote.step)).toBe(false);
@@ -22,7 +22,7 @@ test("a step is news once, however often it is asked for", () => {
   expect(tracker.recordStart("u", promote.step)).toBe(true);
 });
 
-test("why a step is not possible yet is told with that step, until another one comes", () => {
+test("a wait reason is appended only to its own step's message, until the cluster is forgotten", () => {
   const tracker = new StepTracker();
   tracker.recordStart("u", promote.step);
   expect(tracker.withWaitReason("u", promote)).toBe(promote);

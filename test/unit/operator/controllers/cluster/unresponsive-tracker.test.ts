@@ -14,7 +14,7 @@ function pod(uid: string, state: object): StoredPod {
 
 const running = pod("a", { running: {} });
 
-test("silence begins when this operator first finds it, ends with an answer, and is not that of a container to come", () => {
+test("tracks a pod from when it is first found unresponsive until it responds, but not before its container starts", () => {
   const tracker = new UnresponsiveTracker();
   const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
   expect([...tracker.update("c", [running, pulling], 1000)]).toEqual([["a", 1000]]);
@@ -25,7 +25,7 @@ test("silence begins when this operator first finds it, ends with an answer, and
   expect([...tracker.update("c", [running], 8000)]).toEqual([["a", 8000]]);
 });
 
-test("a running sidecar does not make a member silent whose own container has not started", () => {
+test("a running sidecar does not make a member count as unresponsive before its own container starts", () => {
   const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
   const sidecars = (running.status?.containerStatuses ?? []).map((containerStatus) => ({
     ...containerStatus,

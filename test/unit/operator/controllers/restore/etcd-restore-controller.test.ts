@@ -95,7 +95,7 @@ async function setClusterStatus(
 }
 
 describe("a restore", () => {
-  test("makes the cluster from the backup and follows it until it is whole", async () => {
+  test("creates the cluster from the backup and tracks it until all members are ready", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 3, storage: { size: "2Gi" } } });
     await drive();
@@ -145,7 +145,7 @@ describe("a restore", () => {
     expect(fixture.writes).toBe(before);
   });
 
-  test("takes any snapshot of a store, and learns its revision from the claim that was filled with it", async () => {
+  test("accepts any snapshot in a store, and reads its revision from the restored claim", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     await createRestore({ source: { snapshot: { storeRef: { name: "s" }, key: "from-etcd.db" } } });
     await drive();
@@ -161,7 +161,7 @@ describe("a restore", () => {
     expect(status()).toMatchObject({ phase: "Completed", restoredRevision: 4711 });
   });
 
-  test("finds the newest backup of a cluster that another Kubernetes had, and tells which one it is", async () => {
+  test("finds the newest backup of a cluster from another Kubernetes cluster, and reports which backup it chose", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     const latest = { storeRef: { name: "s" }, clusterName: "old", namespace: "prod" };
     await createRestore({ source: { latest } });
@@ -194,7 +194,7 @@ describe("a restore", () => {
     expect(foundEvent).toContain("set source.latest.clusterUID to v");
   });
 
-  test("looks again if nobody knows what a Job has found, and fails with its sentence if there is nothing", async () => {
+  test("repeats the search if its Job's result is lost, and fails with the Job's message if there is no backup", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     await createRestore({ source: { latest: { storeRef: { name: "s" } } } });
     await drive();
@@ -213,7 +213,7 @@ describe("a restore", () => {
     expect(message()).toContain("there is no backup of EtcdCluster y");
   });
 
-  test("waits for a backup that is still being taken, and says so", async () => {
+  test("waits for a backup that is still running, and reports that it is waiting", async () => {
     await createStoredBackup({ phase: "Running", message: "the Job runs" });
     await createRestore();
     await drive();
@@ -225,7 +225,7 @@ describe("a restore", () => {
     expect(fixture.names("clusters")).toEqual(["y"]);
   });
 
-  test("waits a while for what is applied together with it", async () => {
+  test("waits briefly for a backup and a store that are applied together with it", async () => {
     await createRestore();
     await drive();
     expect(condition("Complete")).toBe("False BackupNotFound");
@@ -235,7 +235,7 @@ describe("a restore", () => {
     expect(status()["phase"]).toBe("Fetching");
   });
 
-  test("goes on when the backup goes after its snapshot was resolved", async () => {
+  test("continues if the backup is deleted after its snapshot was resolved", async () => {
     await createStoredBackup();
     await createRestore();
     const controller = createController(fixture.dependencies);
@@ -246,28 +246,28 @@ describe("a restore", () => {
   });
 });
 
-describe("a restore fails and touches nothing", () => {
+describe("a restore that cannot create its cluster", () => {
   test.each<readonly [what: string, reason: string, expectedMessage: string, arrange: () => Promise<unknown>]>([
     [
-      "without a backup of that name",
+      "fails without side effects if the backup does not exist",
       "BackupNotFound",
       "EtcdBackup b does not exist in namespace ns: create it, then create another EtcdRestore",
       () => fixture.put("stores", etcdBackupStore(BUCKET)),
     ],
     [
-      "without a store of that name",
+      "fails without side effects if the store does not exist",
       "StoreNotFound",
       "EtcdBackupStore s does not exist in namespace ns",
       () => fixture.put("backups", { ...etcdBackup(), status: { phase: "Verified", key: KEY } } as never),
     ],
     [
-      "from a backup that failed",
+      "fails without side effects if the backup failed",
       "BackupFailed",
       "EtcdBackup b failed, so there is nothing to restore: no store",
       () => createStoredBackup({ phase: "Failed", message: "no store" }),
     ],
     [
-      "where a cluster of that name exists",
+      "fails without side effects if a cluster with that name exists",
       "ClusterExists",
       "EtcdCluster y already exists and was not created by this restore",
       async () => {
@@ -276,7 +276,7 @@ describe("a restore fails and touches nothing", () => {
       },
     ],
     [
-      "where an earlier cluster has left its claims",
+      "fails without side effects if an earlier cluster has left its claims",
       "ClaimsExist",
       "data-y-0, data-y-1: retained from an earlier EtcdCluster y, and left unchanged",
       async () => {
@@ -310,7 +310,7 @@ describe("a restore fails and touches nothing", () => {
     expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreFailed"]);
   });
 
-  test("into a cluster without members", async () => {
+  test("fails without side effects if the template has no members", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 0 } });
     await drive();
@@ -318,7 +318,7 @@ describe("a restore fails and touches nothing", () => {
     expect(otherWrites()).toEqual([]);
   });
 
-  test("with a template that the API server refuses, in its words", async () => {
+  test("fails with the API server's message if the template is invalid", async () => {
     await createStoredBackup();
     await createRestore();
     const body = JSON.stringify({ kind: "Status", reason: "Invalid", message: "spec.storage.size: no" });
@@ -330,7 +330,7 @@ describe("a restore fails and touches nothing", () => {
     expect(message()).toContain("spec.storage.size: no");
   });
 
-  test("not for a quota, which may change", async () => {
+  test("retries if the creation is forbidden, because a quota may change", async () => {
     await createStoredBackup();
     await createRestore();
     fixture.harness.kube.fail(({ verb, resource }) =>
@@ -346,7 +346,7 @@ describe("a restore fails and touches nothing", () => {
   });
 });
 
-describe("a restore whose cluster is made", () => {
+describe("a restore whose cluster has been created", () => {
   beforeEach(async () => {
     await createStoredBackup();
     await createRestore();
@@ -358,7 +358,7 @@ describe("a restore whose cluster is made", () => {
     ["BackupNotFound", "snapshot.db does not exist in s3://backups; correct the key, or use another backup"],
     ["Foreign", "snapshot.db in s3://backups is another backup"],
     ["StoreRefused", "s3://backups refuses the access key"],
-  ])("fails with the sentence of the Job that fetches: %s", async (code, jobMessage) => {
+  ])("fails with the message of the download Job: %s", async (code, jobMessage) => {
     await addRestorePod(failedContainer(code, jobMessage));
     await drive();
     expect(condition("Failed")).toBe(`True ${code}`);
@@ -369,7 +369,7 @@ describe("a restore whose cluster is made", () => {
     expect((await fixture.events()).at(-1)).toContain(jobMessage);
   });
 
-  test("goes on trying while the store does not answer, for an hour", async () => {
+  test("keeps retrying for an hour while the store does not respond", async () => {
     await addRestorePod(failedContainer("StoreUnreachable", "s3://backups does not respond"));
     await drive();
     expect(status()).toMatchObject({ phase: "Fetching" });
@@ -388,14 +388,14 @@ describe("a restore whose cluster is made", () => {
       'cannot start: secret "keys" not found',
     ],
     ["memory", { terminated: { exitCode: 137, reason: "OOMKilled" } }, "terminated with OOMKilled (exit code 137)"],
-  ])("says what the Job lacks: %s", async (_label, container, expectedMessage) => {
+  ])("reports what the Job lacks: %s", async (_label, container, expectedMessage) => {
     await addRestorePod(container);
     await drive();
     expect(message()).toContain(expectedMessage);
     expect(status()["phase"]).toBe("Fetching");
   });
 
-  test("says what can be said of a very long sentence, once", async () => {
+  test("truncates a very long message and does not write it again", async () => {
     await addRestorePod(failedContainer("StoreUnreachable", "x".repeat(4000)));
     await drive();
     const before = fixture.writes;
@@ -405,14 +405,14 @@ describe("a restore whose cluster is made", () => {
     expect(message().length).toBeLessThan(2100);
   });
 
-  test("fails if the seed got a volume of somebody else", async () => {
+  test("fails if the seed has a foreign volume", async () => {
     await setClusterStatus({}, { Degraded: "True ForeignVolume y-0 has a volume of cluster u" });
     await drive();
     expect(condition("Failed")).toBe("True VolumeOccupied");
     expect(message()).toContain("y-0 has a volume of cluster u");
   });
 
-  test("fails if its cluster is deleted, and does not touch one that comes after it", async () => {
+  test("fails if its cluster is deleted, and does not modify a new cluster with the same name", async () => {
     await fixture.delete("clusters", "y");
     await fixture.put("clusters", etcdCluster({}, "y"));
     await drive();
@@ -420,7 +420,7 @@ describe("a restore whose cluster is made", () => {
     expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
 
-  test("is not complete before the status is about the cluster as it is", async () => {
+  test("is not complete until the cluster's status is current and shows it available with all voters", async () => {
     const allReady = { clusterID: "aa", readyReplicas: 3, voters: 3 };
     await setClusterStatus({ ...allReady, observedGeneration: 0 }, { Available: "True ClusterAvailable" });
     await drive();
@@ -434,8 +434,8 @@ describe("a restore whose cluster is made", () => {
   });
 });
 
-describe("whatever happens on the way", () => {
-  test("a process that ends after it made the cluster takes it for its own", async () => {
+describe("crashes, conflicts and name collisions", () => {
+  test("after a crash, a restore recognizes the cluster that it has already created", async () => {
     await createStoredBackup();
     await createRestore();
     await fixture.crashAt("after-create-restored-cluster", createController, "ns/r");
@@ -444,7 +444,7 @@ describe("whatever happens on the way", () => {
     expect(creates).toHaveLength(1);
   });
 
-  test("what the Job of an earlier cluster of that name says does not count", async () => {
+  test("the Job of an earlier cluster with the same name is ignored", async () => {
     await fixture.put("jobs", restoreJob("earlier") as never);
     await fixture.addJobPod("y-restore", failedContainer("Damaged", "of long ago"));
     await createStoredBackup();
@@ -454,7 +454,7 @@ describe("whatever happens on the way", () => {
     expect(message()).not.toContain("of long ago");
   });
 
-  test("somebody else's cluster that came first is left alone", async () => {
+  test("a foreign cluster that was created first is left unchanged", async () => {
     await createStoredBackup();
     await createRestore();
     const controller = createController(fixture.dependencies);
@@ -478,7 +478,7 @@ describe("whatever happens on the way", () => {
     expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
 
-  test("a conflict at every write comes to the same end", async () => {
+  test("a conflict on every write does not change the outcome", async () => {
     fixture.conflictOnce();
     await createStoredBackup();
     await createRestore();

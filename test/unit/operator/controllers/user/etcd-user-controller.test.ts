@@ -55,7 +55,7 @@ async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void
   controller = new EtcdUserController(fixture.dependencies);
 }
 
-test("a user may do what its EtcdUser says with the certificate from its Secret, on a real member, until it is deleted", async () => {
+test("on a real member, the certificate in a user's Secret has the permissions of its EtcdUser until that is deleted", async () => {
   // The member validates certificates against the real clock.
   fixture.harness.clock.nowMs = vi.getRealSystemTime();
   vi.setSystemTime(fixture.nowMs);
@@ -110,7 +110,7 @@ test("a user may do what its EtcdUser says with the certificate from its Secret,
   expect(await put("/shop/a")).not.toBe("done");
 });
 
-test("a user with a password logs in at the JSON gateway, and gets another one when its Secret is deleted", async () => {
+test("a password user logs in through the JSON gateway, and gets a new password when its Secret is deleted", async () => {
   fixture.harness.clock.nowMs = vi.getRealSystemTime();
   vi.setSystemTime(fixture.nowMs);
   const member = await securedMember();
@@ -142,14 +142,14 @@ test("a user with a password logs in at the JSON gateway, and gets another one w
   expect([await logIn(first), await logIn(secret())]).toEqual([400, 200]);
 });
 
-test.each(["root", "member of x"])("nobody gets a certificate with the name %s", async (name) => {
+test.each(["root", "member of x"])("no certificate is issued for the reserved name %s", async (name) => {
   await createCluster({ endpoint: "https://127.0.0.1:1", secrets: {} as never });
   await fixture.put("users", etcdUser({ name }));
   await drive();
   expect([readyCondition(), fixture.names("secrets")]).toEqual(["False NameReserved", []]);
 });
 
-test("a user waits for its cluster, and goes without it", async () => {
+test("a user waits for its cluster, and can be deleted while the cluster does not exist", async () => {
   controller = new EtcdUserController(fixture.dependencies);
   await fixture.put("users", etcdUser());
   await drive();
@@ -167,7 +167,7 @@ async function createExistingUser(secrets: object): Promise<void> {
   await fixture.put("users", etcdUser());
 }
 
-test("somebody else's Secret is not touched", async () => {
+test("a foreign Secret is left unchanged", async () => {
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "shop" }, data: { password: "c2VjcmV0" } };
   await fixture.put("secrets", secret);
   const { Authority, Members } = await clusterSecrets();
@@ -177,13 +177,13 @@ test("somebody else's Secret is not touched", async () => {
   expect(fixture.get("secrets", "shop")["data"] as JsonObject).toEqual(secret.data);
 });
 
-test("no certificate is made while the cluster has no authority", async () => {
+test("no certificate is issued while the cluster has no CA", async () => {
   await createExistingUser({});
   await drive();
   expect([readyCondition(), fixture.names("secrets")]).toEqual(["False MakingUser", []]);
 });
 
-test("nor while its members do not trust it yet", async () => {
+test("no certificate is issued until the members trust the CA", async () => {
   const [{ Authority }, { Members }] = [await clusterSecrets(), await clusterSecrets()];
   await createExistingUser({ Authority, Members });
   await drive();

@@ -21,11 +21,11 @@ afterEach(() => fixture.stop());
 const secret = (name: string) => ({ apiVersion: "v1", kind: "Secret", metadata: { name, labels: clusterLabels("x") } });
 
 test.each<readonly [what: string, change: () => Promise<unknown>, expected: readonly string[]]>([
-  ["a cluster is told to its users", () => fixture.patch("clusters", "x", { spec: { paused: true } }), ["a", "b", "c"]],
-  ["a user to those who name the same one", () => fixture.delete("users", "a"), ["a", "b"]],
-  ["a Secret to its user", () => fixture.put("secrets", secret("c")), ["c"]],
-  ["another Secret to nobody", () => fixture.put("secrets", secret("x-connection")), []],
-])("a change: %s", async (_label, change, expected) => {
+  ["a cluster enqueues its users", () => fixture.patch("clusters", "x", { spec: { paused: true } }), ["a", "b", "c"]],
+  ["a user enqueues all EtcdUsers with the same user name", () => fixture.delete("users", "a"), ["a", "b"]],
+  ["a user's Secret enqueues that user", () => fixture.put("secrets", secret("c")), ["c"]],
+  ["an unrelated Secret enqueues nothing", () => fixture.put("secrets", secret("x-connection")), []],
+])("a change to %s", async (_label, change, expected) => {
   await change();
   expect([...enqueued].toSorted()).toEqual(expected.map((name) => `ns/${name}`));
 });

@@ -31,12 +31,12 @@ describe("a backup that is being deleted", () => {
   const storeGone = { hasStore: false } as const;
 
   test.each<[string, boolean, Partial<DeletionObservation>, number]>([
-    ["an hour for a Job to delete what is stored", true, running, 3_600_000],
-    ["ten minutes for one that may have nothing to delete", false, running, 600_000],
-    ["a minute for a store that is gone", true, storeGone, 60_000],
-    ["a minute for a store that is gone, if nothing is known to be stored", false, storeGone, 60_000],
-    ["an hour for a Job that was begun before its store went", true, { ...running, ...storeGone }, 3_600_000],
-  ])("waits %s, and is let go then", (_, isStored, overrides, limitMs) => {
+    ["an hour for a Job to delete a stored snapshot", true, running, 3_600_000],
+    ["ten minutes for a Job that may have nothing to delete", false, running, 600_000],
+    ["a minute for a missing store", true, storeGone, 60_000],
+    ["a minute for a missing store if no stored snapshot is recorded", false, storeGone, 60_000],
+    ["an hour for a Job that started before its store was deleted", true, { ...running, ...storeGone }, 3_600_000],
+  ])("waits %s, and then releases its finalizer", (_, isStored, overrides, limitMs) => {
     expect(deletionStep(deletedBackup(isStored, limitMs - 1, overrides)).kind).toBe("Wait");
     const step = deletionStep(deletedBackup(isStored, limitMs, overrides));
     expect(step).toEqual({ kind: "Release", leftBehind: expect.any(String) as string });

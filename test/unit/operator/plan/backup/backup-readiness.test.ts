@@ -38,7 +38,7 @@ const broken = {
   },
 };
 
-describe("whether backups of a cluster work", () => {
+describe("a cluster's backup readiness", () => {
   test.each<
     readonly [
       what: string,
@@ -48,68 +48,92 @@ describe("whether backups of a cluster work", () => {
       lastBackupName: string | undefined,
     ]
   >([
-    ["nothing was asked for", {}, "False NoBackupYet", "create an EtcdBackupSchedule or an EtcdBackup", undefined],
     [
-      "the first one is still to come",
+      "is false if there is no schedule and no backup",
+      {},
+      "False NoBackupYet",
+      "create an EtcdBackupSchedule or an EtcdBackup",
+      undefined,
+    ],
+    [
+      "is false until the first scheduled backup",
       { schedules: [scheduled] },
       "False NoBackupYet",
       "EtcdBackupSchedule h takes the first one at 2026-11-01T15:00:00Z",
       undefined,
     ],
     [
-      "the schedule cannot begin one",
+      "is false and names a schedule that cannot start a backup",
       { schedules: [scheduled, broken] },
       "False NoBackupYet",
       "EtcdBackupSchedule ill: cannot be read",
       undefined,
     ],
     [
-      "the first one runs",
+      "is false while the first backup runs",
       { backups: [backup("a", { phase: "Running" })] },
       "False NoBackupYet",
       "no backup",
       undefined,
     ],
-    ["one succeeded", { backups: [stored("a", 9)] }, "True BackupSucceeded", "a holds revision 900", "a"],
-    ["the newest counts", { backups: [stored("b", 10), stored("a", 9)] }, "True BackupSucceeded", "b holds", "b"],
     [
-      "the last one failed",
+      "is true after a successful backup",
+      { backups: [stored("a", 9)] },
+      "True BackupSucceeded",
+      "a holds revision 900",
+      "a",
+    ],
+    [
+      "reports the newest backup",
+      { backups: [stored("b", 10), stored("a", 9)] },
+      "True BackupSucceeded",
+      "b holds",
+      "b",
+    ],
+    [
+      "is false if the last backup failed",
       { backups: [stored("a", 9), failed("b", 10, "Evicted")] },
       "False BackupFailed",
       "b failed: because",
       "a",
     ],
     [
-      "one failed and a later one succeeded",
+      "is true if a success follows a failure",
       { backups: [failed("b", 10, "Evicted"), stored("c", 11)] },
       "True BackupSucceeded",
       "c holds",
       "c",
     ],
-    ["the key is wrong", { backups: [failed("b", 10, "StoreRefused")] }, "False StoreRefused", "because", undefined],
     [
-      "the store is down",
+      "is false if the store rejects the credentials",
+      { backups: [failed("b", 10, "StoreRefused")] },
+      "False StoreRefused",
+      "because",
+      undefined,
+    ],
+    [
+      "is false if the store is unreachable",
       { backups: [stored("a", 9), failed("b", 10, "StoreUnreachable")] },
       "False StoreUnreachable",
       "b failed: because",
       "a",
     ],
     [
-      "the store is down, and the backup is still tried",
+      "is false while a backup is retried against an unreachable store",
       { backups: [stored("a", 9), failed("b", 8, "StoreUnreachable", false)] },
       "False StoreUnreachable",
       "b is being retried: because",
       "a",
     ],
     [
-      "a running backup had other trouble",
+      "stays true while a running backup has a problem unrelated to the store",
       { backups: [stored("a", 9), failed("b", 10, "OOMKilled", false)] },
       "True BackupSucceeded",
       "a holds",
       "a",
     ],
     [
-      "the backups are of an earlier cluster of that name",
+      "ignores the backups of an earlier cluster with the same name",
       {
         backups: [stored("a", 9), failed("b", 10, "Evicted")].map((oldBackup) => ({
           ...oldBackup,
@@ -121,14 +145,14 @@ describe("whether backups of a cluster work", () => {
       undefined,
     ],
     [
-      "the object of the last one was deleted",
+      "stays true after the last EtcdBackup is deleted",
       { lastBackup: { name: "old", revision: 5, time: at(7) } },
       "True BackupSucceeded",
       "old holds revision 5",
       "old",
     ],
     [
-      "a backup is newer than the one in the status",
+      "prefers a backup that is newer than the one in the status",
       { lastBackup: { name: "old", revision: 5, time: at(7) }, backups: [stored("a", 9)] },
       "True BackupSucceeded",
       "a holds",
@@ -147,7 +171,7 @@ describe("whether backups of a cluster work", () => {
     expect(lastBackup?.name).toBe(lastBackupName);
   });
 
-  test("tells the revision and the time of the last one", () => {
+  test("reports the revision and time of the last backup", () => {
     const { lastBackup } = backupReadiness({
       clusterUid: "u",
       backups: [stored("a", 9, 4711)],

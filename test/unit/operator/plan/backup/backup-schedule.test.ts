@@ -8,7 +8,7 @@ import {
 
 const at = (text: string): number => Date.parse(`2026-11-01T${text}Z`);
 
-describe("from when on the times of a schedule count", () => {
+describe("a schedule's cursor", () => {
   const state: ScheduleCursorState = {
     nowMs: at("10:30:00"),
     createdMs: at("09:00:00"),
@@ -16,17 +16,13 @@ describe("from when on the times of a schedule count", () => {
     nextMs: at("11:00:00"),
   };
   test.each<readonly [what: string, change: Partial<ScheduleCursorState>, expectedMs: number]>([
-    ["a new one: from when it was made", { seen: "Never", nextMs: undefined }, at("09:00:00")],
-    ["one that waits for its next time: from right before that", {}, at("11:00:00") - 1],
+    ["is the creation time for a new schedule", { seen: "Never", nextMs: undefined }, at("09:00:00")],
+    ["is just before the next scheduled time while that is in the future", {}, at("11:00:00") - 1],
+    ["is just before a scheduled time that passed between reconciles", { nextMs: at("10:00:00") }, at("10:00:00") - 1],
+    ["is the current time after a suspension", { nextMs: undefined }, at("10:30:00")],
+    ["is the current time after a spec change", { seen: "Before" }, at("10:30:00")],
     [
-      "one whose time has come while nobody looked: from right before that",
-      { nextMs: at("10:00:00") },
-      at("10:00:00") - 1,
-    ],
-    ["one that was suspended: from now", { nextMs: undefined }, at("10:30:00")],
-    ["one that was changed: from now", { seen: "Before" }, at("10:30:00")],
-    [
-      "one that was changed after its time had come: from right before that",
+      "is just before a scheduled time that was already due when the spec changed",
       { seen: "Before", nextMs: at("10:00:00") },
       at("10:00:00") - 1,
     ],
@@ -35,7 +31,7 @@ describe("from when on the times of a schedule count", () => {
   });
 });
 
-describe("the times of a schedule that have come", () => {
+describe("a schedule", () => {
   const observation: ScheduleObservation = {
     nowMs: at("12:00:10"),
     dueMs: [at("12:00:00")],
@@ -47,25 +43,25 @@ describe("the times of a schedule that have come", () => {
   test.each<
     readonly [what: string, change: Partial<ScheduleObservation>, expectedStart: string | undefined, skips: string[]]
   >([
-    ["one: it is begun", {}, "12:00:00", []],
-    ["none: nothing happens", { dueMs: [] }, undefined, []],
+    ["starts a backup that is due", {}, "12:00:00", []],
+    ["does nothing if no backup is due", { dueMs: [] }, undefined, []],
     [
-      "several: the newest is begun, the others are skipped",
+      "starts the newest of several due backups and skips the others",
       { dueMs: [at("10:00:00"), at("11:00:00"), at("12:00:00")] },
       "12:00:00",
       [
         "2: skipped 2 backups due from 2026-11-01T10:00:00Z to 2026-11-01T11:00:00Z: the scheduled time was missed, and a later backup replaces it",
       ],
     ],
-    ["one that was begun before a crash: it is not begun again", { begunMs: [at("12:00:00")] }, undefined, []],
+    ["does not repeat a backup that it started before a crash", { begunMs: [at("12:00:00")] }, undefined, []],
     [
-      "one that was begun before a crash, and another one since: that is begun",
+      "starts a backup that became due after the one it started before a crash",
       { dueMs: [at("11:00:00"), at("12:00:00")], begunMs: [at("11:00:00")] },
       "12:00:00",
       [],
     ],
     [
-      "one for whose successor there is a backup: it is skipped",
+      "skips a due backup if a later one already exists",
       { dueMs: [at("11:00:00"), at("12:00:00")], begunMs: [at("12:00:00")] },
       undefined,
       [
@@ -73,22 +69,22 @@ describe("the times of a schedule that have come", () => {
       ],
     ],
     [
-      "one while another backup runs: it is skipped",
+      "skips a due backup while another one runs",
       { active: ["h-1"] },
       undefined,
       ["1: skipped the backup due at 2026-11-01T12:00:00Z: h-1 is still running, and concurrencyPolicy is Forbid"],
     ],
     [
-      "one too late: it is skipped",
+      "skips a backup that has missed its starting deadline",
       { startingDeadlineMs: 9000 },
       undefined,
       [
         "1: skipped the backup due at 2026-11-01T12:00:00Z: it is 10 seconds late, and startingDeadlineSeconds allows 9 seconds",
       ],
     ],
-    ["one just in time: it is begun", { startingDeadlineMs: 10_000 }, "12:00:00", []],
+    ["starts a backup exactly at its starting deadline", { startingDeadlineMs: 10_000 }, "12:00:00", []],
     [
-      "one that cannot be begun: it is skipped",
+      "skips a backup that cannot be started",
       { obstacle: "EtcdCluster x does not exist" },
       undefined,
       ["1: skipped the backup due at 2026-11-01T12:00:00Z: EtcdCluster x does not exist"],

@@ -24,11 +24,11 @@ const cluster = {
   },
 } as unknown as EtcdCluster;
 
-test("without a quorum there is no backup of just anybody", () => {
+test("without a quorum, a backup that names no member has no source", () => {
   expect(backupSource("x", cluster)).toMatchObject({ kind: "Unavailable", reason: "QuorumLost" });
 });
 
-test("a member that is asked for by name gives what it has", () => {
+test("a named member can be backed up without a quorum", () => {
   expect(backupSource("x", cluster, "x-2")).toMatchObject({
     kind: "Ready",
     member: "x-2",
@@ -37,7 +37,7 @@ test("a member that is asked for by name gives what it has", () => {
   });
 });
 
-test("one that cannot give anything says why", () => {
+test("reports why a named member cannot provide a snapshot", () => {
   const waitingMessage = "x-1 cannot provide a snapshot yet: x-1 is waiting with an empty volume";
   expect(backupSource("x", cluster, "x-1")).toMatchObject({ reason: "NoHealthyMember", message: waitingMessage });
   const unknownPodMessage = "EtcdCluster x has no pod y-0: its pods are x-1, x-2";

@@ -37,29 +37,39 @@ const newestEndMs = (backups: readonly FinishedBackup[]) => Math.max(...backups.
 const isVerified = ({ outcome }: FinishedBackup): boolean => outcome === "Verified";
 const isSuccessful = ({ outcome }: FinishedBackup): boolean => outcome !== "Failed";
 
-describe("what is beyond a schedule's retention", () => {
+describe("a schedule's retention", () => {
   test.each<readonly [what: string, existing: string, retention: Retention, expired: string]>([
-    ["nothing within both bounds", "v1 v2 v3", { keepLast: 3, maxAgeMs: 4 * HOUR }, ""],
-    ["nothing without bounds", "v1 v2 v900", {}, ""],
-    ["the oldest beyond the count", "v1 v2 v3 v4", { keepLast: 2 }, "v4 v3"],
-    ["what is too old", "v1 v2 v3 v4", { maxAgeMs: 3 * HOUR }, "v4 v3"],
-    ["what is beyond either", "v1 v2 v3 v4", { keepLast: 3, maxAgeMs: 3 * HOUR }, "v4 v3"],
-    ["never the newest verified one, however old", "v50 v60", { maxAgeMs: HOUR }, "v60"],
-    ["never the newest verified one, whatever came after it", "c1 c2 v3 v4", { keepLast: 1 }, "v4 c2"],
-    ["never the newest one while none is verified", "c50 c60", { maxAgeMs: HOUR }, "c60"],
-    ["failures beyond the same bounds, counted apart", "f1 f2 f3 v4 v5", { keepLast: 2 }, "f3"],
-    ["every failure that is too old", "f50 f60", { maxAgeMs: HOUR }, "f60 f50"],
-    ["nothing that is being restored", "v1 v2! v3", { keepLast: 1 }, "v3"],
-    ["nothing of an earlier life for the sake of the one that runs", "v1 v2 v3 old:v4 old:v5", { keepLast: 3 }, ""],
-    ["the oldest of each life beyond the count", "v1 v2 v3 old:v4 old:v5 old:v6", { keepLast: 2 }, "old:v6 v3"],
+    ["keeps backups that are within both limits", "v1 v2 v3", { keepLast: 3, maxAgeMs: 4 * HOUR }, ""],
+    ["keeps all backups if no limit is set", "v1 v2 v900", {}, ""],
+    ["expires the oldest backups beyond the count", "v1 v2 v3 v4", { keepLast: 2 }, "v4 v3"],
+    ["expires backups that are too old", "v1 v2 v3 v4", { maxAgeMs: 3 * HOUR }, "v4 v3"],
+    ["expires backups that exceed either limit", "v1 v2 v3 v4", { keepLast: 3, maxAgeMs: 3 * HOUR }, "v4 v3"],
+    ["keeps the newest verified backup regardless of its age", "v50 v60", { maxAgeMs: HOUR }, "v60"],
+    ["keeps the newest verified backup even if newer unverified ones exist", "c1 c2 v3 v4", { keepLast: 1 }, "v4 c2"],
+    ["keeps the newest completed backup while none is verified", "c50 c60", { maxAgeMs: HOUR }, "c60"],
+    ["applies the same limits to failed backups, and counts them separately", "f1 f2 f3 v4 v5", { keepLast: 2 }, "f3"],
+    ["expires every failed backup that is too old", "f50 f60", { maxAgeMs: HOUR }, "f60 f50"],
+    ["keeps a backup that is being restored", "v1 v2! v3", { keepLast: 1 }, "v3"],
     [
-      "never the newest verified one of any life, however old",
+      "does not count the current incarnation's backups against an earlier incarnation",
+      "v1 v2 v3 old:v4 old:v5",
+      { keepLast: 3 },
+      "",
+    ],
+    [
+      "expires each incarnation's oldest backups beyond the count",
+      "v1 v2 v3 old:v4 old:v5 old:v6",
+      { keepLast: 2 },
+      "old:v6 v3",
+    ],
+    [
+      "keeps each incarnation's newest verified backup regardless of its age",
       "v1 old:v70 old:v80 older:v90",
       { maxAgeMs: HOUR },
       "old:v80",
     ],
-    ["failures of each life apart", "v1 f2 f3 old:f4 old:v5", { keepLast: 1 }, "f3"],
-    ["nothing of nothing", "", { keepLast: 1, maxAgeMs: HOUR }, ""],
+    ["counts failed backups per incarnation", "v1 f2 f3 old:f4 old:v5", { keepLast: 1 }, "f3"],
+    ["expires nothing if there are no backups", "", { keepLast: 1, maxAgeMs: HOUR }, ""],
   ])("%s", (_name, existing, retention, expired) => {
     const names = expiredBackups(parseBackups(existing), retention, NOW).map(({ name }) => name);
     expect(names.join(" ")).toBe(expired);
@@ -79,7 +89,7 @@ describe("what is beyond a schedule's retention", () => {
     { requiredKeys: [] },
   );
 
-  test("whatever there is: keepLast successful backups stay at most, plus those that the status names", () => {
+  test("keeps at most keepLast successful backups, plus the exceptions that the status lists, for any input", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
@@ -95,7 +105,7 @@ describe("what is beyond a schedule's retention", () => {
     );
   });
 
-  test("whatever there is: what could be restored best stays, the rest fits, and nothing more goes the next time", () => {
+  test("keeps the best backup to restore, respects the count, and expires nothing more on a second run, for any input", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
@@ -124,12 +134,12 @@ describe("what is beyond a schedule's retention", () => {
   });
 });
 
-describe("the next backup that grows too old", () => {
+describe("the next expiry time", () => {
   test.each<readonly [what: string, existing: string, maxAgeHours: number | undefined, atHours: number | undefined]>([
-    ["is the oldest one that is not too old yet", "v1 v5 v9", 10, 1],
-    ["is no backup that is too old already", "v1 v11", 10, 9],
-    ["is none without a bound", "v1", undefined, undefined],
-    ["is none if all are too old", "v11", 10, undefined],
+    ["is that of the oldest backup within the age limit", "v1 v5 v9", 10, 1],
+    ["ignores backups that are already too old", "v1 v11", 10, 9],
+    ["is undefined without an age limit", "v1", undefined, undefined],
+    ["is undefined if all backups are too old", "v11", 10, undefined],
   ])("%s", (_name, existing, maxAgeHours, atHours) => {
     const maxAgeMs = maxAgeHours === undefined ? undefined : maxAgeHours * HOUR;
     const expiryMs = nextExpiryMs(parseBackups(existing), { maxAgeMs }, NOW);

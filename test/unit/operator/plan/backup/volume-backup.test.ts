@@ -21,15 +21,15 @@ function step(upload: JobOutcome, volume: Partial<MemberVolume> = {}, overrides:
 test.each([
   ["its member gets a pod", step({ kind: "Running" }, { hasPod: true }), "VolumeInUse"],
   ["its claim is deleted", step({ kind: "Running" }, { claim: undefined }), "VolumeUnreachable"],
-  ["no node has it", step(failed("Unschedulable")), "VolumeUnreachable"],
+  ["its pod is unschedulable", step(failed("Unschedulable")), "VolumeUnreachable"],
   ["it cannot be mounted", step(failed("JobNotStarted")), "VolumeUnreachable"],
   ["the store's claim may be at fault", step(failed("Unschedulable"), {}, { isStoreOnVolume: true }), "Unschedulable"],
   ["the image is missing", step(failed("ImagePullBackOff")), "ImagePullBackOff"],
-])("the backup of a volume fails, and blames the volume only if it can: %s", (_, actual, reason) => {
+])("a volume backup fails, and reports a volume problem only if the volume is the cause: %s", (_, actual, reason) => {
   expect(actual).toMatchObject({ kind: "Fail", reason });
 });
 
-test("its Job goes as soon as it has ended, since the pod holds the claim", () => {
+test("the Job of a volume backup is deleted as soon as it finishes, because its pod holds the claim", () => {
   const verified = { ...backup, status: { phase: "Verified", completedAt: new Date(0).toISOString() } } as const;
   expect(step({ kind: "Succeeded", result: undefined }, {}, { backup: verified })).toEqual({ kind: "DeleteJob" });
 });

@@ -12,36 +12,36 @@ function withAuth(auth: Partial<Authentication>, mode: TlsMode = "Required", ove
 const OUTDATED = { pods: [pod(0), pod(1), pod(2, { upToDate: false })] };
 
 test.each<readonly [situation: string, observation: Observation, step: string]>([
-  ["wanted and off", withAuth({ desired: true, isOn: false }), "EnableAuth"],
+  ["is enabled when the spec requests it", withAuth({ desired: true, isOn: false }), "EnableAuth"],
   [
-    "wanted while the application of an EtcdUser would be cut off",
+    "is not enabled while that would lock out an EtcdUser's application",
     withAuth({ desired: true, isOn: false, waitsFor: "shop" }),
     "Wait ChangingAuthentication",
   ],
-  ["wanted and on", withAuth({ desired: true, isOn: true }), "None AsWanted"],
-  ["not wanted and on", withAuth({ desired: false, isOn: true }), "DisableAuth"],
-  ["not wanted and off", withAuth({ desired: false, isOn: false }), "None AsWanted"],
-  ["on, and nobody says what is wanted", withAuth({ isOn: true }), "None AsWanted"],
+  ["stays on if the spec enables it", withAuth({ desired: true, isOn: true }), "None AsWanted"],
+  ["is disabled when the spec requests it", withAuth({ desired: false, isOn: true }), "DisableAuth"],
+  ["stays off if the spec disables it", withAuth({ desired: false, isOn: false }), "None AsWanted"],
+  ["stays on if the spec does not mention it", withAuth({ isOn: true }), "None AsWanted"],
   [
-    "wanted while a member takes plain clients",
+    "is not enabled while a member accepts plaintext clients",
     withAuth({ desired: true, isOn: false }, "Optional"),
     "Wait ChangingAuthentication",
   ],
   [
-    "wanted while nobody wants TLS alone",
+    "is not enabled if the spec does not require TLS",
     withAuth({ desired: true, isOn: false, lacksTls: true }, "Optional"),
     "Wait TlsNeeded",
   ],
-  ["wanted, and no member says how it is", withAuth({ desired: true }), "Wait ChangingAuthentication"],
-  ["wanted during a rollout", withAuth({ desired: true, isOn: false }, "Required", OUTDATED), "DeletePod x-2"],
-  ["not wanted during a rollout", withAuth({ desired: false, isOn: true }, "Required", OUTDATED), "DisableAuth"],
+  ["is not enabled while no member reports its state", withAuth({ desired: true }), "Wait ChangingAuthentication"],
+  ["is enabled only after a rollout", withAuth({ desired: true, isOn: false }, "Required", OUTDATED), "DeletePod x-2"],
+  ["is disabled even during a rollout", withAuth({ desired: false, isOn: true }, "Required", OUTDATED), "DisableAuth"],
   [
-    "on while TLS is to go, and nobody has said that it may go off",
+    "blocks the removal of TLS unless the spec disables authentication too",
     withAuth({ isOn: true, keepsTls: true }, "Optional"),
     "Wait TlsNeeded",
   ],
   [
-    "not wanted, without a quorum",
+    "is not disabled without a quorum",
     withAuth({ desired: false, isOn: true }, "Required", {
       members: undefined,
       pods: [pod(0), unreachable(1), unreachable(2)],
@@ -52,7 +52,7 @@ test.each<readonly [situation: string, observation: Observation, step: string]>(
   expect(describeDecision(plan(observation))).toBe(step);
 });
 
-test("what is in flight goes on after authentication is off", () => {
+test("disabling authentication preserves the operation in progress", () => {
   const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: 1, attempt: 1 } as const;
   const observation = withAuth({ desired: false, isOn: true }, "Required", {
     recorded: { clusterId: "c1", operation },

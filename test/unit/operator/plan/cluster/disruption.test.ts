@@ -16,25 +16,25 @@ test.each([
   [5, 3],
   [6, 4],
   [7, 4],
-])("of %i members %i have to stay", (size, expected) => {
+])("with %i members, %i pods must stay ready", (size, expected) => {
   const { pods: all, members = [] } = observed(size);
   expect(readyPodsToKeep(all, members, size)).toBe(expected);
 });
 
-test("a learner that is about to vote counts already, one that has yet to come up does not", () => {
+test("counts a learner that is about to be promoted, but not one that is still starting", () => {
   const members = [...voters(3), learnerAt(3)];
   expect(readyPodsToKeep([...pods(3), learnerPod(3)], members, 4)).toBe(3);
   expect(readyPodsToKeep([...pods(3), learnerPod(3, false)], members, 4)).toBe(2);
   expect(readyPodsToKeep([...pods(3), unreachable(3, { ready: false })], members, 4)).toBe(2);
 });
 
-test("a successor takes over a vote that counts already", () => {
+test("does not count a replacement learner in addition to the voter that it replaces", () => {
   const members = [...voters(3), learnerAt(2, "m9")];
   const successor = pod(2, { ready: false, process: running(2, { memberId: "m9", isLearner: true }) });
   expect(readyPodsToKeep([...pods(2), successor], members, 4)).toBe(2);
 });
 
-test("a pod that is still ready after its member was removed helps nobody", () => {
+test("a ready pod whose member was removed does not allow an extra eviction", () => {
   expect(readyPodsToKeep(pods(4), voters(3), 3)).toBe(3);
 });
 
@@ -45,6 +45,6 @@ test.each([
   [4, 3],
   [3, 2],
   [2, 1],
-])("of %i members the last of which is to leave %i have to stay", (size, expected) => {
+])("with %i members and the last one about to be removed, %i pods must stay ready", (size, expected) => {
   expect(readyPodsToKeep(pods(size), voters(size), size - 1)).toBe(expected);
 });

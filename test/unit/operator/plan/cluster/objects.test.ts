@@ -24,7 +24,7 @@ function progressing(observation: Observation) {
 }
 
 describe("the objects of a cluster", () => {
-  test("are made after its finalizer, and before its pods", () => {
+  test("are created after its finalizer is added, and before its pods", () => {
     const fresh = { recorded: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
     const objects = [service("Missing")];
     expect(plan(observed(3, { ...fresh, objects, cluster: { hasFinalizer: false } })).step).toEqual({
@@ -34,14 +34,14 @@ describe("the objects of a cluster", () => {
     expect(plan(observed(3, { ...fresh, objects: [service("AsWanted")] })).step.kind).toBe("ScaleStatefulSet");
   });
 
-  test("are not said to be as wanted while one is not", () => {
+  test("keep the cluster Progressing while one of them differs from the desired state", () => {
     expect(progressing(observed(3, { objects: [service("Different")] }))).toMatchObject({
       status: "True",
       reason: "ApplyingObjects",
     });
   });
 
-  test("are applied once by a new operator, and nobody hears of it", () => {
+  test("are applied once by a new operator, without changing the Progressing condition", () => {
     const observation = observed(3, { objects: [service("Unconfirmed")] });
     expect(plan(observation)).toMatchObject({ step: APPLY, reason: "AsWanted" });
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "AsWanted" });
@@ -52,8 +52,8 @@ describe("the objects of a cluster", () => {
   });
 });
 
-describe("what is refused", () => {
-  test("is told, and the rest goes on", () => {
+describe("a step that the API server rejects", () => {
+  test("is reported, and other steps continue", () => {
     const observation = observed(3, {
       objects: [service("Different")],
       refusals: [refusal(APPLY)],
@@ -67,7 +67,7 @@ describe("what is refused", () => {
     });
   });
 
-  test("is tried again when its time has come, and still told", () => {
+  test("is retried after its backoff, and is still reported", () => {
     const observation = observed(3, {
       objects: [service("Different")],
       refusals: [refusal(APPLY, { retryAtMs: NOW_MS })],
@@ -76,14 +76,14 @@ describe("what is refused", () => {
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "ObjectRefused" });
   });
 
-  test("is an event alone if it is the ConfigMap for applications, and somebody else has one of that name", () => {
+  test("does not affect the condition if a foreign ConfigMap has the name of the connection ConfigMap", () => {
     const step = { kind: "ApplyObject", object: "ConfigMap", name: "x-connection" } as const;
     const observation = observed(3, { refusals: [refusal(step, { reason: "ForeignObject" })] });
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "AsWanted" });
     expect(progressing({ ...observation, refusals: [refusal(step)] })).toMatchObject({ reason: "ObjectRefused" });
   });
 
-  test("keeps a cluster from being begun with, if its pods would need it", () => {
+  test("blocks the bootstrap if the pods need the object", () => {
     const fresh = { recorded: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
     const foreign = refusal(APPLY, { reason: "ForeignObject", message: "Service x-client is somebody else's" });
     const observation = observed(3, { ...fresh, objects: [service("Missing")], refusals: [foreign] });
@@ -91,7 +91,7 @@ describe("what is refused", () => {
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "ForeignObject" });
   });
 
-  test("does not keep a lost member from being replaced when more pods are refused", () => {
+  test("does not block the replacement of a lost member if the step is a scale-up", () => {
     const scale = { kind: "ScaleStatefulSet", replicas: 5 } as const;
     const lost = observed(3, { cluster: { desired: 5 }, refusals: [refusal(scale)] });
     const pods = lost.pods.map((pod) =>
@@ -100,7 +100,7 @@ describe("what is refused", () => {
     expect(plan({ ...lost, pods }).step.kind).toBe("StartReplace");
   });
 
-  test("of a deletion does not hold it for ever: the claims are kept", () => {
+  test("does not block a deletion forever, and the claims are kept", () => {
     const deletion = { policy: "SnapshotThenDelete", volumeBackups: [], startedMs: NOW_MS - 700_000 } as const;
     const refusals = [refusal({ kind: "FinalBackup", ordinal: 0, purpose: "Compare" })];
     expect(plan(observed(3, { cluster: { deletion }, refusals, statefulSet: undefined, pods: [] }))).toMatchObject({
@@ -110,7 +110,7 @@ describe("what is refused", () => {
   });
 });
 
-test("an upgrade that waits for its turn leaves the StatefulSet alone, and nothing else", () => {
+test("a queued upgrade delays only the change to the StatefulSet", () => {
   const other = {
     key: "ns/a",
     change: "Operator",

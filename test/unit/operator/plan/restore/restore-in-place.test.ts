@@ -30,7 +30,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
   };
 }
 
-test("what a survivor had takes no quorum's place that has come back meanwhile", () => {
+test("a survivor's snapshot is not restored if the quorum has returned", () => {
   expect(restoreInPlace(observation(false))).toMatchObject({ kind: "Wait", reason: "Stopping" });
   expect(restoreInPlace(observation(true))).toMatchObject({
     kind: "Fail",
@@ -41,14 +41,14 @@ test("what a survivor had takes no quorum's place that has come back meanwhile",
 
 test.each([
   ["no archive", [], undefined],
-  ["all of them", [{ clusterID: "old", revision: 70 }], "The archive has the previous data up to revision 70"],
+  ["all revisions", [{ clusterID: "old", revision: 70 }], "The archive has the previous data up to revision 70"],
   [
-    "a part",
+    "some revisions",
     [{ clusterID: "c1", revision: 1e9, previous: { clusterID: "old", revision: 60 } }],
     "The archive has the previous data up to revision 60, and lacks revisions 61 to 70",
   ],
   ["nothing", [{ clusterID: "old" }], "The archive cannot restore the previous data"],
-])("a restore says how much of the previous data is archived: %s", (_name, archives, text) => {
+])("a restore reports how much of the previous data is archived: %s", (_name, archives, text) => {
   const restore = { status: { snapshot: { revision: 50 } } };
   expect(previousDataText({ ...observation(true), restore, archives }, 1_000_000_070)).toBe(text);
 });
@@ -69,7 +69,7 @@ test.each([
   expect(actual).toMatchObject(step);
 });
 
-test("a restore that waits because the new pod would be rejected quotes the cluster", () => {
+test("a restore that waits because the new pod would be rejected includes the cluster's message", () => {
   const base = observation(false);
   const conditions = [
     { type: "Ready", status: "False", reason: "RolloutBlocked", message: "the API server would reject x-0" },

@@ -50,67 +50,83 @@ const changeKinds = (changes: readonly AccountChange[]): string => changes.map((
 
 describe("an EtcdUser", () => {
   test.each<readonly [situation: string, observation: UserObservation, step: string]>([
-    ["is latched before anything is made", observe({ user: etcdUser(), account: NO_ACCOUNT }), "RecordTarget"],
-    ["gets role and user", observe({ account: NO_ACCOUNT }), "Change AddRole Grant Grant AddUser GiveRole"],
     [
-      "goes on after a crash between two calls",
+      "records its target before anything is created",
+      observe({ user: etcdUser(), account: NO_ACCOUNT }),
+      "RecordTarget",
+    ],
+    ["creates its role and user", observe({ account: NO_ACCOUNT }), "Change AddRole Grant Grant AddUser GiveRole"],
+    [
+      "resumes after a crash between two calls",
       observe({ account: { permissions: [SHOP], roles: [ROLE] } }),
       "Change Grant",
     ],
     [
-      "gets a role of its own before it gets its permissions: a restored snapshot may have given this one to somebody else",
+      "re-creates its role before granting permissions, because a restored snapshot may have given the role to another user",
       observe({ account: { permissions: [SHOP], roles: [] } }),
       "Change DeleteRole AddRole Grant Grant GiveRole",
     ],
     [
-      "gets its Secret, too, while another role is not there yet",
+      "gets its Secret even while another role is still missing",
       observe({ hasSecret: false, desired: { ...DESIRED, roles: [ROLE, "readers"] } }),
       "WriteSecret",
     ],
-    ["goes on asking for it then", observe({ desired: { ...DESIRED, roles: [ROLE, "readers"] } }), "Change GiveRole"],
-    ["gets its Secret when it is there", observe({ hasSecret: false }), "WriteSecret"],
-    ["is done then", observe(), "None"],
+    [
+      "keeps trying to grant a missing role after it has its Secret",
+      observe({ desired: { ...DESIRED, roles: [ROLE, "readers"] } }),
+      "Change GiveRole",
+    ],
+    ["gets its Secret once the account is complete", observe({ hasSecret: false }), "WriteSecret"],
+    ["needs no step once the account and the Secret exist", observe(), "None"],
     [
       "is repaired after it was ready",
       observe({ user: managedUser(true), account: { ...COMPLETE_ACCOUNT, permissions: [MOTD] } }),
       "Repair Grant",
     ],
     [
-      "is looked at again while nobody answers",
+      "is requeued if it is ready and no member responds",
       observe({ user: managedUser(true), account: { problem: "away" } }),
       "Requeue",
     ],
-    ["waits for members that answer", observe({ account: { problem: "away" } }), "Wait ClusterUnavailable"],
     [
-      "does not take over a user that it did not make",
+      "waits if it is not ready and no member responds",
+      observe({ account: { problem: "away" } }),
+      "Wait ClusterUnavailable",
+    ],
+    [
+      "does not take over a user that it did not create",
       observe({ user: etcdUser(), account: { ...NO_ACCOUNT, roles: ["a"] } }),
       "Wait UserExists",
     ],
     [
-      "nor one that nobody gave a role",
+      "does not take over an existing user that has no roles",
       observe({ user: etcdUser(), account: { ...NO_ACCOUNT, roles: [] } }),
       "Wait UserExists",
     ],
     [
-      "knows its own in a cluster that was restored",
+      "recognizes its own user in a restored cluster",
       observe({ user: etcdUser(), account: COMPLETE_ACCOUNT }),
       "RecordTarget",
     ],
     [
-      "takes over a user there that an EtcdUser of another name has made",
+      "takes over a user that an EtcdUser with another name created",
       observe({ user: etcdUser(), account: { ...NO_ACCOUNT, roles: ["kvorum.io/etcduser/former"] } }),
       "RecordTarget",
     ],
     [
-      "knows its own by the cluster's UID, not by its name",
+      "identifies the cluster of its user by UID, not by name",
       observe({ cluster: tlsCluster({ uid: "another" }), account: { ...NO_ACCOUNT, roles: [] } }),
       "Wait UserExists",
     ],
-    ["is never the operator", observe({ isReserved: true, account: NO_ACCOUNT }), "Wait NameReserved"],
-    ["leaves a name to who has it", observe({ conflictingUser: "other" }), "Wait NameTaken"],
+    [
+      "cannot use the operator's reserved name",
+      observe({ isReserved: true, account: NO_ACCOUNT }),
+      "Wait NameReserved",
+    ],
+    ["waits if another EtcdUser has the user name", observe({ conflictingUser: "other" }), "Wait NameTaken"],
     ["waits for its cluster", observe({ cluster: undefined }), "Wait ClusterNotFound"],
     [
-      "has no part in one that goes",
+      "is not set up in a cluster that is being deleted",
       observe({ cluster: tlsCluster({ deletionTimestamp: "now" }) }),
       "Wait ClusterDeleted",
     ],
@@ -121,7 +137,7 @@ describe("an EtcdUser", () => {
       "Requeue",
     ],
     [
-      "gets nothing where nobody signs",
+      "waits if the cluster has no CA to sign its certificate",
       observe({ cluster: tlsCluster({}, { tls: { secrets: { members: { name: "m" }, operator: { name: "o" } } } }) }),
       "Wait NoAuthority",
     ],
@@ -131,37 +147,37 @@ describe("an EtcdUser", () => {
   });
 });
 
-describe("what an account lacks", () => {
+describe("the changes to an account", () => {
   const narrow: KeyPermission = { ...SHOP, access: "Read" };
 
   test.each<readonly [situation: string, desired: typeof DESIRED, account: UserAccount, changes: string]>([
     ["nothing", DESIRED, { permissions: [MOTD, SHOP], roles: [ROLE] }, ""],
     [
-      "another access to the same keys is one change",
+      "a different access to the same keys takes one grant",
       { ...DESIRED, permissions: [narrow] },
       { ...COMPLETE_ACCOUNT, permissions: [SHOP] },
       "Grant",
     ],
     [
-      "one of two for the same keys goes",
+      "two permissions for the same keys are reduced to one",
       { ...DESIRED, permissions: [narrow] },
       { ...COMPLETE_ACCOUNT, permissions: [narrow, SHOP] },
       "Revoke Grant",
     ],
     [
-      "what is new comes before what goes",
+      "grants come before revocations",
       { ...DESIRED, permissions: [MOTD] },
       { ...COMPLETE_ACCOUNT, permissions: [SHOP] },
       "Grant Revoke",
     ],
     [
-      "what another EtcdUser gave it goes",
+      "the role of another EtcdUser is removed",
       DESIRED,
       { ...NO_ACCOUNT, roles: ["kvorum.io/etcduser/former"] },
       "AddRole Grant Grant TakeRole GiveRole",
     ],
     [
-      "roles of the spec, and no others",
+      "the user gets the roles of the spec, and no others",
       { ...DESIRED, roles: [ROLE, "a"] },
       { ...COMPLETE_ACCOUNT, roles: ["b", ROLE] },
       "TakeRole GiveRole",
@@ -173,16 +189,24 @@ describe("what an account lacks", () => {
 
 describe("the deletion of an EtcdUser", () => {
   test.each<readonly [situation: string, args: Parameters<typeof userDeletionStep>, step: string]>([
-    ["looks first", [managedUser(), tlsCluster()], "Observe"],
-    ["takes user and role with it", [managedUser(), tlsCluster(), COMPLETE_ACCOUNT], "DeleteUser DeleteRole"],
-    ["takes what is left", [managedUser(), tlsCluster(), { ...COMPLETE_ACCOUNT, roles: undefined }], "DeleteRole"],
-    ["is done then", [managedUser(), tlsCluster(), NO_ACCOUNT], "Release"],
-    ["waits for members that answer", [managedUser(), tlsCluster(), { problem: "away" }], "Wait"],
+    ["observes the account first", [managedUser(), tlsCluster()], "Observe"],
+    ["deletes the user and the role", [managedUser(), tlsCluster(), COMPLETE_ACCOUNT], "DeleteUser DeleteRole"],
+    [
+      "deletes the role if the user is already gone",
+      [managedUser(), tlsCluster(), { ...COMPLETE_ACCOUNT, roles: undefined }],
+      "DeleteRole",
+    ],
+    ["releases the finalizer once both are gone", [managedUser(), tlsCluster(), NO_ACCOUNT], "Release"],
+    ["waits if no member responds", [managedUser(), tlsCluster(), { problem: "away" }], "Wait"],
     ["waits during a pause", [managedUser(), tlsCluster({}, { paused: true })], "Wait"],
     ["does not wait for a cluster that is gone", [managedUser(), undefined], "Release"],
-    ["nor for one that goes", [managedUser(), tlsCluster({ deletionTimestamp: "now" })], "Release"],
-    ["does not touch another cluster of that name", [managedUser(), tlsCluster({ uid: "another" })], "Release"],
-    ["does not touch what was never made", [etcdUser(), tlsCluster()], "Release"],
+    [
+      "does not wait for a cluster that is being deleted",
+      [managedUser(), tlsCluster({ deletionTimestamp: "now" })],
+      "Release",
+    ],
+    ["does not touch another cluster with the same name", [managedUser(), tlsCluster({ uid: "another" })], "Release"],
+    ["deletes nothing if the user was never created", [etcdUser(), tlsCluster()], "Release"],
   ])("%s", (_situation, args, step) => {
     const actual = userDeletionStep(...args);
     expect(actual.kind === "Change" ? changeKinds(actual.changes) : actual.kind).toBe(step);
@@ -195,14 +219,14 @@ function competingUser(name: string, creationTimestamp: string, status?: EtcdUse
   return { ...user, metadata: { ...user.metadata, creationTimestamp }, ...(status && { status }) };
 }
 
-test("of several EtcdUsers with one user it belongs to the one that it was made for, else to the oldest", () => {
+test("if several EtcdUsers name the same user, the one that created it wins, or else the oldest", () => {
   const [newer, older] = [competingUser("a", "2026-02-01T00:00:00Z"), competingUser("b", "2026-01-01T00:00:00Z")];
   expect(firstUser([newer, older])).toBe(older);
   const owner = competingUser("c", "2026-03-01T00:00:00Z", { user: "u" });
   expect(firstUser([newer, older, owner])).toBe(owner);
 });
 
-test("drift that is only to be reported stays until the spec changes, and certificates are still renewed", () => {
+test("with drift set to Report, drift stays until the spec changes, and certificates are still renewed", () => {
   const ready: EtcdUser = { ...managedUser(true), spec: { ...managedUser().spec, drift: "Report" } };
   const account = { ...COMPLETE_ACCOUNT, permissions: [SHOP] };
   const user = { ...ready, status: userStatus(ready, { reason: "Drifted", message: "" }, NOW_MS) };

@@ -18,7 +18,7 @@ test("a log keeps its messages, numbers, IDs and stack frames, and no other text
   ]);
 });
 
-test("an object loses foreign annotations, environment values, quoted logs and the logins in URLs", () => {
+test("redaction removes an object's third-party annotations, environment values, quoted logs and URL credentials", () => {
   const annotations = {
     "kubectl.kubernetes.io/last-applied-configuration": "hidden",
     "kvorum.io/tls-mode": "Required",

@@ -23,7 +23,7 @@ const jobOf = (task: BackupTask, store = BUCKET, spec = etcdCluster().spec) =>
 const commandOf = (task: BackupTask, store = BUCKET) =>
   jobOf(task, store).spec.template.spec.containers[0]?.command.slice(1);
 
-test("an upload is told the store, the key, the member and for whom it is", () => {
+test("the upload command names the store, the key, the member, the backup and the cluster", () => {
   expect(commandOf(UPLOAD)).toEqual([
     "backup-upload",
     "--store=s3://backups/team",
@@ -46,12 +46,12 @@ test("the backup of a volume mounts the claim read-only, and no certificate", ()
   expect(containers[0]?.volumeMounts).toContainEqual({ name: "data", mountPath: "/var/lib/kvorum", readOnly: true });
 });
 
-test("a verification knows the checksum, a deletion needs none", () => {
+test("the verify command includes the checksum, and the delete command does not", () => {
   expect(commandOf(VERIFY)?.at(-1)).toBe(`--sha256=${"0".repeat(64)}`);
   expect(commandOf(DELETE)?.at(-1)).toBe("--key=u/a.db");
 });
 
-test("a server with buckets in its paths is told so", () => {
+test("forcePathStyle adds the path-style flag", () => {
   const store = { s3: { bucket: "backups", forcePathStyle: true, credentialsSecretRef: { name: "keys" } } };
   expect(commandOf(DELETE, store)).toEqual([
     "backup-delete",
@@ -63,7 +63,7 @@ test("a server with buckets in its paths is told so", () => {
   ]);
 });
 
-test("the keys of the bucket, and nothing else of their Secret, are files for the pod's group", () => {
+test("mounts only the bucket's access keys from their Secret, as group-readable files", () => {
   const { containers, volumes } = jobOf(UPLOAD).spec.template.spec;
   const items = ["accessKeyId", "secretAccessKey"].map((key) => ({ key, path: key }));
   expect(volumes).toContainEqual({
@@ -80,7 +80,7 @@ test("the keys of the bucket, and nothing else of their Secret, are files for th
 test.each([
   [undefined, { configMap: { name: "authority", defaultMode: 0o440 } }],
   ["Secret" as const, { secret: { secretName: "authority", defaultMode: 0o440 } }],
-])("a private authority in a %s is a file, too, and nothing else of what is beside it", (kind, volume) => {
+])("mounts only ca.crt from a private CA in a %s", (kind, volume) => {
   const caCertificateRef = { name: "authority", ...(kind && { kind }) };
   const s3 = { bucket: "backups", endpoint: "https://s3", credentialsSecretRef: { name: "keys" }, caCertificateRef };
   const { containers, volumes } = jobOf(UPLOAD, { s3 }).spec.template.spec;
@@ -89,7 +89,7 @@ test.each([
   expect(containers[0]?.command).toContain("--s3-ca-file=/etc/kvorum/s3-ca/ca.crt");
 });
 
-test("a Job without keys is who the store says, and has no token that the API server takes", () => {
+test("a Job without access keys runs as the store's ServiceAccount, and has no token for the API server", () => {
   const stsEndpoint = "https://sts:4223/sts/tenant";
   const pod = jobOf(UPLOAD, { s3: { bucket: "backups", serviceAccountName: "etcd-backups", stsEndpoint } }).spec
     .template.spec;
@@ -126,19 +126,19 @@ test.each([
   expect(containers[0]?.command).toContain("--store=file:///var/lib/kvorum-backups/etcd");
 });
 
-test("a Job is named after its backup and its purpose, and goes with the backup", () => {
+test("a Job is named after its backup and its purpose, and is owned by the backup", () => {
   const { metadata } = jobOf(VERIFY);
   expect(metadata.name).toBe("b-verify");
   expect(metadata.ownerReferences).toMatchObject([{ kind: "EtcdBackup", name: "b" }]);
   expect(metadata.labels).toMatchObject({ [LABELS.backup]: "b", [LABELS.cluster]: "x" });
 });
 
-test("its pod is no member: neither Services nor the StatefulSet take it for one", () => {
+test("a Job's pod does not match the member selector of the Services and the StatefulSet", () => {
   const { labels } = jobOf(UPLOAD).spec.template.metadata;
   expect(Object.entries(memberSelector("x")).every(([key, value]) => labels[key] === value)).toBe(false);
 });
 
-test("each try is a pod of its own, and there is an end to it", () => {
+test("each attempt runs in a new pod, and both retries and duration are limited", () => {
   expect(jobOf(UPLOAD).spec).toMatchObject({
     backoffLimit: 3,
     activeDeadlineSeconds: 604_800,
@@ -147,7 +147,7 @@ test("each try is a pod of its own, and there is an end to it", () => {
 });
 
 test.each([UPLOAD, VERIFY, DELETE])(
-  "$purpose: what only a person can mend is not tried again, a drained node does not count",
+  "$purpose: a permanent failure is not retried, and a node drain does not count as an attempt",
   (task) => {
     const { podFailurePolicy, template } = jobOf(task).spec;
     expect(podFailurePolicy.rules).toEqual([
@@ -160,7 +160,7 @@ test.each([UPLOAD, VERIFY, DELETE])(
   },
 );
 
-test("it runs the operator's image where the cluster's members may run", () => {
+test("a Job runs the operator's image with the members' node selector and pull secrets", () => {
   const scheduling = { nodeSelector: { disk: "ssd" } };
   const cluster = etcdCluster({ version: "0.1.0", scheduling, image: { pullSecrets: [{ name: "registry" }] } });
   const { containers, nodeSelector, imagePullSecrets } = jobOf(UPLOAD, BUCKET, cluster.spec).spec.template.spec;
@@ -169,7 +169,7 @@ test("it runs the operator's image where the cluster's members may run", () => {
   expect(imagePullSecrets).toEqual([{ name: "registry" }]);
 });
 
-test("a backup can be deleted after its cluster has gone", () => {
+test("a backup can be deleted after its cluster is deleted", () => {
   const work = { backup: etcdBackup(), store: etcdBackupStore(BUCKET), task: DELETE };
   const { serviceAccountName, containers } = backupJob(work, PLATFORM).spec.template.spec;
   expect(serviceAccountName).toBeUndefined();

@@ -6,7 +6,7 @@ const pods = ["192.0.2.2", "192.0.2.1", "192.0.2.2", "", undefined].map((hostIP)
   status: { ...(hostIP !== undefined && { hostIP }) },
 }));
 
-test("a load balancer is reached at its names and addresses, as soon as it has any", () => {
+test("a LoadBalancer Service yields its host names and IP addresses once it has any", () => {
   const ingress = [{ hostname: "lb.example.com" }, { ip: "192.0.2.9" }];
   const spec = { type: "LoadBalancer", ports };
   expect(externalAddresses({ spec, status: { loadBalancer: { ingress } } }, pods)).toEqual([
@@ -16,14 +16,14 @@ test("a load balancer is reached at its names and addresses, as soon as it has a
   expect(externalAddresses({ spec, status: { loadBalancer: {} } }, pods)).toEqual([]);
 });
 
-test("a node port is reached at the nodes that members run on, each named once", () => {
+test("a NodePort Service yields the address of each node that runs a member, without duplicates", () => {
   expect(externalAddresses({ spec: { type: "NodePort", ports } }, pods)).toEqual([
     { host: "192.0.2.1", port: 31_234 },
     { host: "192.0.2.2", port: 31_234 },
   ]);
 });
 
-test("from outside nothing is reached by a Service for pods, or by none", () => {
+test("a ClusterIP Service or a missing Service yields no external address", () => {
   expect(externalAddresses({ spec: { type: "ClusterIP", ports } }, pods)).toEqual([]);
   expect(externalAddresses(undefined, pods)).toEqual([]);
 });

@@ -51,32 +51,32 @@ function admittedCallers(policy: NetworkPolicy | undefined, port: number): reado
 
 const OPERATOR_AND_BACKUP: readonly CallerName[] = ["operator", "backup"];
 
-describe("the ports of a cluster", () => {
+describe("a cluster's NetworkPolicy", () => {
   test.each<[string, EtcdClusterSpecInput["access"], readonly CallerName[]]>([
     [
-      "the pods of its namespace, if nothing is said",
+      "the pods of its namespace by default",
       undefined,
       ["member", "member of another cluster", "operator", "backup", "application"],
     ],
-    ["nobody, for an empty list", { clients: [] }, OPERATOR_AND_BACKUP],
+    ["only the operator and backups if the list is empty", { clients: [] }, OPERATOR_AND_BACKUP],
     [
-      "who is named, and nobody else",
+      "the listed pods, and no other clients",
       { clients: [{ podSelector: { matchLabels: { app: "shop" } } }] },
       [...OPERATOR_AND_BACKUP, "application"],
     ],
     [
       "whole namespaces",
       { clients: [{ namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "other" } } }] },
-      ["member of the same name elsewhere", ...OPERATOR_AND_BACKUP, "stranger"],
+      ["member of the same name elsewhere", ...OPERATOR_AND_BACKUP, "otherNamespaceApplication"],
     ],
-    ["addresses outside", { clients: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, [...OPERATOR_AND_BACKUP, "outside"]],
-  ])("let clients in: %s", (_, access, expected) => {
+    ["external addresses", { clients: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, [...OPERATOR_AND_BACKUP, "outside"]],
+  ])("admits to the client port %s", (_, access, expected) => {
     expect(admittedCallers(policyOf(access), 2379)).toEqual(
       Object.keys(CALLERS).filter((name) => expected.includes(name as CallerName)),
     );
   });
 
-  test("let everybody in by a Service that is open to the outside, unless clients are named", () => {
+  test("admits all clients if the Service is exposed externally, unless clients are listed", () => {
     for (const type of ["NodePort", "LoadBalancer"] as const) {
       expect(admittedCallers(policyOf(undefined, true, { type }), 2379)).toEqual(Object.keys(CALLERS));
       expect(admittedCallers(policyOf({ clients: [] }, true, { type }), 2379)).toEqual(OPERATOR_AND_BACKUP);
@@ -84,12 +84,12 @@ describe("the ports of a cluster", () => {
     }
   });
 
-  test("let in peers, the operator and backups alone, whoever the clients are", () => {
+  test("admits only members, the operator and backups to the peer port, regardless of the client list", () => {
     for (const access of [undefined, { clients: [{ namespaceSelector: {} }] }])
       expect(admittedCallers(policyOf(access), 2380)).toEqual(["member", "operator", "backup"]);
   });
 
-  test("let the monitoring alone in to metrics, or who is named", () => {
+  test("admits only the monitoring namespace to the metrics port, unless other callers are listed", () => {
     expect(admittedCallers(policyOf(undefined), 2381)).toEqual(["monitoring"]);
     expect(admittedCallers(policyOf({ metrics: [{ podSelector: { matchLabels: { app: "shop" } } }] }), 2381)).toEqual([
       "application",
@@ -100,17 +100,17 @@ describe("the ports of a cluster", () => {
   test.each([
     ["true", true],
     ["false", false],
-  ])("take a namespace with the label kvorum.io/monitoring=%s for the monitoring: %s", (value, expected) => {
+  ])("treats a namespace with the label kvorum.io/monitoring=%s as a monitoring namespace: %s", (value, expected) => {
     const caller = { namespace: "other", namespaceLabels: { "kvorum.io/monitoring": value }, labels: {} };
     expect(allowsIngress(must(policyOf(undefined)), caller, 2381)).toBe(expected);
   });
 
-  test("let everybody in to health", () => {
+  test("admits all callers to the health port", () => {
     expect(admittedCallers(policyOf({ clients: [], metrics: [] }), 2382)).toEqual(Object.keys(CALLERS));
   });
 });
 
-test("without clients that are named it depends on the cluster whether there is one; None means none", () => {
+test("a policy is created only if the cluster is restricted or lists clients, and never with None", () => {
   expect(policyOf(undefined, false)).toBeUndefined();
   expect(policyOf({ clients: [] }, false)).toBeDefined();
   expect(policyOf({ networkPolicy: "None", clients: [] })).toBeUndefined();

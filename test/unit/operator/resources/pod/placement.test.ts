@@ -9,7 +9,7 @@ const placementOf = (scheduling: EtcdClusterSpecInput["scheduling"] = {}) =>
 const otherMembers = { labelSelector: { matchLabels: memberSelector("x") } };
 const sameNodeTerm = { ...otherMembers, topologyKey: "kubernetes.io/hostname" };
 
-test("by default Kubernetes is told to prefer another node and another zone for each member", () => {
+test("by default, members prefer different nodes and zones", () => {
   expect(placementOf()).toEqual({
     affinity: {
       podAntiAffinity: {
@@ -22,24 +22,24 @@ test("by default Kubernetes is told to prefer another node and another zone for 
   });
 });
 
-test("Required tells Kubernetes to rather leave a pod pending", () => {
+test("Required makes the anti-affinity a hard constraint", () => {
   expect(placementOf({ podAntiAffinity: "Required" }).affinity).toEqual({
     podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameNodeTerm] },
   });
 });
 
-test("None and an empty spread tell Kubernetes nothing", () => {
+test("None and an empty topologySpread add no constraints", () => {
   expect(placementOf({ podAntiAffinity: "None", topologySpread: [] })).toEqual({});
 });
 
-test("a spread of one's own takes the place of the default, and counts this cluster's members alone", () => {
+test("a custom topologySpread replaces the default, and counts only this cluster's members", () => {
   const topologySpread = [{ topologyKey: "rack", maxSkew: 2, whenUnsatisfiable: "DoNotSchedule" }] as const;
   expect(placementOf({ topologySpread }).topologySpreadConstraints).toEqual([
     { ...otherMembers, topologyKey: "rack", maxSkew: 2, whenUnsatisfiable: "DoNotSchedule" },
   ]);
 });
 
-test("what nodes are allowed is handed on as it is", () => {
+test("the node selector, tolerations and priority class are passed through unchanged", () => {
   const scheduling = {
     nodeSelector: { disk: "ssd" },
     tolerations: [{ key: "dedicated", operator: "Exists", effect: "NoSchedule" }],

@@ -43,7 +43,7 @@ test("a user cannot replace or add the labels by which the operator finds pods",
   expect(JSON.stringify(pods)).not.toContain('"other"');
 });
 
-test("adding, changing or removing metadata restarts the members without waiting for an upgrade's turn", () => {
+test("adding, changing or removing metadata counts as a spec change, so the restart is not queued with upgrades", () => {
   expect(changeCause({}, { podMetadata })).toBe("Spec");
   expect(changeCause({ podMetadata }, { podMetadata: { labels: { team: "other" } } })).toBe("Spec");
   expect(changeCause({ podMetadata }, {})).toBe("Spec");

@@ -10,7 +10,7 @@ const templateOf = (spec: EtcdClusterSpecInput = {}) => podTemplate(etcdCluster(
 const hashOf = (spec: EtcdClusterSpecInput = {}): string | undefined =>
   templateOf(spec).metadata.annotations?.[ANNOTATIONS.templateHash];
 
-test("the member is told who it is, whose permits it takes and how it is reached, then etcd's flags", () => {
+test("the member's command has its identity, the permit key and its addresses, followed by etcd's flags", () => {
   const [member] = templateOf().spec.containers;
   expect(member?.command).toEqual([
     "/kvorum/dist/bin/kvorum",
@@ -28,7 +28,7 @@ test("the member is told who it is, whose permits it takes and how it is reached
   expect(member?.env?.map(({ name }) => name)).toEqual(["POD_NAME", "POD_UID", "POD_NAMESPACE"]);
 });
 
-test("a process is ended after a minute of silence, and leaves the Service after seconds", () => {
+test("an unresponsive process is restarted after a minute, and leaves the Service after ten seconds", () => {
   const [member] = templateOf().spec.containers;
   const toleratedFailureSeconds = (probe = member?.livenessProbe): number =>
     (probe?.periodSeconds ?? 0) * (probe?.failureThreshold ?? 0);
@@ -47,9 +47,9 @@ test.each<[string, EtcdClusterSpecInput, number]>([
   ["a later release", { version: "0.1.1" }, 2382],
   ["a digest of a later release", { version: "0.10.0", image: { digest } }, 2382],
   ["an image that may be older", { version: "0.1.0" }, 2381],
-  ["a candidate for it", { version: "0.1.0-rc.1" }, 2381],
-  ["a digest alone", { image: { digest } }, 2381],
-])("%s is probed at a port that it has", (_, spec, expected) => {
+  ["a release candidate of an image that may be older", { version: "0.1.0-rc.1" }, 2381],
+  ["a digest without a version", { image: { digest } }, 2381],
+])("%s is probed on a port that it supports", (_, spec, expected) => {
   const [member] = podTemplate(etcdCluster(spec), PLATFORM, { tlsMode: "Required" }).spec.containers;
   const probed = [member?.startupProbe, member?.livenessProbe, member?.readinessProbe].map(
     (probe) => member?.ports?.find(({ name }) => name === probe?.httpGet.port)?.containerPort,
@@ -58,7 +58,7 @@ test.each<[string, EtcdClusterSpecInput, number]>([
   expect(member?.command.includes("--health-port=2382")).toBe(expected === 2382);
 });
 
-test("only the data and /tmp can be written", () => {
+test("only the data directory and /tmp are writable", () => {
   const { containers, volumes } = templateOf().spec;
   expect(containers[0]?.volumeMounts).toEqual([
     { name: "data", mountPath: "/var/lib/kvorum" },
@@ -67,7 +67,7 @@ test("only the data and /tmp can be written", () => {
   expect(volumes).toEqual([{ name: "tmp", emptyDir: {} }]);
 });
 
-test("resources are handed on as text; without any there is no word of them", () => {
+test("resources are passed through as strings, and omitted if there are none", () => {
   const resources = { requests: { cpu: 2, memory: "1Gi" }, limits: { memory: "2Gi" } };
   expect(templateOf({ resources }).spec.containers[0]?.resources).toEqual({
     requests: { cpu: "2", memory: "1Gi" },
@@ -76,7 +76,7 @@ test("resources are handed on as text; without any there is no word of them", ()
   expect(templateOf().spec.containers[0]).not.toHaveProperty("resources");
 });
 
-test("pull secrets are handed on", () => {
+test("pull secrets and the pull policy are passed through", () => {
   const image = { pullSecrets: [{ name: "registry" }], pullPolicy: "Always" } as const;
   expect(templateOf({ image }).spec).toMatchObject({
     imagePullSecrets: [{ name: "registry" }],
@@ -96,27 +96,27 @@ test.each<[string, EtcdClusterSpecInput]>([
 });
 
 test.each<[string, EtcdClusterSpecInput]>([
-  ["more members", { replicas: 5 }],
+  ["a higher replica count", { replicas: 5 }],
   ["a larger volume that changes no flag", { storage: { size: "20Gi" }, server: { quotaBackendBytes: "5Gi" } }],
   ["a pause", { paused: true }],
-  ["another budget", { disruption: { podDisruptionBudget: "None" } }],
-  ["other clients", { access: { clients: [] } }],
+  ["another disruption budget", { disruption: { podDisruptionBudget: "None" } }],
+  ["another client list", { access: { clients: [] } }],
   ["another deletion policy", { deletionPolicy: "Delete" }],
 ])("%s does not make the pods out of date", (_, spec) => {
   expect(hashOf(spec)).toBe(hashOf({ server: { quotaBackendBytes: "5Gi" } }));
 });
 
-test("a pod or a template that was not made by the operator is out of date", () => {
+test("a pod or template that the operator did not create is out of date", () => {
   expect(isFromTemplate(undefined, templateOf())).toBe(false);
   expect(isFromTemplate({}, {})).toBe(false);
 });
 
-test("a member knows no store, also if its cluster began with a backup", () => {
+test("a member's pod has no store settings, even if its cluster was bootstrapped from a backup", () => {
   const restore = { storeRef: { name: "s" }, key: "a.db" };
   expect(templateOf({ bootstrap: { restore } })).toEqual(templateOf());
 });
 
-test("a pod is of its EtcdCluster in every life of that, and of no other one that has the name", () => {
+test("a pod belongs to its EtcdCluster in every incarnation, and not to another one with the same name", () => {
   const pod = podTemplate({ ...etcdCluster(), status: { life: "uid-of-x.r" } }, PLATFORM);
   for (const template of [templateOf(), pod]) {
     expect(belongsToCluster(template, "uid-of-x")).toBe(true);

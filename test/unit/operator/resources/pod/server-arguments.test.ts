@@ -7,7 +7,7 @@ import { etcdCluster } from "../../../../support/operator-objects.ts";
 const GiB = 2 ** 30;
 const argumentsOf = (spec: EtcdClusterSpecInput): readonly string[] => serverArguments(etcdCluster(spec).spec);
 
-test("an empty spec says no more than it has to", () => {
+test("an empty spec produces only the timing and quota flags", () => {
   expect(argumentsOf({})).toEqual([
     "--heartbeat-interval=100",
     "--election-timeout=1000",
@@ -15,7 +15,7 @@ test("an empty spec says no more than it has to", () => {
   ]);
 });
 
-test("what the spec says is in the server's words", () => {
+test("the spec's settings are translated into server flags", () => {
   const server = {
     heartbeatInterval: "0.25s",
     electionTimeout: "2s500ms",
@@ -41,15 +41,15 @@ test("what the spec says is in the server's words", () => {
 
 test.each<[string, EtcdClusterSpecInput, number]>([
   ["half of a small volume", { storage: { size: "1Gi" } }, GiB / 2],
-  ["8 GiB of a large one", { storage: { size: "100Gi" } }, 8 * GiB],
-  ["half of a volume in bytes", { storage: { size: 1_000_000_001 } }, 500_000_000],
-  ["what was asked for", { storage: { size: "100Gi" }, server: { quotaBackendBytes: "20Gi" } }, 20 * GiB],
-  ["what was asked for, as a number", { server: { quotaBackendBytes: 1_000_000 } }, 1_000_000],
+  ["8 GiB for a large volume", { storage: { size: "100Gi" } }, 8 * GiB],
+  ["half of a volume whose size is given in bytes", { storage: { size: 1_000_000_001 } }, 500_000_000],
+  ["the configured value", { storage: { size: "100Gi" }, server: { quotaBackendBytes: "20Gi" } }, 20 * GiB],
+  ["the configured value if that is a number", { server: { quotaBackendBytes: 1_000_000 } }, 1_000_000],
 ])("the quota is %s", (_, spec, bytes) => {
   expect(quotaBytes(etcdCluster(spec).spec)).toBe(bytes);
 });
 
-test("the server understands all of it", () => {
+test("the server accepts the generated flags", () => {
   const server = { snapshotCount: 500, autoCompaction: { retention: "1h30m" } } as const;
   const loaded = loadConfig({ args: [...argumentsOf({ server })], env: {}, readFile: () => "" });
   expect(loaded).toMatchObject({ kind: "run" });

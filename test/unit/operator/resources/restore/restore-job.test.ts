@@ -11,7 +11,7 @@ const SNAPSHOT = { store: etcdBackupStore(BUCKET), key: "team/a.db", sha256: "0"
 const jobOf = (spec: EtcdClusterSpecInput = {}, source = SNAPSHOT) => restoreJob(etcdCluster(spec), source, PLATFORM);
 const podOf = (spec: EtcdClusterSpecInput = {}, source = SNAPSHOT) => jobOf(spec, source).spec.template.spec;
 
-test("a restore is a Job that fetches the snapshot, knowing the store, and then makes the data, knowing the seed", () => {
+test("a restore Job fetches the snapshot from the store, and then builds the seed's data", () => {
   const { initContainers, containers } = podOf();
   expect(initContainers?.map(({ command }) => command)).toEqual([
     [
@@ -39,7 +39,7 @@ test("a restore is a Job that fetches the snapshot, knowing the store, and then 
   ]);
 });
 
-test("it fills the claim of the first member, which is the one that the StatefulSet would make", () => {
+test("the Job fills the first member's claim, which matches the StatefulSet's claim template", () => {
   expect(podOf().volumes).toContainEqual({ name: "data", persistentVolumeClaim: { claimName: "data-x-0" } });
   const cluster = etcdCluster({ storage: { size: "3Gi", storageClassName: "fast" } });
   const [template] = statefulSet(cluster, PLATFORM, { replicas: 1 }).spec.volumeClaimTemplates;
@@ -49,7 +49,7 @@ test("it fills the claim of the first member, which is the one that the Stateful
   });
 });
 
-test("out of a volume it reads only", () => {
+test("the Job mounts a volume store read-only", () => {
   const { initContainers, volumes } = podOf({}, { ...SNAPSHOT, store: etcdBackupStore(VOLUME) });
   expect(volumes).toContainEqual({ name: "backups", persistentVolumeClaim: { claimName: "backups", readOnly: true } });
   expect(initContainers?.[0]?.volumeMounts).toContainEqual({
@@ -59,7 +59,7 @@ test("out of a volume it reads only", () => {
   });
 });
 
-test("its pod goes where the member can follow: the volume may be bound to that node", () => {
+test("the Job is scheduled like a member, because the volume may become bound to its node", () => {
   const resources = { requests: { cpu: 2, memory: "4Gi" } };
   const spec = { resources, scheduling: { nodeSelector: { disk: "ssd" } } };
   const pod = podOf(spec);
@@ -67,10 +67,10 @@ test("its pod goes where the member can follow: the volume may be bound to that 
   expect(pod.containers[0]?.resources).toEqual({ requests: { cpu: "2", memory: "4Gi" } });
 });
 
-describe("the members' image, which whoever may restore can choose", () => {
+describe("the members' image, which any user who may restore can choose,", () => {
   const SPEC = { version: "0.0.1", image: { repository: "somebody/else" } };
 
-  test("makes the data, and has nothing of the store", () => {
+  test("builds the data, and has no access to the store", () => {
     const { initContainers, containers } = podOf(SPEC);
     expect(initContainers?.map(({ image }) => image)).toEqual([PLATFORM.image]);
     expect(containers.map(({ image }) => image)).toEqual(["somebody/else:0.0.1"]);
@@ -81,14 +81,14 @@ describe("the members' image, which whoever may restore can choose", () => {
     ]);
   });
 
-  test("does not run at all as the store's ServiceAccount", () => {
+  test("never runs as the store's ServiceAccount", () => {
     const store = etcdBackupStore({ s3: { bucket: "b", serviceAccountName: "backups" } });
     const { initContainers = [], containers } = podOf(SPEC, { ...SNAPSHOT, store });
     expect([...initContainers, ...containers].map(({ image }) => image)).toEqual([PLATFORM.image, PLATFORM.image]);
   });
 });
 
-test("it goes with its cluster, and its pod is no member", () => {
+test("the Job is owned by its cluster, and its pod does not match the member selector", () => {
   const { metadata, spec } = jobOf();
   expect(metadata.name).toBe("x-restore");
   expect(metadata.ownerReferences).toMatchObject([{ kind: "EtcdCluster", name: "x" }]);
@@ -96,7 +96,7 @@ test("it goes with its cluster, and its pod is no member", () => {
   expect(spec.template.metadata.labels).not.toMatchObject(memberSelector("x"));
 });
 
-test("it has six hours if the members' image is not the operator's own", () => {
+test("the Job's deadline is six hours if the members' image is not the operator's own", () => {
   expect(jobOf({ version: "0.0.9" }).spec.activeDeadlineSeconds).toBe(6 * 3600);
   expect(jobOf().spec.activeDeadlineSeconds).toBe(7 * 24 * 3600);
 });

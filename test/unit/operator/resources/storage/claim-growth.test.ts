@@ -9,7 +9,7 @@ test.each([
   ["10Gi", "10240Mi", undefined],
   ["20Gi", "10Gi", undefined],
   ["1G", "1Gi", "1Gi"],
-])("a claim of %s in a cluster of %s grows to %s", (current, desired, expected) => {
+])("a claim of %s with a desired size of %s grows to %s", (current, desired, expected) => {
   const growth = claimGrowth(etcdCluster({ storage: { size: desired } }), claimOf(current));
   expect(growth?.spec.resources.requests.storage).toBe(expected);
 });
@@ -19,14 +19,17 @@ test.each([
   ["20Ti", "1Gi", "2Gi", "2Gi"],
   ["20Ti", "1Gi", "1Gi", undefined],
   ["2Gi", "1Gi", "2Gi", undefined],
-])("a claim that requests %s and has %s, in a cluster of %s, gets the request %s", (request, storage, size, next) => {
-  const growth = claimGrowth(etcdCluster({ storage: { size } }), {
-    ...claimOf(request),
-    status: { capacity: { storage } },
-  });
-  expect(growth?.spec.resources.requests.storage).toBe(next);
-});
+])(
+  "a claim that requests %s and has %s, with a desired size of %s, gets the request %s",
+  (request, storage, size, next) => {
+    const growth = claimGrowth(etcdCluster({ storage: { size } }), {
+      ...claimOf(request),
+      status: { capacity: { storage } },
+    });
+    expect(growth?.spec.resources.requests.storage).toBe(next);
+  },
+);
 
-test("a claim that does not say its size is left alone", () => {
+test("a claim without a size is left unchanged", () => {
   expect(claimGrowth(etcdCluster(), {})).toBeUndefined();
 });

@@ -25,34 +25,94 @@ const LEGACY_STATUS = { observedGeneration: 1, endpoints: { client: "http://x-cl
  * status, the spec and the expected mode.
  */
 test.each<[string, TlsMode | undefined, EtcdClusterStatus, EtcdClusterSpecInput, TlsMode]>([
-  ["a new cluster has TLS", undefined, {}, {}, "Required"],
-  ["so has one that begins with a snapshot", undefined, {}, restoringSpec(), "Required"],
-  ["also before any operator has looked", undefined, { observedGeneration: -1 }, {}, "Required"],
-  ["so has one that was looked at, and not founded", undefined, reconciled("Required"), {}, "Required"],
-  ["unless an earlier release has told its address without", undefined, LEGACY_STATUS, {}, "Disabled"],
-  ["which stays so at the next look", undefined, reconciled("Disabled"), {}, "Disabled"],
-  ["but for volumes that it adopts", undefined, LEGACY_STATUS, ADOPTING_SPEC, "Optional"],
-  ["one that adopts volumes takes their clients, too", undefined, {}, ADOPTING_SPEC, "Optional"],
-  ["also if it is told after a look", undefined, reconciled("Required"), ADOPTING_SPEC, "Optional"],
-  ["unless they have certificates", undefined, {}, { ...ADOPTING_SPEC, auth: { enabled: true } }, "Required"],
-  ["a founding goes on as it was begun", "Disabled", {}, {}, "Disabled"],
-  ["also with TLS", "Required", { seed: SEED }, {}, "Required"],
-  ["a cluster of an earlier release stays plain", "Disabled", { clusterID: "c1" }, {}, "Disabled"],
-  ["without its StatefulSet, too", undefined, { clusterID: "c1" }, {}, "Disabled"],
-  ["that of an interrupted founding, too", undefined, { ...LEGACY_STATUS, seed: SEED }, {}, "Disabled"],
-  ["that of a restore in place, too", undefined, { life: "u.r" }, {}, "Disabled"],
-  ["the status says how a lost StatefulSet was", undefined, bootstrapped("Required"), {}, "Required"],
-  ["and the StatefulSet how a status was", "Optional", bootstrapped("Disabled"), {}, "Optional"],
+  ["a new cluster requires TLS", undefined, {}, {}, "Required"],
+  ["a new cluster that bootstraps from a snapshot requires TLS", undefined, {}, restoringSpec(), "Required"],
+  ["a new cluster requires TLS before its first reconcile", undefined, { observedGeneration: -1 }, {}, "Required"],
   [
-    "a wish to adopt that is left in the spec changes nothing",
+    "a cluster that was reconciled but not bootstrapped requires TLS",
+    undefined,
+    reconciled("Required"),
+    {},
+    "Required",
+  ],
+  ["TLS is disabled if an earlier release has published a plaintext address", undefined, LEGACY_STATUS, {}, "Disabled"],
+  [
+    "TLS stays disabled in the next reconcile after a plaintext address was published",
+    undefined,
+    reconciled("Disabled"),
+    {},
+    "Disabled",
+  ],
+  [
+    "TLS is optional for an adopting cluster even if a plaintext address was published",
+    undefined,
+    LEGACY_STATUS,
+    ADOPTING_SPEC,
+    "Optional",
+  ],
+  [
+    "TLS is optional for a cluster that adopts volumes, so that their clients can still connect",
+    undefined,
+    {},
+    ADOPTING_SPEC,
+    "Optional",
+  ],
+  [
+    "TLS is optional if the adoption is requested after the first reconcile",
+    undefined,
+    reconciled("Required"),
+    ADOPTING_SPEC,
+    "Optional",
+  ],
+  [
+    "an adopting cluster with authentication requires TLS, because its clients have certificates",
+    undefined,
+    {},
+    { ...ADOPTING_SPEC, auth: { enabled: true } },
+    "Required",
+  ],
+  ["a bootstrap that started without TLS continues without it", "Disabled", {}, {}, "Disabled"],
+  ["a bootstrap that started with TLS continues with it", "Required", { seed: SEED }, {}, "Required"],
+  ["a cluster from an earlier release keeps TLS disabled", "Disabled", { clusterID: "c1" }, {}, "Disabled"],
+  [
+    "a cluster from an earlier release keeps TLS disabled if its StatefulSet is missing",
+    undefined,
+    { clusterID: "c1" },
+    {},
+    "Disabled",
+  ],
+  [
+    "an interrupted bootstrap from an earlier release keeps TLS disabled",
+    undefined,
+    { ...LEGACY_STATUS, seed: SEED },
+    {},
+    "Disabled",
+  ],
+  ["an in-place restore from an earlier release keeps TLS disabled", undefined, { life: "u.r" }, {}, "Disabled"],
+  ["the mode comes from the status if the StatefulSet is missing", undefined, bootstrapped("Required"), {}, "Required"],
+  ["the StatefulSet's mode takes precedence over the status", "Optional", bootstrapped("Disabled"), {}, "Optional"],
+  [
+    "a leftover spec.bootstrap.adopt does not change the mode",
     "Required",
     bootstrapped("Required"),
     ADOPTING_SPEC,
     "Required",
   ],
-  ["what the spec says counts for new ones", undefined, {}, { tls: { mode: "Disabled" } }, "Disabled"],
-  ["and for all others", "Required", bootstrapped("Required"), { tls: { mode: "Disabled" } }, "Disabled"],
-  ["names alone say nothing about it", "Disabled", bootstrapped("Disabled"), { tls: { names: ["a"] } }, "Disabled"],
+  ["the spec's mode applies to a new cluster", undefined, {}, { tls: { mode: "Disabled" } }, "Disabled"],
+  [
+    "the spec's mode applies to an existing cluster",
+    "Required",
+    bootstrapped("Required"),
+    { tls: { mode: "Disabled" } },
+    "Disabled",
+  ],
+  [
+    "setting only tls.names does not change the mode",
+    "Disabled",
+    bootstrapped("Disabled"),
+    { tls: { names: ["a"] } },
+    "Disabled",
+  ],
 ])("%s", (_, template, status, spec, desired) => {
   expect(desiredTlsMode({ ...etcdCluster(spec), status }, template)).toBe(desired);
 });
@@ -70,19 +130,49 @@ function restoringSpec(): EtcdClusterSpecInput {
 }
 
 test.each<[string, TlsMode, TlsMode | undefined, readonly TlsMode[], TlsMode]>([
-  ["a new cluster begins with what is wanted", "Required", undefined, [], "Required"],
-  ["a hibernated one resumes with it", "Required", "Disabled", [], "Required"],
-  ["plain members take both first", "Required", "Disabled", ["Disabled", "Disabled"], "Optional"],
-  ["until the last of them does", "Required", "Optional", ["Disabled", "Optional"], "Optional"],
-  ["then they ask for TLS", "Required", "Optional", ["Optional", "Optional"], "Required"],
-  ["one after the other", "Required", "Required", ["Required", "Optional"], "Required"],
-  ["and back the same way", "Disabled", "Required", ["Required", "Required"], "Optional"],
-  ["to the end", "Disabled", "Optional", ["Optional", "Optional"], "Disabled"],
+  ["a new cluster starts in the desired mode", "Required", undefined, [], "Required"],
+  ["a hibernated cluster resumes in the desired mode", "Required", "Disabled", [], "Required"],
+  [
+    "members without TLS move to Optional before Required",
+    "Required",
+    "Disabled",
+    ["Disabled", "Disabled"],
+    "Optional",
+  ],
+  [
+    "the template stays Optional until the last pod is Optional",
+    "Required",
+    "Optional",
+    ["Disabled", "Optional"],
+    "Optional",
+  ],
+  [
+    "the template becomes Required once all pods are Optional",
+    "Required",
+    "Optional",
+    ["Optional", "Optional"],
+    "Required",
+  ],
+  ["the template stays Required while the pods restart", "Required", "Required", ["Required", "Optional"], "Required"],
+  [
+    "members that require TLS move to Optional before Disabled",
+    "Disabled",
+    "Required",
+    ["Required", "Required"],
+    "Optional",
+  ],
+  [
+    "the template becomes Disabled once all pods are Optional",
+    "Disabled",
+    "Optional",
+    ["Optional", "Optional"],
+    "Disabled",
+  ],
 ])("%s", (_, desired, template, pods, next) => {
   expect(nextTlsMode(desired, { template, pods, hasCertificates: true, isClientCertificateReady: true })).toBe(next);
 });
 
-test("pods do not wait for a certificate that cannot be made", () => {
+test("TLS stays disabled while the certificates do not exist", () => {
   const state = {
     template: "Disabled",
     pods: ["Disabled"],
@@ -92,7 +182,7 @@ test("pods do not wait for a certificate that cannot be made", () => {
   expect(nextTlsMode("Optional", state)).toBe("Disabled");
 });
 
-test("members do not ask for TLS before applications could have it", () => {
+test("members do not start requiring TLS before the client certificate is ready", () => {
   const state = {
     template: "Optional",
     pods: ["Optional"],
@@ -103,12 +193,12 @@ test("members do not ask for TLS before applications could have it", () => {
   expect(nextTlsMode("Required", { ...state, template: "Required" })).toBe("Required");
 });
 
-test("while two modes run side by side clients are told the one that reaches all members", () => {
+test("while pods run in two modes, clients get the mode that works with all members", () => {
   expect(commonTlsMode(["Disabled", "Optional"])).toBe("Disabled");
   expect(commonTlsMode(["Required", "Optional"])).toBe("Required");
 });
 
-test("whatever is wanted in between, pods without TLS and such that want it never run side by side", () => {
+test("pods with TLS disabled and required never run together, however the desired mode changes", () => {
   assert(
     property(
       array(mode, { minLength: 1, maxLength: 5 }),
@@ -134,7 +224,7 @@ test("whatever is wanted in between, pods without TLS and such that want it neve
   );
 });
 
-test("a pod says by its command how it takes clients, and has the certificate and probes for that", () => {
+test("a pod's command shows its TLS mode, and the pod has the matching certificate and probe", () => {
   for (const tlsMode of ["Disabled", "Optional", "Required"] as const) {
     const template = podTemplate(etcdCluster(), PLATFORM, { tlsMode });
     expect(podTlsMode(template)).toBe(tlsMode);

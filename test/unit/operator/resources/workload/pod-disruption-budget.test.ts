@@ -3,7 +3,7 @@ import { podDisruptionBudget } from "../../../../../operator/resources/workload/
 import { memberSelector } from "../../../../../operator/types/names.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
-test("where nobody has to stay, whoever is ill may go", () => {
+test("unhealthy pods can always be evicted if no pod has to stay ready", () => {
   const careful = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
   expect(podDisruptionBudget(careful, "x-kvorum", 0)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
 });
@@ -14,11 +14,11 @@ test("a pod that is not ready may be evicted, unless the spec says otherwise", (
   expect(podDisruptionBudget(careful, "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("IfHealthyBudget");
 });
 
-test("it is about the cluster's members and nobody else", () => {
+test("the budget selects only the cluster's members", () => {
   expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 3)?.spec.selector.matchLabels).toEqual(memberSelector("x"));
 });
 
-test("None means none", () => {
+test("None creates no budget", () => {
   expect(
     podDisruptionBudget(etcdCluster({ disruption: { podDisruptionBudget: "None" } }), "x-kvorum", 3),
   ).toBeUndefined();

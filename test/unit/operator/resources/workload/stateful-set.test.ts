@@ -20,17 +20,17 @@ test("Kubernetes starts all pods at once, restarts none by itself, and keeps eve
   });
 });
 
-test("how many pods there are is the plan's decision, not the spec's", () => {
+test("the replica count comes from the plan, not from the spec", () => {
   expect(buildStatefulSet({ replicas: 5 }).spec.replicas).toBe(2);
 });
 
-test("the selector finds the template's pods", () => {
+test("the selector matches the template's pods", () => {
   const { selector, template } = buildStatefulSet().spec;
   expect(selector.matchLabels).toEqual(memberSelector("x"));
   expect(template.metadata.labels).toMatchObject(selector.matchLabels);
 });
 
-test("a claim says for which life of the cluster's name it was made", () => {
+test("the claim template has the cluster's UID, storage class and size", () => {
   const [claim] = buildStatefulSet({ storage: { size: "20Gi", storageClassName: "fast" } }).spec.volumeClaimTemplates;
   expect(claim?.metadata).toMatchObject({ name: "data", labels: { [LABELS.clusterUid]: "uid-of-x" } });
   expect(claim?.spec).toMatchObject({
@@ -44,12 +44,12 @@ test("without a StorageClass the default one is used", () => {
   expect(buildStatefulSet().spec.volumeClaimTemplates[0]?.spec).not.toHaveProperty("storageClassName");
 });
 
-test("a volume that grows leaves the claim template as it is, because it cannot change", () => {
+test("a larger storage size leaves the claim template unchanged, because it is immutable", () => {
   const grown = buildStatefulSet({ storage: { size: "20Gi" } }, "10Gi").spec;
   expect(grown.volumeClaimTemplates[0]?.spec.resources.requests.storage).toBe("10Gi");
 });
 
-test("it goes when its cluster goes", () => {
+test("the StatefulSet is owned by its cluster", () => {
   expect(buildStatefulSet().metadata.ownerReferences).toEqual([
     {
       apiVersion: "kvorum.io/v1alpha1",

@@ -23,7 +23,7 @@ function withSpec(spec: EtcdClusterSpecInput) {
 const existing: ExistingStatefulSet = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3 });
 const disk = (gibibytes: number) => gibibytes * GiB;
 
-test("a larger volume is no reason for another template, whether or not it is there yet", () => {
+test("a larger volume does not change the template, whether or not it has been expanded yet", () => {
   for (const size of [2, 8]) {
     const change = templateChange(withSpec(LARGE), PLATFORM, existing, { diskBytes: disk(size) });
     expect(change).toEqual({
@@ -34,7 +34,7 @@ test("a larger volume is no reason for another template, whether or not it is th
   }
 });
 
-test("the quota follows the disk, not the wish, when there is another reason", () => {
+test("if the template changes for another reason, the quota follows the actual disk size, not the requested one", () => {
   const spec = { ...LARGE, resources: { limits: { memory: "1Gi" } } };
   expect(templateChange(withSpec(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
     cause: "Spec",
@@ -47,7 +47,7 @@ test("the quota follows the disk, not the wish, when there is another reason", (
   });
 });
 
-test("a template that was made for a larger disk is not made again", () => {
+test("a template that was built for a larger disk does not change again", () => {
   const grown = statefulSet(withSpec(LARGE), UPGRADED_PLATFORM, {
     replicas: 3,
     preserved: { quota: { diskBytes: 8 * GiB } },
@@ -60,7 +60,7 @@ test("a template that was made for a larger disk is not made again", () => {
   });
 });
 
-test("a quota that the spec no longer names goes", () => {
+test("removing the quota from the spec resets it to follow the disk size", () => {
   const withExplicitQuota = statefulSet(etcdCluster({ ...LARGE, server: { quotaBackendBytes: "1Gi" } }), PLATFORM, {
     replicas: 3,
   });

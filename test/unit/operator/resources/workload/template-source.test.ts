@@ -10,11 +10,15 @@ const withSpec = (spec: Parameters<typeof etcdCluster>[0]) => {
 
 test.each<[name: string, cluster: ReturnType<typeof etcdCluster>, isSame: boolean]>([
   ["nothing has changed", before, true],
-  ["only what no template knows has changed", withSpec({ replicas: 5 }), true],
+  ["only a field outside the template has changed", withSpec({ replicas: 5 }), true],
   ["a flag has changed", withSpec({ server: { snapshotCount: 20_000 } }), false],
   ["the image has changed", withSpec({ image: { repository: "registry/other" } }), false],
   ["the release has changed", withSpec({ version: "0.3.0" }), false],
-  ["a newer definition fills in more, and nobody has written", etcdCluster({ server: { snapshotCount: 1 } }), true],
-])("%s", (_name, cluster, isSame) => {
+  [
+    "a newer CRD fills in more defaults within the same generation",
+    etcdCluster({ server: { snapshotCount: 1 } }),
+    true,
+  ],
+])("compares the template source when %s", (_name, cluster, isSame) => {
   expect(matchesTemplateSource(cluster, templateSource(before))).toBe(isSame);
 });

@@ -29,24 +29,28 @@ const manifest: Manifest = {
   verifiedAt: "2026-01-02T03:04:07.000Z",
 };
 
-test("a manifest is read as it was written; what a later release adds is passed over", () => {
+test("a manifest round-trips, and fields that a later release adds are ignored", () => {
   expect(parseManifest(formatManifest(manifest))).toEqual({ kind: "Manifest", manifest });
   expect(parseManifest(JSON.stringify({ ...manifest, somethingNew: 1 }))).toEqual({ kind: "Manifest", manifest });
 });
 
 test.each([
   ["nothing", "", "it is not a JSON object"],
-  ["half of one", formatManifest(manifest).slice(0, 100), "it is not a JSON object"],
+  ["a truncated manifest", formatManifest(manifest).slice(0, 100), "it is not a JSON object"],
   ["a list", "[]", "it is not a JSON object"],
   ["null", "null", "it is not a JSON object"],
-  ["another file", '{"schemaVersion":2}', "it has no formatVersion"],
+  ["an unrelated JSON file", '{"schemaVersion":2}', "it has no formatVersion"],
   [
-    "a later release's",
+    "a later format version",
     JSON.stringify({ ...manifest, formatVersion: 2 }),
     "it has formatVersion 2, written by a newer release; restore it with that release",
   ],
-  ["a text for a number", JSON.stringify({ ...manifest, revision: "900" }), "its field revision is missing or invalid"],
-  ["a fraction", JSON.stringify({ ...manifest, sizeBytes: 1.5 }), "its field sizeBytes is missing or invalid"],
+  [
+    "a string in a numeric field",
+    JSON.stringify({ ...manifest, revision: "900" }),
+    "its field revision is missing or invalid",
+  ],
+  ["a fractional size", JSON.stringify({ ...manifest, sizeBytes: 1.5 }), "its field sizeBytes is missing or invalid"],
   ["a negative size", JSON.stringify({ ...manifest, sizeBytes: -2 }), "its field sizeBytes is missing or invalid"],
   ["a short checksum", JSON.stringify({ ...manifest, sha256: "00" }), "its field sha256 is missing or invalid"],
   ...Object.keys(manifest).map((name) => [
@@ -54,13 +58,13 @@ test.each([
     JSON.stringify({ ...manifest, [name]: undefined }),
     name === "formatVersion" ? "it has no formatVersion" : `its field ${name} is missing or invalid`,
   ]),
-])("%s is no manifest", (_name, text, reason) => {
+])("rejects %s as a manifest", (_name, text, reason) => {
   expect(parseManifest(text)).toEqual({ kind: "Foreign", reason });
 });
 
 const location = { namespace: "team-a", cluster: "x", clusterUid: "5d0c", backup: "nightly-1" };
 
-test("the key of a snapshot tells whose it is, and its manifest is beside it", () => {
+test("a snapshot's key identifies its cluster and backup, and its manifest is in the same folder", () => {
   const key = snapshotKey(location);
   expect(key).toBe("team-a/x/5d0c/nightly-1/snapshot.db");
   expect(parseSnapshotKey(key)).toEqual(location);

@@ -5,7 +5,7 @@ import { OPTION_GROUPS } from "../../../../../server/config/flags/options.ts";
 /** All server flags. `config-file` is listed separately because it is read before the other options. */
 const SERVER_FLAGS = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];
 
-test("every flag that the rules name is one of the server's", () => {
+test("every flag in the validation rules is a server flag", () => {
   const rules = EXTRA_ARGS.items["x-kubernetes-validations"].map(({ rule }) => rule).join(" ");
   const flagsInRules = Array.from(rules.matchAll(/'([a-z0-9-]*[a-z0-9])'/g), ([, name = ""]) => name);
   expect(flagsInRules.length).toBeGreaterThan(20);

@@ -33,6 +33,6 @@ test.each([
   "@reboot",
   "TZ=UTC 0 * * * *",
   "0 * * * *\n",
-])("%j is none", (schedule) => {
+])("%j is not a schedule", (schedule) => {
   expect(isCronSchedule(schedule)).toBe(false);
 });

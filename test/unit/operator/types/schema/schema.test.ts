@@ -49,12 +49,12 @@ interface Written {
   readonly absent?: { readonly inner?: boolean };
 }
 
-test("a stored object has its defaults, a written one may leave them out", () => {
+test("a stored object's type includes defaulted fields, and the input type makes them optional", () => {
   expectTypeOf<FromSchema<typeof SCHEMA>>().toEqualTypeOf<Stored>();
   expectTypeOf<InputOf<typeof SCHEMA>>().toEqualTypeOf<Written>();
 });
 
-test("the kinds have the types that one reads in their schemas", () => {
+test("the spec types match their schemas", () => {
   expectTypeOf<EtcdClusterSpec["replicas"]>().toEqualTypeOf<number>();
   expectTypeOf<EtcdClusterSpec["deletionPolicy"]>().toEqualTypeOf<"Retain" | "Delete" | "SnapshotThenDelete">();
   expectTypeOf<EtcdClusterSpec["storage"]["size"]>().toEqualTypeOf<number | string>();
@@ -74,7 +74,7 @@ test("the kinds have the types that one reads in their schemas", () => {
   expectTypeOf<{ readonly replicas: "1" }>().not.toExtend<EtcdClusterSpecInput>();
 });
 
-test("defaults are filled in at every depth that is there, and nowhere else", () => {
+test("defaults are filled in at every depth, but only inside objects that exist", () => {
   expect(withDefaults(SCHEMA, { name: "a", list: [{ key: "k" }, { key: "l", skew: 2 }], absent: {} })).toEqual({
     name: "a",
     count: 3,
@@ -87,12 +87,12 @@ test("defaults are filled in at every depth that is there, and nowhere else", ()
   });
 });
 
-test("what is written is kept, also what is false, 0 or empty", () => {
+test("explicit values are kept, including false, 0 and empty ones", () => {
   const written = { name: "", count: 0, absent: { inner: false }, list: [] };
   expect(withDefaults(SCHEMA, written)).toMatchObject(written);
 });
 
-test("an empty spec is a whole cluster", () => {
+test("an empty spec is filled in to a complete cluster spec", () => {
   expect(withDefaults(ETCD_CLUSTER_SPEC, {})).toEqual({
     replicas: 3,
     image: { pullPolicy: "IfNotPresent" },

@@ -16,6 +16,9 @@ test("no EtcdUser can take the name of a Secret that a cluster may have", () => 
   expect(names.filter((name) => !isReserved(name))).toEqual([]);
 });
 
-test.each(["backup", "db-backup", "db-member-3", "db-kvorum", "db-kvorum-backup-reader"])("%s is free", (name) => {
-  expect(isReserved(name)).toBe(false);
-});
+test.each(["backup", "db-backup", "db-member-3", "db-kvorum", "db-kvorum-backup-reader"])(
+  "%s is not reserved",
+  (name) => {
+    expect(isReserved(name)).toBe(false);
+  },
+);

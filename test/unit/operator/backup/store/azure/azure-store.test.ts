@@ -46,14 +46,14 @@ test.each([
   [409, "BlobArchived", "Archived", "rehydrate the blob"],
   [503, "ServerBusy", "Unavailable", "will be retried"],
   [409, "SomethingNew", "Unexpected", "look up this code"],
-])("%i %s is %s, with a remedy and without the request's ID", async (status, code, fault, advice) => {
+])("%i %s maps to %s, and the message has a remedy but no request ID", async (status, code, fault, advice) => {
   const store = await storeWithServer((_, response) => refuse(response, status, code));
   const message = expect.stringMatching(new RegExp(`failed \\(${code}(: no)?\\); .*${advice}`));
   await expect(store.head("k")).rejects.toMatchObject({ fault, message });
   await expect(store.read("k", 0, 1)).rejects.toMatchObject({ fault, message });
 });
 
-test("a 404 from another kind of web server is not taken for a missing blob", async () => {
+test("a 404 from another kind of web server is not mistaken for a missing blob", async () => {
   const store = await storeWithServer((_, response) => response.writeHead(404).end("<h1>Not Found"));
   const failure = {
     fault: "Invalid",
@@ -66,7 +66,7 @@ test("a 404 from another kind of web server is not taken for a missing blob", as
 test.each([
   ["its own", true],
   ["another upload's", false],
-])("after a lost response to its commit, an upload tells whether the blob is %s", async (_label, isOwn) => {
+])("after the response to its commit is lost, an upload detects that the blob is %s", async (_label, isOwn) => {
   let committed: string | undefined;
   const store = await storeWithServer(({ method, url = "", headers, socket }, response) => {
     if (method === "HEAD" && committed === undefined) refuse(response, 404, "BlobNotFound");
@@ -128,7 +128,7 @@ test.each([
   expect(String(error)).not.toContain("c2VjcmV0");
 });
 
-test("a pod that the workload identity webhook has not changed is told what to set", async () => {
+test("explains what to set if the workload identity webhook has not modified the pod", async () => {
   vi.stubEnv("AZURE_CLIENT_ID", "");
   await expect(openStore({ store: "az://c", azureAccount: "account" }, testJobDependencies())).rejects.toMatchObject({
     code: "StoreRefused",

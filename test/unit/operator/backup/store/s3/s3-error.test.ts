@@ -15,43 +15,47 @@ function systemError(code: string, message = `connect ${code} 10.0.0.1:9000`): E
 
 const cases: readonly (readonly [what: string, Error, StoreFault])[] = [
   ["no such key", serviceError("NoSuchKey", 404), "NotFound"],
-  ["HEAD of nothing", serviceError("NotFound", 404, "UnknownError"), "NotFound"],
+  ["HEAD of a missing object", serviceError("NotFound", 404, "UnknownError"), "NotFound"],
   ["an object in Glacier", serviceError("InvalidObjectState", 403), "Archived"],
   ["no such bucket", serviceError("NoSuchBucket", 404), "Invalid"],
-  ["a wrong key id", serviceError("InvalidAccessKeyId", 403), "AccessDenied"],
+  ["a wrong key ID", serviceError("InvalidAccessKeyId", 403), "AccessDenied"],
   ["a wrong secret", serviceError("SignatureDoesNotMatch", 403), "AccessDenied"],
   ["no permission", serviceError("AccessDenied", 403), "AccessDenied"],
-  ["an old token", serviceError("ExpiredToken", 400), "AccessDenied"],
+  ["an expired token", serviceError("ExpiredToken", 400), "AccessDenied"],
   ["HEAD without permission", serviceError("UnknownError", 403, "UnknownError"), "AccessDenied"],
-  ["HEAD of another region", serviceError("301", 301, "UnknownError"), "Invalid"],
-  ["another region", serviceError("AuthorizationHeaderMalformed", 400), "Invalid"],
+  ["HEAD of a bucket in another region", serviceError("301", 301, "UnknownError"), "Invalid"],
+  ["a request signed for another region", serviceError("AuthorizationHeaderMalformed", 400), "Invalid"],
   ["a bad request", serviceError("WhoKnows", 400), "Invalid"],
-  ["nothing that is known to S3", serviceError("Whatever", 404), "Invalid"],
+  ["a 404 with an unknown error code", serviceError("Whatever", 404), "Invalid"],
   ["an unknown user", serviceError("XAdminUserNotFound", 404), "AccessDenied"],
-  ["the condition", serviceError("PreconditionFailed", 412), "AlreadyExists"],
-  ["two at once", serviceError("ConditionalRequestConflict", 409), "AlreadyExists"],
-  ["too fast", serviceError("SlowDown", 503), "Unavailable"],
-  ["too many", serviceError("TooMany", 429), "Unavailable"],
-  ["a broken server", serviceError("Whatever", 500), "Unavailable"],
-  ["a proxy", serviceError("Bad Gateway", 502), "Unavailable"],
+  ["a failed precondition", serviceError("PreconditionFailed", 412), "AlreadyExists"],
+  ["concurrent conditional writes", serviceError("ConditionalRequestConflict", 409), "AlreadyExists"],
+  ["throttling", serviceError("SlowDown", 503), "Unavailable"],
+  ["too many requests", serviceError("TooMany", 429), "Unavailable"],
+  ["an internal server error", serviceError("Whatever", 500), "Unavailable"],
+  ["a bad gateway", serviceError("Bad Gateway", 502), "Unavailable"],
   ["a full server", serviceError("XMinioStorageFull", 507), "NoSpace"],
-  ["a quota", serviceError("QuotaExceeded", 403), "NoSpace"],
-  ["a teapot", serviceError("Teapot", 418), "Unexpected"],
+  ["an exceeded quota", serviceError("QuotaExceeded", 403), "NoSpace"],
+  ["an unexpected status", serviceError("Teapot", 418), "Unexpected"],
   [
-    "no keys at all",
+    "missing credentials",
     Object.assign(new Error("Could not load credentials"), { name: "CredentialsProviderError" }),
     "AccessDenied",
   ],
-  ["nobody listens", systemError("ECONNREFUSED"), "Unavailable"],
-  ["a cut connection", systemError("ECONNRESET"), "Unavailable"],
+  ["a refused connection", systemError("ECONNREFUSED"), "Unavailable"],
+  ["a reset connection", systemError("ECONNRESET"), "Unavailable"],
   ["a closed connection", systemError("EPIPE"), "Unavailable"],
   ["no such host", systemError("ENOTFOUND"), "Unavailable"],
-  ["both addresses refuse", new AggregateError([systemError("ECONNREFUSED")]), "Unavailable"],
-  ["a slow store", Object.assign(new Error("idle"), { name: "TimeoutError" }), "Unavailable"],
-  ["a certificate of nobody", systemError("DEPTH_ZERO_SELF_SIGNED_CERT"), "Invalid"],
+  ["a connection refused at every address", new AggregateError([systemError("ECONNREFUSED")]), "Unavailable"],
+  ["a timeout", Object.assign(new Error("idle"), { name: "TimeoutError" }), "Unavailable"],
+  ["a self-signed certificate", systemError("DEPTH_ZERO_SELF_SIGNED_CERT"), "Invalid"],
   ["another host's certificate", systemError("ERR_TLS_CERT_ALTNAME_INVALID"), "Invalid"],
-  ["TLS to a plain port", systemError("EPROTO"), "Invalid"],
-  ["a reason below", Object.assign(new Error("request failed"), { cause: systemError("ECONNRESET") }), "Unavailable"],
+  ["TLS to a plaintext port", systemError("EPROTO"), "Invalid"],
+  [
+    "a network error in the cause",
+    Object.assign(new Error("request failed"), { cause: systemError("ECONNRESET") }),
+    "Unavailable",
+  ],
 ];
 
 test.each(cases)("%s: %3$s", (_label, error, fault) => {
@@ -61,7 +65,7 @@ test.each(cases)("%s: %3$s", (_label, error, fault) => {
   expect((storeError as StoreError).message).toMatch(/^bucket b at http:\/\/s3:9000: reading k failed \(.+\); .+$/);
 });
 
-test("the sentence has the server's word and what to do", () => {
+test("the message includes the server's error and a remedy", () => {
   const refusal = serviceError("InvalidAccessKeyId", 403, "The key id does not exist.");
   expect(s3StoreError(refusal, context)).toHaveProperty(
     "message",
@@ -73,7 +77,7 @@ test("the sentence has the server's word and what to do", () => {
   );
 });
 
-test("a bug is no failure of the store", () => {
+test("a programming error is returned unchanged instead of as a store error", () => {
   const bug = new TypeError("undefined is not a function");
   expect(s3StoreError(bug, context)).toBe(bug);
   expect(s3StoreError("text", context)).toBe("text");

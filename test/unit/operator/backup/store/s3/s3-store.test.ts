@@ -41,7 +41,7 @@ const bigSource: ObjectSource = {
 };
 const operations = (fake: FakeS3): string[] => fake.requests.map(({ operation }) => operation);
 
-test("a small object goes in one request, on the condition that there is none", async () => {
+test("uploads a small object in one request, on the condition that it does not exist", async () => {
   const fake = await fakeS3();
   const { store } = createStore(fake);
   expect(await store.put("a/b", bytesSource(Buffer.from("hello")))).toEqual({ parts: 1 });
@@ -55,7 +55,7 @@ test("a small object goes in one request, on the condition that there is none", 
   expect(await store.read("a/b", 2, 0)).toEqual(new Uint8Array());
 });
 
-test("a large one goes in parts, never more under way than said, and arrives whole", async () => {
+test("uploads a large object intact in parts, with at most partsInFlight at a time", async () => {
   const fake = await fakeS3();
   const { store } = createStore(fake, { partsInFlight: 2 });
   expect(await store.put("big", bigSource)).toEqual({ parts: 5 });
@@ -64,7 +64,7 @@ test("a large one goes in parts, never more under way than said, and arrives who
   expect(fake.requests.at(-1)).toMatchObject({ operation: "CompleteMultipartUpload", ifNoneMatch: "*" });
 });
 
-test("a part whose connection is cut is sent again, alone", async () => {
+test("resends only the part whose connection was closed", async () => {
   const fake = await fakeS3(({ operation, part, attempt }) =>
     operation === "UploadPart" && part === 3 && attempt <= 2 ? "cut" : undefined,
   );
@@ -76,7 +76,7 @@ test("a part whose connection is cut is sent again, alone", async () => {
 });
 
 test.each(["CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload"])(
-  "%s whose answer is lost is found to be done",
+  "an upload succeeds although the response to %s is lost",
   async (lostOperation) => {
     const fake = await fakeS3(({ operation, attempt }) =>
       operation === lostOperation && attempt === 1 ? "cutAfter" : undefined,
@@ -87,7 +87,7 @@ test.each(["CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload"])(
   },
 );
 
-test("a small object whose answer is lost is found to be done", async () => {
+test("the upload of a small object succeeds although its response is lost", async () => {
   const fake = await fakeS3(({ operation, attempt }) =>
     operation === "PutObject" && attempt === 1 ? "cutAfter" : undefined,
   );
@@ -95,7 +95,7 @@ test("a small object whose answer is lost is found to be done", async () => {
   expect(fake.objects.get("a")?.toString()).toBe("hello");
 });
 
-test("an upload that cannot be ended is aborted: no object, no parts left", async () => {
+test("aborts an upload that cannot complete, and leaves no object and no parts", async () => {
   const fake = await fakeS3(({ operation, part }) => (operation === "UploadPart" && part === 2 ? "cut" : undefined));
   const { store } = createStore(fake);
   await expect(store.put("big", bigSource)).rejects.toMatchObject({
@@ -106,7 +106,7 @@ test("an upload that cannot be ended is aborted: no object, no parts left", asyn
   expect([fake.objects.size, fake.uploads.size]).toEqual([0, 0]);
 });
 
-test("what is refused is not asked again", async () => {
+test("does not retry a request that was denied", async () => {
   const fake = await fakeS3(({ operation }) => (operation === "UploadPart" ? [403, "AccessDenied"] : undefined));
   const { store } = createStore(fake, { partsInFlight: 1 });
   await expect(store.put("big", bigSource)).rejects.toMatchObject({ fault: "AccessDenied" });
@@ -114,7 +114,7 @@ test("what is refused is not asked again", async () => {
   expect(fake.uploads.size).toBe(0);
 });
 
-test("nothing is overwritten, and nothing is sent for it", async () => {
+test("refuses to overwrite an object, before uploading any data", async () => {
   const fake = await fakeS3();
   fake.objects.set("big", Buffer.from("first"));
   const { store } = createStore(fake);
@@ -127,8 +127,8 @@ test("nothing is overwritten, and nothing is sent for it", async () => {
 
 test.each([
   ["a small object", bytesSource(Buffer.from("second"))],
-  ["a large one", bigSource],
-])("%s that somebody else puts meanwhile stays as it is", async (_label, source) => {
+  ["a large object", bigSource],
+])("the upload of %s does not overwrite an object that another client writes concurrently", async (_label, source) => {
   const fake: FakeS3 = await fakeS3(({ operation }) => {
     if (operation === "PutObject" || operation === "UploadPart") fake.objects.set("k", Buffer.from("first"));
     return undefined;
@@ -140,7 +140,7 @@ test.each([
 test.each([
   ["PutObject", bytesSource(Buffer.from("hello"))],
   ["CompleteMultipartUpload", bigSource],
-])("a server that does not know the condition of %s is asked without it", async (conditional, source) => {
+])("retries %s without If-None-Match if the server does not support it", async (conditional, source) => {
   const fake = await fakeS3(({ operation, ifNoneMatch }) =>
     operation === conditional && ifNoneMatch !== undefined ? [501, "NotImplemented"] : undefined,
   );
@@ -148,7 +148,7 @@ test.each([
   expect(fake.objects.get("k")?.length).toBe(source.size);
 });
 
-test("parts that a killed upload of this object left are removed, those of others stay", async () => {
+test("removes the parts of a killed upload of the same object, and keeps those of other objects", async () => {
   const fake = await fakeS3();
   fake.uploads.set("old", { key: "big", parts: new Map() });
   fake.uploads.set("other", { key: "big/other", parts: new Map() });
@@ -156,7 +156,7 @@ test("parts that a killed upload of this object left are removed, those of other
   expect([...fake.uploads.keys()]).toEqual(["other"]);
 });
 
-test("a server that does not list uploads is no reason not to upload", async () => {
+test("uploads even if the server denies the listing of incomplete uploads", async () => {
   const fake = await fakeS3(({ operation }) =>
     operation === "ListMultipartUploads" ? [403, "AccessDenied"] : undefined,
   );
@@ -165,21 +165,21 @@ test("a server that does not list uploads is no reason not to upload", async () 
   expect(lines[0]).toMatch(/^could not check for incomplete uploads of big/);
 });
 
-test("a source that fails ends the upload with its own error", async () => {
+test("aborts the upload with the source's own error if the source fails", async () => {
   const fake = await fakeS3();
   const failing: ObjectSource = { size: big.length, read: () => Promise.reject(new Error("the disk is gone")) };
   await expect(createStore(fake).store.put("big", failing)).rejects.toThrow("the disk is gone");
   expect([fake.objects.size, fake.uploads.size]).toEqual([0, 0]);
 });
 
-test("a range whose connection is cut is read again", async () => {
+test("retries a range read whose connection was closed", async () => {
   const fake = await fakeS3(({ operation, attempt }) => (operation === "GetObject" && attempt < 3 ? "cut" : undefined));
   fake.objects.set("big", big);
   expect(Buffer.from(await createStore(fake).store.read("big", 8, 1000)).equals(big.subarray(8, 1008))).toBe(true);
   expect(operations(fake)).toEqual(["GetObject", "GetObject", "GetObject"]);
 });
 
-test("all pages of a listing come, and what is deleted is gone", async () => {
+test("lists all pages, and deletes an object idempotently", async () => {
   const fake = await fakeS3();
   const keys = ["a/1", "a/2", "a/3", "a/4", "a/5", "b/1"];
   for (const key of keys) fake.objects.set(key, Buffer.from(key));
@@ -194,7 +194,7 @@ test("all pages of a listing come, and what is deleted is gone", async () => {
   await expect(store.read("a/1", 0, 1)).rejects.toMatchObject({ fault: "NotFound" });
 });
 
-test("a store that is down is asked six times and then said to be", async () => {
+test("reports a store as unavailable after six attempts", async () => {
   const fake = await fakeS3(() => "cut");
   const { store } = createStore(fake);
   await expect(store.head("a")).rejects.toMatchObject({ fault: "Unavailable" });
@@ -216,7 +216,7 @@ test.each([
     "grant this permission to the user in the store's Secret, or to the role of its ServiceAccount",
   ],
 ] as const)(
-  "a look that ends with %i %s is refused, and not taken for absence",
+  "a lookup that gets %i %s fails instead of reporting a missing object",
   async (status, code, fault, advice) => {
     const fake = await fakeS3(() => [status, code]);
     await expect(createStore(fake).store.head("a")).rejects.toMatchObject({
@@ -226,14 +226,11 @@ test.each([
   },
 );
 
-test.each(["s3.example.com", "ftp://s3", "http://", "https://host/bucket"])(
-  "the endpoint %s is refused",
-  (endpoint) => {
-    expect(() => createStore({ endpoint } as FakeS3)).toThrow(
-      `bucket b at ${endpoint}: the endpoint must have the form https://host or http://host:port`,
-    );
-  },
-);
+test.each(["s3.example.com", "ftp://s3", "http://", "https://host/bucket"])("rejects the endpoint %s", (endpoint) => {
+  expect(() => createStore({ endpoint } as FakeS3)).toThrow(
+    `bucket b at ${endpoint}: the endpoint must have the form https://host or http://host:port`,
+  );
+});
 
 test.each([
   [100 * MEBIBYTE, 8 * MEBIBYTE, 8 * MEBIBYTE],
@@ -241,7 +238,10 @@ test.each([
   [80_000 * MEBIBYTE, 8 * MEBIBYTE, 8 * MEBIBYTE],
   [80_001 * MEBIBYTE, 8 * MEBIBYTE, 9 * MEBIBYTE],
   [5_000_000 * MEBIBYTE, 8 * MEBIBYTE, 500 * MEBIBYTE],
-])("%i bytes with parts of %i wanted go in parts of %i", (size, preferredPartBytes, expected) => {
-  expect(partBytesFor(size, preferredPartBytes)).toBe(expected);
-  expect(Math.ceil(size / partBytesFor(size, preferredPartBytes))).toBeLessThanOrEqual(10_000);
-});
+])(
+  "an object of %i bytes with a preferred part size of %i uses parts of %i bytes",
+  (size, preferredPartBytes, expected) => {
+    expect(partBytesFor(size, preferredPartBytes)).toBe(expected);
+    expect(Math.ceil(size / partBytesFor(size, preferredPartBytes))).toBeLessThanOrEqual(10_000);
+  },
+);

@@ -35,7 +35,7 @@ async function headMissingObject(flags: StoreFlags): Promise<void> {
   store.close();
 }
 
-test("with what EKS puts into a pod whose ServiceAccount has a role, the SDK gets keys by itself", async () => {
+test("the SDK gets credentials from the settings that EKS injects for a ServiceAccount with a role", async () => {
   const { s3, sts, tokenFile, flags } = await fixture();
   vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::111122223333:role/etcd-backups");
   vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", tokenFile);
@@ -49,7 +49,7 @@ test("with what EKS puts into a pod whose ServiceAccount has a role, the SDK get
   expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
 });
 
-test("with what EKS Pod Identity puts into a pod, too", async () => {
+test("the SDK gets credentials from the settings that EKS Pod Identity injects", async () => {
   const { s3, tokenFile, flags } = await fixture();
   const authorizationHeaders: (string | undefined)[] = [];
   const agent = createServer(({ headers }, response) => {
@@ -67,7 +67,7 @@ test("with what EKS Pod Identity puts into a pod, too", async () => {
   expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-agent" }]);
 });
 
-test("MinIO gives keys for the token alone, at exactly the path that the store names", async () => {
+test("exchanges the token without a role ARN, as MinIO expects, at the exact path that the store specifies", async () => {
   const { s3, sts, tokenFile, flags } = await fixture();
   await headMissingObject({ ...flags, s3StsEndpoint: `${sts.endpoint}/sts/tenant`, s3TokenFile: tokenFile });
   expect(sts.requests.map(({ path }) => path)).toEqual(["/sts/tenant"]);
@@ -76,7 +76,7 @@ test("MinIO gives keys for the token alone, at exactly the path that the store n
   expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
 });
 
-test("a private authority may be that of the STS server alone", async () => {
+test("trusts the private CA for the STS server even if the bucket uses plain HTTP", async () => {
   const { sts, tokenFile, flags } = await fixture();
   const plaintextS3 = await fakeS3();
   await headMissingObject({
@@ -88,7 +88,7 @@ test("a private authority may be that of the STS server alone", async () => {
   expect(plaintextS3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
 });
 
-test("an STS server that takes a connection and stays silent is given up soon, and by its name", async () => {
+test("an STS server that accepts the connection but never responds times out, and the error names it", async () => {
   const { tokenFile } = await fixture();
   vi.stubEnv("AWS_REGION", "us-east-1");
   let connections = 0;
@@ -106,7 +106,7 @@ test("an STS server that takes a connection and stays silent is given up soon, a
   await expect.poll(() => connections).toBe(1);
 });
 
-test("a pod that is nobody is told what to do", async () => {
+test("explains what to configure if the pod has no identity", async () => {
   const { flags } = await fixture();
   vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
   await expect(headMissingObject(flags)).rejects.toMatchObject({

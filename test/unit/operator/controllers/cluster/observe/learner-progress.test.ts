@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { probePod } from "../../../../../../operator/controllers/cluster/observe/probe-members.ts";
 
-test("a probe keeps the progress of a running learner", async () => {
+test("a probe reports the progress of a running learner", async () => {
   const identity = { podName: "x-1", podUid: "p", clusterUid: "c", phase: "Running", volume: "Owned", progress: 7 };
   const ports = {
     requestPeer: async () => ({ status: 200, text: JSON.stringify(identity) }),

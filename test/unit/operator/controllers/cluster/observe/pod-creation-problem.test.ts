@@ -23,18 +23,23 @@ function findProblem(podCount: number, items: readonly unknown[] | KubeError): P
 
 test.each([
   [
-    "the newest failure",
+    "the newest creation failure",
     2,
     [event("FailedCreate", 1), event("FailedCreate", 3), event("SuccessfulCreate", 2)],
     "FailedCreate 3",
   ],
-  ["nothing once it has made one", 2, [event("FailedCreate", 1), event("SuccessfulCreate", 2)], undefined],
-  ["nothing of an earlier StatefulSet", 2, [event("FailedCreate", 1, "s0")], undefined],
-  ["nothing while there are all pods", 3, [event("FailedCreate", 1)], undefined],
-])("a missing pod is told with %s", async (_, podCount, events, expected) => {
+  [
+    "nothing if a pod was created after the failure",
+    2,
+    [event("FailedCreate", 1), event("SuccessfulCreate", 2)],
+    undefined,
+  ],
+  ["nothing for a failure of an earlier StatefulSet", 2, [event("FailedCreate", 1, "s0")], undefined],
+  ["nothing while all pods exist", 3, [event("FailedCreate", 1)], undefined],
+])("reports %s", async (_, podCount, events, expected) => {
   expect(await findProblem(podCount, events)).toBe(expected);
 });
 
-test("whoever may not list events looks on without them", async () => {
+test("reports nothing, without failing, if listing events is forbidden", async () => {
   expect(await findProblem(2, new KubeError({ kind: "Forbidden" }, "no"))).toBeUndefined();
 });

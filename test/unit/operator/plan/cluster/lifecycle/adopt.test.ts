@@ -24,7 +24,7 @@ function adoptingCluster(overrides: Parameters<typeof observed>[1] = {}): Observ
   });
 }
 
-test("the members that were left go on, all of them before the id is known, and nobody is founded", () => {
+test("adopts all retained members before it records the cluster ID, and does not bootstrap", () => {
   expect(new PlanRunner(adoptionWorld(3)).untilSettled()).toEqual([
     "ScaleStatefulSet 3",
     "GrantAdopt x-0",
@@ -38,7 +38,7 @@ test("the members that were left go on, all of them before the id is known, and 
   ]);
 });
 
-test("one that lost its disk meanwhile is replaced by the others", () => {
+test("replaces a retained member that has lost its disk", () => {
   const story = new PlanRunner(adoptionWorld(3)).change((world) => {
     slotAt(world, 0).claim = undefined;
   });
@@ -56,7 +56,7 @@ test("one that lost its disk meanwhile is replaced by the others", () => {
   ]);
 });
 
-test("without the wish nothing is founded beside them, and the status says how to wish it", () => {
+test("without spec.bootstrap.adopt, does not bootstrap next to retained claims, and explains how to adopt them", () => {
   const { adopt: _, ...cluster } = adoptingCluster().cluster;
   const { step, reason, message } = plan({
     ...adoptingCluster({ pods: [], claims: [retainedClaim(0), retainedClaim(2)] }),
@@ -69,12 +69,12 @@ test("without the wish nothing is founded beside them, and the status says how t
   );
 });
 
-test("a wish for what is not there is said to be one", () => {
+test("reports a request to adopt claims that do not exist", () => {
   const { reason, message } = plan(adoptingCluster({ pods: [], claims: [] }));
   expect([reason, message]).toEqual(["AdoptionBlocked", expect.stringContaining("no PVC of the EtcdCluster former")]);
 });
 
-test("data of two clusters are left alone until a person has chosen", () => {
+test("waits for a person to choose if the volumes hold data from two clusters", () => {
   const { step, message } = plan(
     adoptingCluster({
       pods: [podOnRetainedVolume(0, "c2", "former.r1"), podOnRetainedVolume(1), podOnRetainedVolume(2)],
@@ -84,7 +84,7 @@ test("data of two clusters are left alone until a person has chosen", () => {
   expect(message).toContain("x-0 has data from cluster c2, x-1 has data from cluster c1");
 });
 
-test("the first member waits a minute for a word of the others", () => {
+test("waits a minute for the other pods to respond before it adopts the first member", () => {
   const pods = [podOnRetainedVolume(0), podOnRetainedVolume(1), unreachable(2)];
   expect(plan(adoptingCluster({ pods }))).toMatchObject({ step: { kind: "Wait" }, reason: "Adopting" });
   const operation = {
@@ -104,7 +104,7 @@ test("the first member waits a minute for a word of the others", () => {
   });
 });
 
-test("whoever comes late goes on too, if it is of the same cluster, and disturbs nothing that is in flight", () => {
+test("adopts a late member of the same cluster without disturbing the operation in progress", () => {
   const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 } as const;
   const withLateMember = (clusterId: string): Observation =>
     observed(3, {
@@ -116,14 +116,14 @@ test("whoever comes late goes on too, if it is of the same cluster, and disturbs
   expect(plan(withLateMember("c2")).step.kind).toBe("Wait");
 });
 
-test("without a majority of what there was a person is asked", () => {
+test("blocks the adoption if a majority of the former members is missing", () => {
   const starting = pod(0, { process: { kind: "Starting", memberId: "m0" } });
   const { reason, message } = plan(adoptingCluster({ pods: [starting, waiting(1, "Lost"), waiting(2, "Empty")] }));
   expect(reason).toBe("AdoptionBlocked");
   expect(message).toContain("x-1 is waiting with a volume that has lost its data; x-2 is waiting with an empty volume");
 });
 
-test("claims that nobody has gone on with are not the cluster's: they are never deleted with its own", () => {
+test("does not delete retained claims that were never adopted", () => {
   const running = observed(1, {
     cluster: { adopt: "former" },
     claims: [claim(0), retainedClaim(1), retainedClaim(2)],
@@ -131,7 +131,7 @@ test("claims that nobody has gone on with are not the cluster's: they are never 
   expect(plan(running).step.kind).toBe("None");
 });
 
-test("a wish that is taken back half-way leaves nobody behind", () => {
+test("a withdrawn adoption waits if the cluster ID is not recorded yet, and otherwise adopts the remaining members", () => {
   const story = new PlanRunner(adoptionWorld(3));
   story.runThrough("GrantAdopt x-0");
   story.change((world) => {
@@ -149,7 +149,7 @@ test("a wish that is taken back half-way leaves nobody behind", () => {
   expect(plan(late).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
 });
 
-test("fewer members than there are volumes, and the first volume gone: nobody is founded beside the others", () => {
+test("does not bootstrap a smaller cluster next to retained claims, even if the first claim is gone", () => {
   const { adopt: _, ...cluster } = adoptingCluster({ cluster: { desired: 1 } }).cluster;
   const rest = { ...adoptingCluster({ pods: [], claims: [retainedClaim(1), retainedClaim(2)] }), cluster };
   expect(plan(rest).reason).toBe("ForeignVolume");
@@ -157,7 +157,7 @@ test("fewer members than there are volumes, and the first volume gone: nobody is
   expect(plan({ ...rest, seedRestore, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
 });
 
-test("a pod of the former cluster that still runs on a silent node founds nothing", () => {
+test("does not record the cluster ID from a pod of the former cluster that is still terminating", () => {
   const pods = [pod(2, { isFormer: true, terminating: true })];
   const { adopt: _, ...cluster } = adoptingCluster().cluster;
   const { step } = plan({ ...adoptingCluster({ pods, claims: [] }), cluster });

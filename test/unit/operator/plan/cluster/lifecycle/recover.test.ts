@@ -26,19 +26,19 @@ test.each<readonly [expectedMessage: string, observation: Observation]>([
     recovering({ backups: [{ ...BACKUP, state: "Failed" }] }),
   ],
   ["x-2 has accepted writes since", recovering({ backups: [{ ...BACKUP, revision: 6 }] })],
-])("a recovery is blocked, and says: %s", (expectedMessage, observation) => {
+])("a recovery is blocked with the message: %s", (expectedMessage, observation) => {
   const { step, reason, message } = plan(observation);
   expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(expectedMessage)]);
 });
 
-test("a learner is backed up too, and does not count towards a majority", () => {
+test("a learner is backed up too, and does not count toward a majority", () => {
   const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9 }) });
   expect(plan(recovering({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
   const backups = [BACKUP, { ...BACKUP, ordinal: 1, revision: 9 }];
   expect(plan(recovering({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
 });
 
-test("a member that is starting is waited for, but not for ever", () => {
+test("a recovery waits at most two minutes for a starting member", () => {
   const first = recovering({}, pod(1, { process: { kind: "Starting" } }));
   const recorded = { ...first.recorded, members: memberTable(first) };
   expect(plan(first).message).toContain("x-1 is starting");
@@ -47,10 +47,10 @@ test("a member that is starting is waited for, but not for ever", () => {
 });
 
 test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[] | undefined]>([
-  ["does not answer", unreachable(1), [1]],
+  ["does not respond", unreachable(1), [1]],
   ["has lost its log", waiting(1, "Lost"), [1]],
-  ["has an empty one", waiting(1, "Empty"), undefined],
-])("which volumes are to be read is written down: a member that %s", (_, secondPod, volumes) => {
+  ["has an empty volume", waiting(1, "Empty"), undefined],
+])("a recovery records which volumes to read, given a member that %s", (_, secondPod, volumes) => {
   expect(plan(recovering({}, secondPod)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
 });
 
@@ -60,7 +60,7 @@ test("a survivor's backup is not restored over a quorum that only the operator c
   expect(plan(observed(3, { pods, replacement: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe("Wait");
 });
 
-test("without a quorum, a pod that cannot be made is named with the API server's words", () => {
+test("without a quorum, the message includes the API server's error for a pod that cannot be created", () => {
   const statefulSet = { replicas: 3, templateObserved: true, problem: "exceeded quota" };
   const { message } = plan(observed(3, { members: undefined, pods: [survivor(2)], statefulSet }));
   expect(message).toContain("x-0 has no pod (exceeded quota)");

@@ -10,7 +10,7 @@ const LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumL
 const survivor = (ordinal: number, raftTerm: number, raftIndex: number): Pod =>
   pod(ordinal, { process: running(ordinal, { healthy: false, raftTerm, raftIndex, revision: raftIndex - 10 }) });
 
-test("the member that knows most is named first, and what to write", () => {
+test("lists the survivor with the highest revision first, and suggests the spec.recovery to set", () => {
   const pods = [waiting(0, "Empty"), survivor(1, 4, 60), survivor(2, 3, 80), unreachable(3), unreachable(4)];
   const { status, message } = recoveryPossible(observed(5, { members: undefined, pods }), LOST);
   expect(status).toBe("True");
@@ -21,7 +21,7 @@ test("the member that knows most is named first, and what to write", () => {
   ]);
 });
 
-test("a member that was cut off long before the others were lost is said to lack what they had", () => {
+test("reports the missing revisions of a member that was partitioned long before the others were lost", () => {
   const ahead = [0, 1].map((ordinal) => pod(ordinal, { process: running(ordinal, { revision: 500 }) }));
   const cutOff = observed(3, { nowMs: NOW_MS - 3_600_000, pods: [...ahead, survivor(2, 2, 17)] });
   const lost = observed(3, { members: undefined, pods: [survivor(2, 2, 17)] });
@@ -31,12 +31,12 @@ test("a member that was cut off long before the others were lost is said to lack
   );
 });
 
-test("a member that serves has a quorum, even if the operator reaches nobody else", () => {
+test("a serving member proves a quorum, even if the operator cannot reach any other member", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
   expect(recoveryPossible(observed(3, { pods }), LOST)).toMatchObject({ status: "False", reason: "QuorumHealthy" });
 });
 
-test("members that are a majority need nobody's help, and one that is being stopped is no survivor", () => {
+test("offers no recovery if a majority is running, and does not count terminating pods as survivors", () => {
   const all = [survivor(0, 2, 9), survivor(1, 2, 9), survivor(2, 2, 9)];
   expect(recoveryPossible(observed(3, { members: undefined, pods: all }), LOST)).toMatchObject({
     status: "False",
@@ -48,7 +48,7 @@ test("members that are a majority need nobody's help, and one that is being stop
   });
 });
 
-test("as long as a volume may have data, nobody is told to restore an old backup", () => {
+test("suggests restoring a backup only if no volume can still hold data", () => {
   const pods = [waiting(0, "Empty"), waiting(1, "Lost"), pod(2, { process: { kind: "Starting", memberId: "m2" } })];
   const { reason, message } = recoveryPossible(observed(3, { members: undefined, pods }), LOST);
   expect([reason, message]).toEqual([
@@ -61,7 +61,7 @@ test("as long as a volume may have data, nobody is told to restore an old backup
   expect(empty.message).toBe("no volume holds member data: restore a backup in place");
 });
 
-test("a learner has never had a say, and nobody is asked to recover what is well", () => {
+test("does not count a learner as a survivor, and offers no recovery for a healthy cluster", () => {
   const learner = pod(1, { process: running(1, { healthy: false, isLearner: true }) });
   const pods = [unreachable(0), learner, unreachable(2)];
   expect(recoveryPossible(observed(3, { members: undefined, pods }), LOST)).toMatchObject({

@@ -35,55 +35,63 @@ const empty = [claim(0)];
 const filled = [claim(0, { isRestored: true })];
 const pods = { statefulSet: { replicas: 3, templateObserved: true } };
 
-describe("a cluster that begins with a backup", () => {
+describe("a cluster that bootstraps from a backup", () => {
   test.each<readonly [what: string, observation: Observation, expected: string]>([
-    ["makes the claim of its first member", restoring(missing), "CreateSeedClaim"],
-    ["then the Job that fills it", restoring(missing, { claims: empty }), "CreateRestoreJob"],
+    ["creates the seed's claim", restoring(missing), "CreateSeedClaim"],
+    ["creates the Job that fills the claim", restoring(missing, { claims: empty }), "CreateRestoreJob"],
     ["waits for the Job", restoring({ kind: "Running" }, { claims: empty }), "Wait RestoringVolume"],
-    ["writes down that the volume is filled", restoring(done, { claims: empty }), "MarkFilled"],
-    ["clears the Job away, which would hold the claim", restoring(done, { claims: filled }), "DeleteRestoreJob"],
+    ["records that the volume is filled", restoring(done, { claims: empty }), "MarkFilled"],
+    ["deletes the finished Job, which would hold the claim", restoring(done, { claims: filled }), "DeleteRestoreJob"],
     [
-      "ends a Job that holds a deleted claim",
+      "deletes a Job that holds a deleted claim",
       restoring({ kind: "Running" }, { claims: [claim(0, { terminating: true })] }),
       "DeleteRestoreJob",
     ],
-    ["waits until it is gone", restoring({ kind: "Terminating" }, { claims: filled }), "Wait RestoringVolume"],
-    ["and has pods only then", restoring(missing, { claims: filled }), "Scale 3"],
+    ["waits until the Job is gone", restoring({ kind: "Terminating" }, { claims: filled }), "Wait RestoringVolume"],
+    ["creates its pods only after the Job is gone", restoring(missing, { claims: filled }), "Scale 3"],
     [
-      "asks again what a Job came to whose last words are lost",
+      "reruns a Job whose result is lost",
       restoring({ kind: "Succeeded", result: undefined }, { claims: empty }),
       "DeleteRestoreJob",
     ],
-    ["does not take what was done to a claim that is gone for the next one", restoring(done), "DeleteRestoreJob"],
+    ["does not apply a Job's result to a new claim if the original claim is gone", restoring(done), "DeleteRestoreJob"],
     [
-      "waits for a store",
+      "waits for a missing store",
       restoring(missing, { seedRestore: { store: "s", hasStore: false, job: missing } }),
       "Wait RestoreFailed",
     ],
     [
-      "tries again a minute after a failure that may pass",
+      "retries a minute after a transient failure",
       restoring(failed("StoreUnreachable", 60_000), { claims: empty }),
       "DeleteRestoreJob",
     ],
-    ["and not at once", restoring(failed("StoreUnreachable", 59_000), { claims: empty }), "Wait RestoreFailed"],
     [
-      "later where a person has to do something",
+      "does not retry a transient failure within a minute",
+      restoring(failed("StoreUnreachable", 59_000), { claims: empty }),
+      "Wait RestoreFailed",
+    ],
+    [
+      "waits longer after a failure that a person must fix",
       restoring(failed("StoreRefused", 60_000), { claims: empty }),
       "Wait RestoreFailed",
     ],
-    ["but again", restoring(failed("StoreRefused", 300_000), { claims: empty }), "DeleteRestoreJob"],
     [
-      "touches no claim of an earlier cluster",
+      "retries five minutes after a failure that a person must fix",
+      restoring(failed("StoreRefused", 300_000), { claims: empty }),
+      "DeleteRestoreJob",
+    ],
+    [
+      "does not touch the claim of an earlier cluster",
       restoring(missing, { claims: [claim(0, { isOwned: false })] }),
       "Wait ForeignVolume",
     ],
     [
-      "stops pods that an earlier release has made before the volume is filled",
+      "stops pods that an earlier release created before the volume was filled",
       restoring(missing, { ...pods, claims: empty, pods: [unreachable(0), unreachable(1)] }),
       "Scale 0",
     ],
     [
-      "waits until they are gone",
+      "waits until the stopped pods are gone",
       restoring(missing, {
         statefulSet: { replicas: 0, templateObserved: true },
         claims: empty,
@@ -92,12 +100,12 @@ describe("a cluster that begins with a backup", () => {
       "Wait RestoringVolume",
     ],
     [
-      "leaves a first member alone that has leave to start",
+      "does not stop a seed that already has a permit",
       restoring(missing, { ...pods, claims: empty, pods: [waiting(0, "Granted"), unreachable(1), unreachable(2)] }),
       "GrantSeed",
     ],
     [
-      "fills a volume that took the place of a filled one",
+      "stops the pods to fill a volume that replaced a filled one",
       restoring(missing, {
         ...pods,
         claims: empty,
@@ -107,7 +115,7 @@ describe("a cluster that begins with a backup", () => {
       "Scale 0",
     ],
     [
-      "founds no second cluster when the volume is lost of one that has begun",
+      "does not bootstrap again if the volume is lost after the seed has started",
       restoring(missing, {
         ...pods,
         claims: empty,
@@ -120,7 +128,7 @@ describe("a cluster that begins with a backup", () => {
     expect(describeStep(observation)).toBe(expected);
   });
 
-  test("says on the claim what it was filled with", () => {
+  test("records the restored revision on the claim", () => {
     expect(plan(restoring(done, { claims: empty })).step).toEqual({
       kind: "MarkFilled",
       claimUid: "c0",
@@ -128,7 +136,7 @@ describe("a cluster that begins with a backup", () => {
     });
   });
 
-  test("says why it cannot", () => {
+  test("reports why the restore failed", () => {
     expect(plan(restoring(failed("StoreRefused", 0), { claims: empty })).message).toContain("why");
   });
 });

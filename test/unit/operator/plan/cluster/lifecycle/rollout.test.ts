@@ -17,32 +17,32 @@ function decide(overrides: Partial<Pod>, members: readonly MemberStatus[] = []) 
 
 test.each<[string, Partial<Pod>, string]>([
   [
-    "pulls its image for five minutes",
+    "has pulled its image for five minutes does not stall the rollout",
     { ready: false, sinceMs: minutesAgo(5), process: UNREACHABLE },
     "RolloutInProgress",
   ],
   [
-    "loads its data for five minutes",
+    "has loaded its data for five minutes does not stall the rollout",
     { ready: false, sinceMs: minutesAgo(5), process: { kind: "Starting" } },
     "RolloutInProgress",
   ],
   [
-    "loads its data for ten minutes",
+    "has loaded its data for ten minutes stalls the rollout",
     { ready: false, sinceMs: minutesAgo(10), process: { kind: "Starting" } },
     "RolloutStalled",
   ],
   [
-    "crashes for two minutes",
+    "has been crashing for two minutes stalls the rollout",
     { ready: false, sinceMs: minutesAgo(2), process: UNREACHABLE, problem: "Error" },
     "RolloutStalled",
   ],
   [
-    "runs in silence for two minutes",
+    "has run without responding for two minutes stalls the rollout",
     { ready: false, sinceMs: minutesAgo(2), process: UNREACHABLE, silentSinceMs: minutesAgo(2) },
     "RolloutStalled",
   ],
   [
-    "was ready for an hour and misses one check",
+    "was ready for an hour and misses one check does not stall the rollout",
     { ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, silentSinceMs: NOW_MS },
     "RolloutInProgress",
   ],
@@ -50,7 +50,7 @@ test.each<[string, Partial<Pod>, string]>([
   expect(decide(overrides).reason).toBe(reason);
 });
 
-test("a pod that the kubelet calls ready stalls the rollout by the time in the status, and has no 'not ready since'", () => {
+test("an unresponsive pod that the kubelet reports as ready stalls the rollout, and the message omits 'not ready since'", () => {
   const row = { name: "x-2", phase: "Unreachable", healthy: false, lastContactTime: timestamp(minutesAgo(3)) } as const;
   expect(
     decide({ ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, silentSinceMs: minutesAgo(3) }, [row]),

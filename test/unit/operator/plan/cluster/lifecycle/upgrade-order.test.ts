@@ -21,26 +21,38 @@ const rolling = (key: string, overrides: Partial<FleetCluster> = {}): FleetClust
 const done = rolling("a/x", { isRolling: false, pods: [NEW, NEW, NEW] });
 
 test.each<[name: string, fleet: readonly FleetCluster[], expected: string | undefined]>([
-  ["nobody waits", [done], undefined],
-  ["the first by name begins", [waiting("b/x"), waiting("a/y")], "a/y"],
-  ["the one that is rolled stays at it", [waiting("a/x"), rolling("b/x")], "b/x"],
-  ["also before it has begun", [waiting("a/x"), rolling("b/x", { isRolling: false })], "b/x"],
-  ["also when it is not well", [waiting("a/x"), rolling("b/x", { isHealthy: false })], "b/x"],
-  ["those that are well go first", [waiting("a/x", { isHealthy: false }), waiting("b/x")], "b/x"],
-  ["then the others", [waiting("b/x", { isHealthy: false }), waiting("a/x", { isHealthy: false })], "a/x"],
+  ["selects no cluster if none is waiting", [done], undefined],
+  ["selects the first cluster by name", [waiting("b/x"), waiting("a/y")], "a/y"],
+  ["keeps the cluster whose rollout is in progress", [waiting("a/x"), rolling("b/x")], "b/x"],
   [
-    "one that is stuck is passed over",
-    [waiting("a/x", { isStuck: true }), waiting("b/x", { isHealthy: false })],
+    "keeps a cluster that has the new template but has not started its rollout",
+    [waiting("a/x"), rolling("b/x", { isRolling: false })],
     "b/x",
   ],
-  ["and comes last", [waiting("b/x", { isStuck: true }), done], "b/x"],
-  ["one that is stuck with old pods holds up nobody", [waiting("a/x"), rolling("b/x", { isStuck: true })], "a/x"],
   [
-    "one that is stuck with a pod that the new release has made ill holds up all",
+    "keeps the cluster whose rollout is in progress even if it is unhealthy",
+    [waiting("a/x"), rolling("b/x", { isHealthy: false })],
+    "b/x",
+  ],
+  ["selects healthy clusters first", [waiting("a/x", { isHealthy: false }), waiting("b/x")], "b/x"],
+  [
+    "selects unhealthy clusters by name if no healthy one is waiting",
+    [waiting("b/x", { isHealthy: false }), waiting("a/x", { isHealthy: false })],
+    "a/x",
+  ],
+  ["skips a stuck cluster", [waiting("a/x", { isStuck: true }), waiting("b/x", { isHealthy: false })], "b/x"],
+  ["selects a stuck cluster last", [waiting("b/x", { isStuck: true }), done], "b/x"],
+  [
+    "a cluster that is stuck with old pods does not block the others",
+    [waiting("a/x"), rolling("b/x", { isStuck: true })],
+    "a/x",
+  ],
+  [
+    "a cluster that is stuck with an unhealthy upgraded pod blocks all others",
     [waiting("a/x"), rolling("b/x", { isStuck: true, pods: [OLD, OLD, UNHEALTHY] })],
     "b/x",
   ],
-  ["a spec that asks for another template has nothing to do with it", [waiting("a/x", { change: "Spec" })], undefined],
+  ["ignores a template change that comes from the spec", [waiting("a/x", { change: "Spec" })], undefined],
 ])("%s", (_name, fleet, expected) => {
   expect(nextClusterToUpgrade(fleet)).toBe(expected);
 });

@@ -94,7 +94,7 @@ function conditionSummary(status: EtcdClusterStatus): Readonly<Record<string, st
 }
 
 describe("the status of a cluster", () => {
-  test("that is as wanted says so, names its leader and what a client types", () => {
+  test("is healthy in the desired state, and names the leader and the client endpoint", () => {
     const status = statusOf(observed());
     expect(conditionSummary(status)).toEqual({
       Ready: "True ClusterAvailable",
@@ -126,7 +126,7 @@ describe("the status of a cluster", () => {
     expect(status.operation).toBeUndefined();
   });
 
-  test("that clients outside reach says how, as etcdctl takes it", () => {
+  test("lists the external endpoints in etcdctl's format", () => {
     const { cluster } = observed();
     const outside = [
       { host: "192.0.2.7", port: 2379 },
@@ -144,7 +144,7 @@ describe("the status of a cluster", () => {
   } as const;
   test.each<[name: string, observation: Observation, decision: Decision, expected: Readonly<Record<string, string>>]>([
     [
-      "without a quorum is neither available nor called progressing",
+      "is neither available nor progressing without a quorum",
       observed({ ...lost, members: undefined }),
       { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" },
       {
@@ -156,7 +156,7 @@ describe("the status of a cluster", () => {
       },
     ],
     [
-      "that wants a login is available, has its quorum, and needs a person",
+      "is available and has a quorum, but is degraded, if the members require a login",
       observed({ pods: [0, 1, 2].map((ordinal) => pod(ordinal, loginRequired(ordinal))), members: undefined }),
       { step: { kind: "Wait", retryMs: 1000 }, reason: "LoginRequired", message: "authentication is on" },
       {
@@ -167,7 +167,7 @@ describe("the status of a cluster", () => {
       },
     ],
     [
-      "with one member away is available and degraded",
+      "is available and degraded if one member is unreachable",
       observed({ pods: [pod(0), pod(1), pod(2, { kind: "Unreachable" })] }),
       { step: { kind: "Wait", retryMs: 5000 }, reason: "MemberUnhealthy", message: "example-2 does not respond" },
       {
@@ -178,7 +178,7 @@ describe("the status of a cluster", () => {
       },
     ],
     [
-      "that has no first member yet is not founded, and not degraded",
+      "is unavailable but not degraded before the first member has started",
       observed({ recorded: {}, pods: [pod(0, { kind: "Waiting", volume: "Empty" })], members: undefined }),
       { step: { kind: "Wait", retryMs: 1000 }, reason: "Bootstrapping", message: "example-0 is being started" },
       {
@@ -189,7 +189,7 @@ describe("the status of a cluster", () => {
       },
     ],
     [
-      "whose rollout hangs does not progress",
+      "is not progressing if the rollout has stalled",
       observed(),
       { step: { kind: "Wait", retryMs: 5000 }, reason: "RolloutStalled", message: "example-2 does not become healthy" },
       {
@@ -200,7 +200,7 @@ describe("the status of a cluster", () => {
       },
     ],
     [
-      "that sleeps says so everywhere",
+      "reports hibernation in all relevant conditions",
       observed({
         cluster: { ...observed().cluster, desired: 0 },
         pods: [],
@@ -216,7 +216,7 @@ describe("the status of a cluster", () => {
       },
     ],
     [
-      "that is full refuses writes, so it is not available",
+      "is not available if the database is full and rejects writes",
       observed({ pods: [pod(0, running(0, { errors: ["memberID:1 alarm:NOSPACE "] })), pod(1), pod(2)] }),
       IDLE,
       { Ready: "False NoSpace", Available: "False NoSpace" },
@@ -225,7 +225,7 @@ describe("the status of a cluster", () => {
     expect(conditionSummary(statusOf(observation, decision))).toMatchObject(expected);
   });
 
-  test("has the operation that is about to begin, and loses it when nothing is in flight", () => {
+  test("records the operation that is about to start, and clears it when none is in progress", () => {
     const operation = {
       type: "ScaleUp",
       phase: "AddLearner",
@@ -251,7 +251,7 @@ describe("the status of a cluster", () => {
     expect(statusOf(observed(), IDLE, inProgress).operation).toBeUndefined();
   });
 
-  test("keeps what was latched, and what nobody can know without a quorum", () => {
+  test("keeps the recorded cluster ID, the seed and the last known membership without a quorum", () => {
     const before = {
       ...statusOf(observed()),
       clusterID: CLUSTER_ID,
@@ -262,7 +262,7 @@ describe("the status of a cluster", () => {
     expect(status.members?.map(({ id }) => id)).toEqual(["a0", "a1", "a2"]);
   });
 
-  test("does not change while only sizes and indexes move, unless they are to be told anew", () => {
+  test("does not change if only sizes and indexes change, unless a refresh is requested", () => {
     const before = statusOf(observed());
     const later = observed({
       nowMs: NOW_MS + 10_000,
@@ -275,7 +275,7 @@ describe("the status of a cluster", () => {
     ).toBe(99);
   });
 
-  test("a condition's time is that of its status, not of its reason", () => {
+  test("updates a condition's transition time when its status changes, but not when its reason does", () => {
     const before = statusOf(observed());
     const later = observed({ nowMs: NOW_MS + 60_000, pods: [pod(0), pod(1), pod(2, { kind: "Unreachable" })] });
     const status = statusOf(later, { ...IDLE, reason: "MemberUnhealthy" }, before);
@@ -296,12 +296,17 @@ describe("events of a cluster", () => {
   });
 
   test.each<[name: string, from: Observation, to: Observation, expected: readonly string[]]>([
-    ["nothing happened", observed(), observed(), []],
-    ["a learner got its vote", withLearner, fourVoters, ["MemberAdded"]],
-    ["a learner is no member yet that votes", observed(), withLearner, []],
-    ["a member was removed", fourVoters, observed({ pods: [pod(0), pod(1), pod(2)] }), ["MemberRemoved"]],
+    ["none are emitted if nothing has changed", observed(), observed(), []],
+    ["a learner's promotion emits MemberAdded", withLearner, fourVoters, ["MemberAdded"]],
+    ["a new learner emits no event", observed(), withLearner, []],
     [
-      "a member was replaced at its place",
+      "a member's removal emits MemberRemoved",
+      fourVoters,
+      observed({ pods: [pod(0), pod(1), pod(2)] }),
+      ["MemberRemoved"],
+    ],
+    [
+      "a new member at the same ordinal emits MemberReplaced",
       observed(),
       observed({
         pods: [pod(0), pod(1), pod(2, running(2, { memberId: "b2" }))],
@@ -310,13 +315,13 @@ describe("events of a cluster", () => {
       ["MemberReplaced"],
     ],
     [
-      "the quorum is lost",
+      "a lost quorum emits ClusterUnavailable and QuorumLost",
       observed(),
       observed({ pods: [], members: undefined }),
       ["ClusterUnavailable", "QuorumLost"],
     ],
     [
-      "nobody is said to be removed while nobody knows the members",
+      "no removal is reported while the membership is unknown",
       fourVoters,
       observed({ members: undefined }),
       ["QuorumLost"],
@@ -325,7 +330,7 @@ describe("events of a cluster", () => {
     expect(eventsOf(from, to)).toEqual(expected);
   });
 
-  test("a successor that was seen to learn replaces a member, it is not added", () => {
+  test("a successor that was observed as a learner emits MemberReplaced instead of MemberAdded", () => {
     const replacing: Decision = {
       step: { kind: "FinishReplace", memberId: "a2", successorId: "b2", ordinal: 2 },
       reason: "ReplacingMember",
@@ -344,7 +349,7 @@ describe("events of a cluster", () => {
     expect(eventsOf(withSuccessor, swapped, IDLE, replacing)).toEqual(["MemberReplaced"]);
   });
 
-  test("an even size is warned of once for each change of the spec", () => {
+  test("an even size emits one warning per change of the spec", () => {
     const even = observed({
       cluster: { ...observed().cluster, generation: 5, desired: 4 },
     });
