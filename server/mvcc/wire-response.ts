@@ -23,7 +23,7 @@ export abstract class WireResponse {
   abstract writeTo(writer: WireWriter): Slices<void>;
 
   /**
-   * Returns the encoded message. The caller owns the buffer and may return it to the pool with `release`. A large
+   * Returns the encoded message. The caller owns the buffer and may return it to the pool with `releaseBuffer`. A large
    * response cannot be read afterwards.
    */
   takeEncoded(): Uint8Array {

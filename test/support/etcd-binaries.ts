@@ -99,7 +99,7 @@ export async function startServer(
   return { endpoint: client, peerUrl: peer, pid: must(etcd.pid), etcdctl, stop };
 }
 
-/** @param logTailIfExited What the server said before it ended; undefined as long as it runs. */
+/** @param logTailIfExited Returns the end of the server's log once it has exited, and undefined while it runs. */
 async function waitUntilHealthy(endpoint: string, logTailIfExited: () => string | undefined): Promise<void> {
   const deadline = Date.now() + START_TIMEOUT_MS;
   while (Date.now() < deadline) {

@@ -9,7 +9,7 @@ import { message, N2 } from "../../support/peer-member.ts";
 
 test("reports every byte as sent, including those that waited for a slow peer", async () => {
   const server = createServer().listen(0, "127.0.0.1");
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   await once(server, "listening");
   let sentBytes = 0;
   let receivedBytes = 0;
