@@ -43,6 +43,10 @@ export function addArchiveVerifyCommand(program: Command, terminal: Terminal): v
     });
 }
 
+/**
+ * Adds the flags that select a store and a timeline in it. A timeline is one continuous history of a cluster's
+ * revisions.
+ */
 function addTimelineFlags(command: Command): Command {
   return addStoreLocationFlags(command)
     .requiredOption("--namespace <name>", "namespace of the EtcdCluster")

@@ -11,6 +11,11 @@ import type { SignedPermit } from "./permit.ts";
 const TIMEOUT_MS = 4000;
 
 const PHASES = ["Waiting", "Starting", "Running"] as const;
+/**
+ * The states in which a process can find the volume of its pod. `Empty`: the volume is new. `Granted`: the process
+ * accepted a permit, but has sent no Raft message since. `Owned`: the data belongs to this pod. `Lost`: a member ran on
+ * the volume, and its data is gone. `Foreign`: the data belongs to another cluster or pod.
+ */
 const VOLUME_STATES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
 
 /** The state that a pod's process reports about itself and its volume, even while it waits for a permit to start. */
@@ -25,7 +30,9 @@ export interface Identity {
   /** For a Foreign volume whose member could be adopted, the cluster that the volume belongs to. */
   readonly formerClusterUid?: string;
   readonly message?: string;
+  /** The number of plaintext client connections on a port that accepts both TLS and plaintext. */
   readonly plainConnections?: number;
+  /** A number that grows while a learner catches up. */
   readonly progress?: number;
   readonly space?: MemberSpace;
 }

@@ -8,6 +8,7 @@ import type { HexId } from "../types/hex-id.ts";
  * - `Adopt`: start as the member that another EtcdCluster left on the volume.
  */
 export interface Permit {
+  /** The EtcdCluster's UID. After an in-place restore, it is followed by a dot and the restore's UID. */
   readonly clusterUid: string;
   readonly podName: string;
   readonly podUid: string;

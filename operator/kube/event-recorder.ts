@@ -18,6 +18,7 @@ const UNSENT_MAX = 200;
 const MAX_CACHE_ENTRIES = 2_000;
 /** The API server's limits (events.k8s.io/v1). */
 const NOTE_CHARACTERS_MAX = 1024;
+/** The maximum length of the object's name within an event's name. It leaves space for the suffix. */
 const NAME_CHARACTERS_MAX = 200;
 
 /** An event about an object, as `kubectl describe` shows it. */
@@ -43,6 +44,7 @@ export interface RecorderOptions {
   readonly onDropped: (notice: EventNotice, reason: string) => void;
 }
 
+/** The repeated occurrences of one event, which are stored as a single Event object with a count. */
 interface Series {
   readonly notice: EventNotice;
   readonly name: string;

@@ -4,6 +4,7 @@ import type { LabelledValue, Registry } from "./registry.ts";
 export interface ClusterSample {
   /** Unix time at which these values were observed. */
   readonly observedAtSeconds?: number;
+  /** The desired number of members, which is exported as `kvorum_cluster_wanted_members`. */
   readonly desiredMembers?: number;
   readonly readyMembers?: number;
   readonly voters?: number;
@@ -12,8 +13,11 @@ export interface ClusterSample {
   readonly lastBackupSeconds?: number;
   /** Unix time at which the cluster's oldest backup schedule was created. */
   readonly scheduleCreatedSeconds?: number;
+  /** How long the cluster may have had writes that are not yet in its archive, the continuous backup of its changes. */
   readonly archiveLagSeconds?: number;
+  /** The worst status of the Restorable condition among the cluster's backup schedules. */
   readonly restorable?: ConditionSample["status"];
+  /** Unix time of the last successful rehearsal, which is a test restore of a backup in a throwaway Job. */
   readonly lastRehearsalSeconds?: number;
   /** Unix time at which the first of the certificates expires if it is not renewed before. */
   readonly certificateExpirySeconds?: number;

@@ -85,6 +85,7 @@ export class IndexMemory {
     else this.#components.buffer.delete(PRIVATE, PRIVATE_ROWS.memoryAlarm);
   }
 
+  /** Restores `hasCausedNoSpaceAlarm` when the loader finds its row in the store. */
   loadCausedAlarm(): void {
     this.#hasCausedAlarm = true;
   }

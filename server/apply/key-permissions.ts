@@ -11,6 +11,7 @@ export interface PermissionSources {
   readonly lessor: Lessor;
 }
 
+/** The empty range end, which denotes a single key. */
 const SINGLE_KEY = new Uint8Array();
 
 /**

@@ -22,6 +22,7 @@ export interface Compatibility {
   readonly unreadableText: string;
   /** The maximum number of concurrent streams on a TLS port that serves both gRPC and HTTP. */
   readonly maxTlsStreams: number;
+  /** Matches the names of the flags that this release has removed. */
   readonly removedFlags: RegExp | undefined;
   /**
    * Whether setting both an `experimental-` flag and its new name is an error. Otherwise the new name takes precedence.

@@ -5,6 +5,7 @@ import { KeptLease, type LeaseClient } from "./kept-lease.ts";
 import { isTransientFailure } from "./transient-failure.ts";
 import type { Timing } from "./timing.ts";
 
+/** Options for acquiring a lock or the leadership of an election. */
 export interface TurnOptions {
   /**
    * The TTL of the lease behind the lock or leadership. If this process dies, the server releases the lock or

@@ -135,6 +135,7 @@ export class KeySpace {
     return Number((await this.#client.kv.deleteRange(this.#keyEncoder.prefixRange(under))).deleted);
   }
 
+  /** Runs an atomic transaction on the keys of this key space. */
   async transact({ when = [], do: operations = [], otherwise = [] }: Transaction): Promise<TransactionResult> {
     const { succeeded, header, responses } = await this.#client.kv.txn({
       compare: when.map((condition) => toCompare(condition, this.#keyEncoder)),

@@ -5,6 +5,7 @@ import type { Message } from "../proto/raft-message.ts";
 import { payloadSize } from "../raft/limit-entries.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 
+/** The size of the window. It is full when the committed but unapplied entries reach this size. */
 const MAX_UNAPPLIED_BYTES = 16 * 1024 * 1024;
 /** Further appends are dropped, and Raft sends them again. A Kvorum leader's window is smaller. */
 const MAX_WAITING_BYTES = 32 * 1024 * 1024;

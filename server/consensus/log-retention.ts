@@ -25,6 +25,7 @@ export interface HeldTransfer {
   sizeBytes: number;
 }
 
+/** A record that keeps log entries from being discarded while one follower needs them. */
 interface Hold extends HeldTransfer {
   /** The follower needs the entries after this index. */
   after: Index;

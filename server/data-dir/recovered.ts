@@ -30,6 +30,7 @@ export interface RecoverOptions {
   readonly calls: PeerCalls;
   /** Compares the peer URLs of a joining member. By default, they are compared as strings. */
   readonly sameUrls?: SameUrls | undefined;
+  /** Waits for running members to connect to this member during startup, and returns their peer URLs. */
   readonly earlyPeers?: FindEarlyPeers | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -48,6 +49,7 @@ export interface RecoveredMember {
   readonly log: RecoveredLog;
   /** The peers to contact until the log provides the membership. */
   readonly peers: readonly RemoteMember[];
+  /** Whether this start bootstrapped the member, rather than resuming it from existing data. */
   readonly isFresh: boolean;
 }
 

@@ -35,7 +35,9 @@ export interface IncomingCall {
  * final status.
  */
 export abstract class GrpcCall implements CallContext, ResponseConsumer {
+  /** The number of copies of a response that this transport keeps in memory at a time. */
   readonly copies = 1;
+  /** Tracks the memory that this call uses, which counts toward the server's memory limits for clients. */
   readonly memory: CallAccount;
   isCancelled = false;
   protected readonly caller: Caller;
@@ -89,6 +91,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     return this.caller;
   }
 
+  /** Whether the connection has a large backlog of unsent responses. */
   get isBehind(): boolean {
     return this.caller.session.waitingBytes > MAX_UNCOUNTED_BYTES;
   }

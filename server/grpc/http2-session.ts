@@ -46,6 +46,10 @@ export interface Http2SessionOptions<Owner> {
 export class Http2Session<Owner> implements InputOwner {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
+  /**
+   * Whether the connection used its whole time budget when it last processed input. The input scheduler serves such
+   * connections last.
+   */
   isExpensive = false;
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
@@ -122,6 +126,7 @@ export class Http2Session<Owner> implements InputOwner {
     this.#advance();
   }
 
+  /** Processes the pending input. The input scheduler calls this when the connection reaches the front of its queue. */
   readNow(): void {
     this.#isWaiting = false;
     if (!this.socket.destroyed && !this.#isEnding) this.#guarded(() => this.#advance(true));

@@ -43,6 +43,10 @@ export interface ConnectionLimits {
 const CONNECTION_WINDOW_BYTES = 4 * 1024 * 1024;
 /** When more output than this is waiting for a client that does not read, the connection stops processing its input. */
 const MAX_UNSENT_BYTES = 256 * 1024;
+/**
+ * `advance` measures its work in events. An event is a frame that starts or continues a request. A header list counts
+ * as one extra event for each multiple of this size.
+ */
 const HEADER_BYTES_PER_EVENT = 1024;
 /**
  * The fraction of an event that a frame without request data costs. It is not free, because its stream ID may have been

@@ -228,6 +228,7 @@ export class Lessor {
     this.memory.countKey(-1, key.length, keys?.delete(key) ? keys.size : 0);
   }
 
+  /** Runs work that attaches and detaches keys over several time slices. `isChanging` is true until it finishes. */
   *updateInSlices(work: Slices<void>): Slices<void> {
     this.#isChanging = true;
     yield* work;

@@ -22,12 +22,15 @@ export class CallAccount implements CallMemory {
   readonly #memory: ClientMemory;
   readonly #connection: ConnectionAccount;
   #heldBytes = 0;
+  /** The part of the charged bytes that is released when the response is encoded. */
   #unencodedBytes = 0;
+  /** The part of the charged bytes that a stream has queued for later responses. */
   #backlogBytes = 0;
   #reservedBytes = 0;
   #waiter: WaitingCall | undefined;
   #isClosed = false;
   #isHandlerRunning = false;
+  /** The bytes that were still charged when the call finished, if its handler was still running at that time. */
   #abandonedBytes = 0;
 
   constructor(memory: ClientMemory, connection: ConnectionAccount) {

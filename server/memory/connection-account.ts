@@ -24,6 +24,7 @@ export class ConnectionAccount {
   unsentBytes = 0;
   readonly #onChange: (heldBytes: number, responseBytes: number) => void;
   #unparsedBytes = 0;
+  /** The number of consecutive polls in which the client neither sent nor read data. */
   #silentPolls = 0;
   #sentBytes = 0;
   #receivedBytes = 0;
@@ -41,6 +42,10 @@ export class ConnectionAccount {
     return this.ledger.heldBytes * (isSending ? 1 : Math.min(1 + this.#silentPolls, MAX_SILENCE_WEIGHT));
   }
 
+  /**
+   * Adjusts the connection's totals. `chargedBytes` is the change in allocated memory. `responseBytes` is the change in
+   * memory that is used or reserved for unsent responses.
+   */
   add(heldBytes: number, responseBytes: number): void {
     if (this.isClosed || (heldBytes === 0 && responseBytes === 0)) return;
     this.ledger.add(heldBytes, responseBytes);

@@ -9,6 +9,7 @@ const EMPTY = new Uint8Array();
 
 /** A change to one key. It is converted to an event only if the key is watched. */
 export interface KeyChange {
+  /** The key, as a byte string. */
   readonly name: ByteString;
   /** The same key as `name`, as bytes. */
   readonly key: Uint8Array;

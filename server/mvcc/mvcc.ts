@@ -94,6 +94,7 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#compactRevision;
   }
 
+  /** The revision up to which compaction has started removing versions from the index, or -1 if it never has. */
   get cleanedRevision(): Revision {
     return this.#cleanedRevision;
   }

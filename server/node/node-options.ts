@@ -33,6 +33,10 @@ export interface NodeConfig {
   readonly compatibility: Compatibility;
   /** The feature gates FastLeaseKeepAlive and PriorityRequest. */
   readonly hasFastKeepAlive: boolean;
+  /**
+   * Whether the feature gate PriorityRequest is enabled. It gives lease revocations priority when the member is
+   * overloaded.
+   */
   readonly prefersRevocations: boolean;
   readonly tickMs: number;
   readonly electionTicks: number;
@@ -93,6 +97,7 @@ export interface NodeDependencies {
   readonly createPeerCalls: (clusterId: ClusterId | undefined) => PeerCalls;
   /** Compares the peer URLs of a joining member. Defaults to an exact string comparison. */
   readonly sameUrls?: SameUrls | undefined;
+  /** Waits for running members to dial this member, and resolves with their peer URLs. */
   readonly earlyPeers?: FindEarlyPeers | undefined;
   /**
    * Awaited once the member's log is on disk, and before the member sends or receives any message. Use it to persist

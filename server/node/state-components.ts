@@ -52,7 +52,9 @@ export function makeStateComponents(
   const { clock, logger, disk, folder, onFatal: onFailure } = dependencies;
   const { replica } = recovered;
   const applied = new AppliedIndex(recovered.log.appliedIndex);
+  /** Tracks reads in progress. Each read holds a pin, which keeps a later compaction from deleting rows. */
   const pins = new Pins();
+  /** Tracks the snapshots and hashes that are scanning the store. */
   const views = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const { stats = new NodeStats() } = dependencies;

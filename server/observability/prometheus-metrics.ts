@@ -8,6 +8,7 @@ import { histogramSamples, registerCallbackMetric, toSamples } from "./callback-
 import { ScrapeCounts } from "./scrape-counts.ts";
 import { sharedWork } from "./shared-work.ts";
 
+/** How long rendering may run before it yields to the event loop. */
 const SLICE_MS = 2;
 
 /** Metrics that can be scraped as Prometheus text. */

@@ -18,6 +18,7 @@ export interface LogEnd {
  * never reverts to an older state.
  */
 export interface LogComparison {
+  /** Returns the end of this member's log. */
   end(): LogEnd;
   /** Returns the applied index for peers to record. 0 means that they keep the index that they have. */
   appliedIndexToReport(): Index;

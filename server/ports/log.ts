@@ -182,6 +182,10 @@ export interface LogStart {
    * start.
    */
   readonly dataOrigin: string | undefined;
+  /**
+   * A random ID that is chosen when the log is first started. Peers record it to detect a member that returns with a
+   * different disk.
+   */
   readonly logId: bigint;
   /** Whether this is the member's first start. */
   readonly isFresh: boolean;

@@ -109,6 +109,7 @@ export class NodeStats {
     };
   }
 
+  /** Updates the lease counters from the events that an applied entry produced. */
   onFacts(facts: readonly Fact[]): void {
     for (const fact of facts) {
       if (fact.kind === "lease-granted") {

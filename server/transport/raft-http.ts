@@ -93,6 +93,10 @@ export class RaftHttp {
     sendBody(exchange, "text/plain; charset=utf-8", `{"OK":true,"Now":"${now}"}\n`);
   }
 
+  /**
+   * Checks that the sender's version, cluster ID and data are compatible with this member's. If they are not, it sends
+   * an error response and returns false.
+   */
   #isCompatible(exchange: Exchange): boolean {
     const { handlers, logger } = this.#options;
     const { identity, dataCheck } = this.#options.network;

@@ -11,8 +11,10 @@ import type { Timeline } from "./segment-name.ts";
 
 /** The flags of `kvorum-operator archive`. */
 export interface ArchiveFlags extends StoreFlags, Timeline {
+  /** The client URLs of the cluster's members, separated by commas. */
   readonly endpoint: string;
   readonly tlsFolder?: string;
+  /** The interval at which the collected changes are written to the store. */
   readonly periodMs: number;
   readonly keepMs: number;
   readonly port: number;

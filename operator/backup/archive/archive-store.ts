@@ -21,6 +21,7 @@ export class ArchiveStore {
     this.#dependencies = dependencies;
   }
 
+  /** The error of a task whose last step failed. An upload error takes precedence. */
   get problem(): JobError | undefined {
     return this.#problems.get("upload") ?? [...this.#problems.values()][0];
   }

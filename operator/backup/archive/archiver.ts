@@ -31,6 +31,7 @@ export interface ArchiverOptions {
   readonly timeline: Timeline;
   readonly feed: ChangeFeed;
   readonly store: ArchiveStore;
+  /** The interval at which the collected changes are written to the store as a segment. */
   readonly periodMs: number;
   readonly keepMs: number;
   /** How often the archiver scans the store. */
@@ -143,6 +144,10 @@ export class Archiver {
     }
   }
 
+  /**
+   * Lists the store, and returns the archive's last revision with the marks to carry over into the next segment.
+   * Returns undefined if there are no segments.
+   */
   async #findArchiveEnd(segmentStore: SegmentStore): Promise<RecorderStart | undefined> {
     await this.#inventory.listBackups(segmentStore);
     await this.#inventory.listSegments(segmentStore);
@@ -157,6 +162,10 @@ export class Archiver {
     return catalog.segments.length === 0 ? undefined : { revision: lastArchivedRevision(catalog), marks: [] };
   }
 
+  /**
+   * Scans the store periodically. A scan updates the list of files, deletes expired files, and reads some segments back
+   * to detect corruption (a scrub).
+   */
   async #runScans(signal: AbortSignal, pause: (ms: number) => Promise<void>): Promise<void> {
     const { store, keepMs, scanIntervalMs = SCAN_INTERVAL_MS } = this.#options;
     const inventory = this.#inventory;

@@ -19,6 +19,7 @@ export interface Catalog {
   readonly timeline: Timeline;
   /** The segments, sorted by their first revision. */
   readonly segments: readonly StoredSegment[];
+  /** The time spans in which the times of writes are unknown. Those writes can be restored only by revision. */
   readonly untimed: readonly StoredUntimedSpan[];
   /** The backups that a rebuild can start from, sorted by revision. */
   readonly bases: readonly Manifest[];

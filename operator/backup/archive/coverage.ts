@@ -112,6 +112,10 @@ export function lastGap(catalog: Catalog): Gap | undefined {
   return gap;
 }
 
+/**
+ * Returns the earliest and the latest time of the segments that end within the revision range. A segment's time is that
+ * of its latest mark. Times before `notBeforeMs` are ignored.
+ */
 function markedTimes(segments: readonly StoredSegment[], { first, last }: Gap, notBeforeMs: number): Window["times"] {
   let [fromMs, toMs] = [Infinity, 0];
   for (const segment of segments) {

@@ -23,8 +23,10 @@ export class Inventory {
    * shows as a gap.
    */
   readonly #segments = new Map<string, StoredSegment>();
+  /** The files that record time spans in which the times of writes are unknown, by key. */
   readonly #untimed = new Map<string, StoredUntimedSpan>();
   #backups: readonly ListedBackup[] = [];
+  /** The public keys (age recipients) of the store's encryption keys. */
   #recipients: readonly string[] = [];
   /** The files that the last listing showed to be unavailable, by key, each with the cause. */
   #unavailable: ReadonlyMap<string, string> = new Map();

@@ -20,7 +20,9 @@ export interface MergeInputs {
   readonly base: BboltReader;
   readonly baseRevision: number;
   readonly newer: NewerRows;
+  /** The revision of the newest row of each key that has changed. */
   readonly changed: ChangedKeys;
+  /** The revision that the merged database must have. */
   readonly target: number;
 }
 

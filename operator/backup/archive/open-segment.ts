@@ -21,6 +21,7 @@ export interface SealedSegment {
 export class OpenSegment {
   /** The last revision in this segment or an earlier one. */
   last: number;
+  /** The encoded size of the rows, excluding those of a partial watch response. */
   bytes = 0;
   #first: number;
   #rows: Uint8Array[] = [];

@@ -6,7 +6,9 @@ import { OpenSegment } from "./open-segment.ts";
 import { encodeSegment, MAX_MARK_DISTANCE_MS, type Mark } from "./segment-format.ts";
 import type { Uploader } from "./uploader.ts";
 
+/** The size at which a segment (one file of the archive) is finished without waiting for `periodMs` to elapse. */
 const SEGMENT_BYTES = 8 * 2 ** 20;
+/** How often the recorder reads the cluster's revision and records it with the current time. */
 const MARK_INTERVAL_MS = 1000;
 const AUTH_POLL_INTERVAL_MS = 60_000;
 /** How often an idle cluster gets a segment that holds only marks. */
@@ -19,13 +21,16 @@ export interface RecorderOptions {
   readonly feed: ChangeFeed;
   readonly uploader: Uploader;
   readonly clusterId: string;
+  /** The interval at which the collected changes are passed to the uploader as a segment. */
   readonly periodMs: number;
   readonly log: (line: string) => void;
 }
 
 /** The end of the archive: its last revision, and the marks that are carried over from its last segment. */
 export interface RecorderStart {
+  /** The recorder archives the changes after this revision. */
   readonly revision: number;
+  /** The marks (pairs of a time and a revision) to carry over from the last stored segment. */
   readonly marks: readonly Mark[];
 }
 
@@ -37,10 +42,12 @@ export class Recorder {
   authRevision: number | undefined;
   readonly #options: RecorderOptions;
   readonly #openSegment: OpenSegment;
+  /** The TTLs of the leases that the open segment's rows refer to. */
   #leases: LeaseTtls;
   #failure: { readonly message: string; readonly atMs: number } | undefined;
   /** Starts as true, so that the first segment is stored immediately and the archive has a beginning. */
   #shouldSealAtNextMark = true;
+  /** When the last segment was sealed, on the monotonic clock. */
   #sealedMs = performance.now();
   /** The time of the last segment's latest mark. */
   #sealedMarkMs: number;
@@ -79,6 +86,9 @@ export class Recorder {
     this.#seal();
   }
 
+  /**
+   * Calls `work` repeatedly until `signal` aborts, with a pause after each call. A failure is recorded in `problem`.
+   */
   async #repeat(signal: AbortSignal, pauseMs: number, work: () => Promise<void> | void): Promise<void> {
     while (!signal.aborted) {
       try {
@@ -114,6 +124,11 @@ export class Recorder {
     }
   }
 
+  /**
+   * Skips ahead to the cluster's current revision when the watch cannot deliver the next revision, typically because of
+   * a compaction. It seals the rows from before the gap, and then seals a segment with a mark to record where the
+   * archive resumes.
+   */
   async #skipGap(): Promise<void> {
     const revision = await this.#options.feed.revision();
     this.#openSegment.dropPartial();
@@ -155,6 +170,10 @@ export class Recorder {
     if (this.#openSegment.hasRows || (isIdleDue && this.#options.uploader.isEmpty)) this.#seal();
   }
 
+  /**
+   * Seals the open segment and queues it for upload. Does nothing if a watch response has arrived only in part, or if
+   * the segment has neither rows nor a new mark.
+   */
   #seal(): void {
     const hasNewMark = (this.#openSegment.markedMs ?? 0) > this.#sealedMarkMs;
     if (this.#openSegment.isIncomplete || !(this.#openSegment.hasRows || hasNewMark)) return;

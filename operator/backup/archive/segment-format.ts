@@ -33,7 +33,9 @@ export function isUntimed(before: Mark, after: Mark): boolean {
 /** The metadata that precedes a segment's rows. */
 export interface SegmentHeader {
   readonly clusterID: string;
+  /** The first revision in the segment. */
   readonly first: number;
+  /** The last revision in the segment. */
   readonly last: number;
   readonly marks: readonly Mark[];
   /** The granted TTL in seconds of each lease that a row refers to, by decimal lease ID. */

@@ -22,6 +22,7 @@ const UNTIMED_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 /** A segment that is waiting for upload. */
 export interface PendingSegment {
   readonly span: SegmentSpan;
+  /** The size of the segment's changes before compression. */
   readonly rawBytes: number;
   readonly bytes: Promise<Uint8Array>;
 }

@@ -3,6 +3,7 @@ import type { DiskFile } from "../../../server/ports/disk.ts";
 const AGE_MAGIC = "age-encryption.org/";
 /** The first line of every age file, and the longer prefix of a file that is encrypted with a passphrase. */
 const AGE_HEADER = `${AGE_MAGIC}v1\n`;
+/** The prefix of an age file that is encrypted with a passphrase. */
 const PASSPHRASE_HEADER = `${AGE_HEADER}-> scrypt `;
 /** The first line of an ASCII-armored age file. */
 const ARMOR_HEADER = "-----BEGIN AGE ENCRYPTED FILE-----";

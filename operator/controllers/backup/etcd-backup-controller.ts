@@ -101,6 +101,7 @@ export class EtcdBackupController {
     }
   }
 
+  /** Copies a finished backup's status into an annotation, so that a copy of the object can be recognized. */
   async #annotate(backup: EtcdBackup): Promise<EtcdBackup> {
     const { client, informers } = this.#dependencies;
     const record = missingRecord(backup);

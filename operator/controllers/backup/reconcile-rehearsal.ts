@@ -29,6 +29,7 @@ import { scheduleTimes } from "./schedule-times.ts";
 
 /** How often a rehearsal's Job is polled. Changes to the Job do not queue its schedule. */
 const JOB_POLL_MS = 3000;
+/** The retry interval while a problem keeps a due rehearsal from starting. */
 const OBSTACLE_POLL_MS = 30_000;
 
 /** The report for the schedule's status, and the delay before the next reconcile. */

@@ -79,6 +79,7 @@ export function observedStatefulSet(
   };
 }
 
+/** Checks whether the StatefulSet is being deleted with `--cascade=orphan`, which keeps its pods. */
 function isOrphaning(set: StoredStatefulSet | undefined): boolean {
   return set?.metadata.deletionTimestamp !== undefined && set.metadata.finalizers?.includes(FINALIZERS.orphan) === true;
 }

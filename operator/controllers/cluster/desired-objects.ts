@@ -91,6 +91,10 @@ export function desiredObjects(
   ];
 }
 
+/**
+ * Checks whether the existing NetworkPolicy admits every source to the metrics port, and is not annotated as closing
+ * that port.
+ */
 function areMetricsOpen({ informers }: ControllerDependencies, cluster: EtcdCluster): boolean {
   const { name, namespace } = cluster.metadata;
   const policy = ownObject(

@@ -113,6 +113,10 @@ function layoutState(
   };
 }
 
+/**
+ * Checks whether the operator can sign per-member certificates that every client of the shared certificate would
+ * accept.
+ */
 function canSign(dependencies: Caches, cluster: EtcdCluster): boolean {
   if (cluster.spec.tls?.secrets) return false;
   const shared = parseLeafCertificate(certificateData(dependencies, cluster, "Members"));

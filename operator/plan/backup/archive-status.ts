@@ -80,6 +80,10 @@ export function isWindowImminent({ backups, nowMs }: ObservedSchedule, archiver:
   return isNew && "state" in archiver && archiver.state.archive.revision === undefined;
 }
 
+/**
+ * Returns the earliest time for an unscheduled backup. The archiver first gets time to discover recent backups, and
+ * backups for the same cause are rate-limited.
+ */
 function extraBackupDueMs({ backups }: ObservedSchedule, { backupCause, archive }: ArchiverState): number {
   const times = backups
     .filter(({ status }) => (status?.clusterID ?? archive.clusterID) === archive.clusterID)

@@ -24,11 +24,13 @@ export interface ObservedSchedule {
    * Whether the first backup is due immediately. That backup waits for its cluster and store if they do not exist yet.
    */
   readonly isImmediate: boolean;
+  /** The scheduled times that already have a backup. */
   readonly begunMs: readonly number[];
   /** The names of the unfinished backups, oldest first. */
   readonly active: readonly string[];
   readonly ended: readonly FinishedBackup[];
   readonly backups: readonly EtcdBackup[];
+  /** The reason why no backup can start, regardless of the time. */
   readonly obstacle: { readonly reason: string; readonly message: string } | undefined;
 }
 

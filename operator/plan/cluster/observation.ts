@@ -43,6 +43,7 @@ export interface Observation {
   readonly replacement?: Replacement;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
+  /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */
   readonly takeOver?: TakeOver;
 }
 
@@ -391,5 +392,6 @@ export interface Member {
    * the member's state.
    */
   readonly isNeighbor?: boolean;
+  /** The state that a member of the existing etcd reports during a takeover. */
   readonly source?: SourceMember;
 }

@@ -42,6 +42,7 @@ function knownRevision({ restore, cluster, fetch }: RestoreObservation): number 
   return isBootstrapped && !restore.spec.inPlace ? restore.status?.snapshot?.revision : undefined;
 }
 
+/** Tracks the restore until the seed, which is the cluster's first member, has bootstrapped the cluster. */
 function followBootstrap(
   { nowMs, fetch, restore }: RestoreObservation,
   cluster: EtcdCluster,

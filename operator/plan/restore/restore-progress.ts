@@ -18,6 +18,7 @@ export interface RestoreObservation {
   readonly recorded: readonly string[];
   /** The Job that verifies the snapshot before the cluster is stopped. */
   readonly check: JobOutcome;
+  /** The progress of restoring the snapshot into the first member's volume. */
   readonly fetch: FetchOutcome;
   /** The archive status of each of the cluster's schedules. */
   readonly archives: readonly ArchiveStatus[];

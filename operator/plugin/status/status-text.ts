@@ -70,6 +70,11 @@ function backupText({ lastBackup, nextBackupAt }: ClusterSummary, nowMs: number)
   return nextBackupAt === undefined ? last : `${last}; next ${relativeTime(nextBackupAt, nowMs)}`;
 }
 
+/**
+ * Describes what can be restored from the archive, which is the continuous backup of a cluster's changes. `untimed`
+ * lists the periods in which the archiver could not observe the cluster. Writes from those periods can be restored by
+ * revision, but not by time.
+ */
 function archiveText({ recoverableFrom, time = "", revision, untimed }: ArchiveStatus): string {
   if (revision === undefined) return "nothing can be restored yet";
   if (recoverableFrom === undefined) return `revision ${String(revision)}, but no time yet`;

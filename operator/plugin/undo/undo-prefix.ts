@@ -4,6 +4,7 @@ import { readPages, prefixRange, type StoredKey } from "../members/key-pages.ts"
 /** etcd's default limits are 128 operations and 1.5 MiB for each request. */
 const MAX_TXN_KEYS = 128;
 const MAX_TXN_BYTES = 2 ** 20;
+/** The protobuf enum values for a compare's result and target. */
 const [EQUAL, MOD_REVISION] = [0, 2];
 const CALL_OPTIONS = { timeoutMs: 30_000 };
 

@@ -55,6 +55,7 @@ export interface Manifest {
   readonly encryptedFor?: string;
   /** The checksum of the whole stored file, as sha256sum prints it. Verifying it requires no decryption key. */
   readonly sha256: string;
+  /** The number of parts in which the snapshot was uploaded. */
   readonly parts: number;
   /** The times, in RFC 3339, at which the snapshot was requested, stored and read back. */
   readonly startedAt: string;

@@ -7,6 +7,7 @@ import { addConnectionFlags, connectionFlags, isTrue } from "./connection-flags.
 import type * as KeyRequests from "./key-requests.ts";
 import { checkUnsupportedVariables } from "./unsupported-variables.ts";
 
+/** The names of the `kvorum` subcommands that act as an etcd client. */
 export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status"];
 
 /** Loads the module on first use, so that `kvorum member` does not load grpc-js. */

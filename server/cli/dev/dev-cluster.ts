@@ -11,12 +11,14 @@ import { commandForUser } from "../own-command.ts";
 import { DevMember, type MemberAddress } from "./dev-member.ts";
 import { DEV_FOLDER_PREFIX } from "./exit-with-parent.ts";
 
+/** The difference between the client ports of consecutive members. */
 const PORT_STEP = 10;
 
 /** The options of `kvorum dev`. */
 export interface DevOptions {
   readonly count: number;
   readonly firstPort: number;
+  /** Whether to write and read a key through each member and then stop (--check). */
   readonly isCheck: boolean;
 }
 

@@ -21,6 +21,7 @@ import { withStoppedMember } from "./stopped-member.ts";
 import { toolLog } from "../io/tool-log.ts";
 import { newestVersionInLog } from "../wal/newest-version-in-log.ts";
 
+/** The options of a storage version migration. */
 export interface Migration {
   readonly dataDir: string;
   readonly target: MinorVersion;

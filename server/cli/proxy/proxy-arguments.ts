@@ -7,6 +7,7 @@ export interface ProxyCommand {
   readonly name: "gateway" | "grpc-proxy";
   /** The first line of `etcd NAME --help`. `startTitle` is that of `etcd NAME start --help`. */
   readonly title: string;
+  /** The first line of `etcd NAME start --help`. */
   readonly startTitle: string;
   readonly options: readonly Option[];
 }
@@ -42,6 +43,7 @@ export class FlagValues {
     return value as ValueOfKind["strings"];
   }
 
+  /** Returns the value of a boolean flag. */
   isSet(name: string): boolean {
     const value = this.#get(name);
     assert(typeof value === "boolean", `--${name} is a boolean`);

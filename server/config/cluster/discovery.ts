@@ -21,6 +21,7 @@ export interface V3DiscoveryTls {
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
   readonly trustedCaFile: string | undefined;
+  /** Whether to verify the discovery service's certificate. */
   readonly isVerified: boolean;
 }
 

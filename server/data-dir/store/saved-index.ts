@@ -12,6 +12,7 @@ import { decodeRevision } from "../../backend/revision.ts";
  * Pages are valid only once the header includes them.
  */
 export interface SavedIndexHead {
+  /** The slot that holds the current pages. The name matches the field in the stored JSON. */
   readonly place: 0 | 1;
   readonly pages: number;
   /** The number of pages that may exist in the other slot. */

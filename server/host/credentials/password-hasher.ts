@@ -42,6 +42,7 @@ export interface HashingResult {
 
 /** A caller that is waiting for a result. */
 interface Waiter {
+  /** Returns false once the caller has canceled its request. */
   readonly isWanted: () => boolean;
   readonly resolve: (result: HashingResult) => void;
   readonly reject: (error: Error) => void;

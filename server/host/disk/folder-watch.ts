@@ -30,6 +30,9 @@ export async function watchFolders(
   after(intervalMs, () => void check(), { keepsAlive: false });
 }
 
+/**
+ * Returns a folder's device and inode numbers, "gone" if the folder does not exist, or "unknown" after any other error.
+ */
 async function readFolderId(folder: string): Promise<string> {
   try {
     const { dev, ino } = await stat(folder, { bigint: true });

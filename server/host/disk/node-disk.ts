@@ -180,6 +180,10 @@ class NodeFile implements DiskFile {
     await this.datasync();
   }
 
+  /**
+   * Allocates blocks for a hole in a sparse file by writing zeros. The hole remains if the disk is full or O_DSYNC is
+   * unavailable.
+   */
   async fillHole(position: number, length: number): Promise<void> {
     // Without O_DSYNC, the write would need an fdatasync. A failed fdatasync also affects earlier writes, so its error
     // could not be ignored as it is below.

@@ -39,6 +39,7 @@ function isRecordPut({ key, value }: StoreOperation): boolean {
   return value !== undefined && key[0] === RECORDS.from.charCodeAt(0);
 }
 
+/** Checks whether the store has any record at or after this key. */
 async function hasRecordsFrom(database: LevelDown, folder: string, key: Uint8Array): Promise<boolean> {
   const iterator = database.iterator({
     gte: asBuffer(key),

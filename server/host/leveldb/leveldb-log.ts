@@ -6,6 +6,7 @@ export const LOG_BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 /** Fragment types: a complete record, and the first and the last fragment of a longer one. */
 const [FULL, FIRST, LAST] = [1, 2, 4];
+/** The constant that LevelDB adds to a rotated CRC before storing it (kMaskDelta). */
 const MASK_DELTA = 0xa282ead8;
 
 /**

@@ -38,6 +38,7 @@ export function withAdvice(error: unknown, folder: string): unknown {
   return new DiskError("open", folder, new Error(`${messageOf(cause)}: ${DAMAGE_ADVICE}`, { cause }));
 }
 
+/** Returns the offset of corruption in the middle of a LevelDB log file, or undefined if the log is safe to read. */
 async function findGap(file: string): Promise<number | undefined> {
   const handle = await fs.open(file);
   try {

@@ -350,6 +350,10 @@ async function fileSize(file: string): Promise<number> {
   return stats?.size ?? 0;
 }
 
+/**
+ * Returns the size that an operation counts toward `SLICE_BYTES`. The minimum size limits the number of rows in a
+ * slice.
+ */
 function operationCost({ key, value }: StoreOperation): number {
   return Math.max(MIN_ROW_BYTES, key.length + (value?.length ?? 0));
 }

@@ -42,6 +42,7 @@ import { lockFolder, startMember, type MemberOptions } from "../start-member.ts"
  * The interval and the time limit for retrying a start that failed because of the peers' responses, or for lack of any.
  */
 const RETRY_INTERVAL_MS = 1000;
+/** How long to retry the first start with a permit, while the owner file is in the "granted" state. */
 const GRANTED_RETRY_MS = 30_000;
 /**
  * The time limit if the WAL exists but is empty. The member cannot continue on its own, and giving up loses no data.

@@ -27,6 +27,7 @@ export interface Acquisition {
 
 interface Pending {
   readonly finished: PromiseWithResolvers<void>;
+  /** Any ownership whose leasing key was created at or before this revision has already ended. */
   endedUpTo: bigint;
 }
 

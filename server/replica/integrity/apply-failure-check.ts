@@ -9,6 +9,7 @@ import type { StoreFlusher } from "../store/store-flusher.ts";
 
 /** How long a peer may take to report its outcome for an entry, and the delay before the peers are polled again. */
 const PEER_TIMEOUT_MS = 1000;
+/** The delay before the peers are polled again. */
 const RETRY_MS = 100;
 
 /** The fatal error of a member whose state differs from its peers' after it has applied the same log. */

@@ -19,6 +19,7 @@ const SLICE_BYTES = 256 * 1024;
 export interface HashingOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
+  /** Tracks reads in progress. While a read holds a pin, a later compaction does not delete rows. */
   readonly pins: Pins;
   /** Held while a view of the store is read. */
   readonly views: Pins;

@@ -18,6 +18,7 @@ export interface LocalSnapshotterOptions {
   readonly snapshotIndex: Index;
   /** The number of applied entries between two snapshots, and the limit on their bytes. */
   readonly snapshotCount: number;
+  /** The limit on the total size of the entries between two snapshots. */
   readonly logBytes: number;
   readonly onFailure: (error: unknown) => void;
 }

@@ -20,6 +20,10 @@ const MAX_BYTES_UNDER_VIEWS = 16 * 1024 * 1024;
 export interface CompactorOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
+  /**
+   * Tracks reads in progress. Each read holds a pin, and a compaction waits for the existing pins before it deletes
+   * rows.
+   */
   readonly pins: Pins;
   /**
    * The pins of the snapshots and hashes that are being read. The store keeps rows that are deleted during such a read

@@ -69,6 +69,7 @@ export class StoreFlusher {
     return this.#isStopped;
   }
 
+  /** Whether the write buffer is so large that writers must wait for a flush. */
   get isOverfull(): boolean {
     return this.#replica.machine.buffer.bytes >= this.#limits.maxBufferedBytes;
   }

@@ -3,6 +3,7 @@ import { hexId, type NodeId } from "../../base/ids.ts";
 import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
 import { getHeader, parseHexId } from "../network-identity.ts";
 
+/** The header with the sender's incarnation, a random ID that identifies one process of a member. */
 const INCARNATION = "X-Kvorum-Incarnation";
 /** The numeric fields of a `LogEnd`, separated by spaces. */
 const LOG_END = "X-Kvorum-Log-End";

@@ -10,6 +10,7 @@ import { leave } from "./leave.ts";
 import { repair } from "./repair.ts";
 import { grow, shrink } from "./replicas.ts";
 
+/** A planning rule. It returns a decision, or undefined if it does not apply. */
 type Rule = (observation: QuorateObservation) => Decision | undefined;
 
 /** The membership rules, in the order in which they are tried: finish a change in progress, repair, and then scale. */

@@ -15,7 +15,9 @@ export interface TakeOver {
   readonly hasAuth?: boolean;
   /** The settings that this cluster's members get. */
   readonly release: "v3.6" | "v3.7";
+  /** The backend quota of this cluster's members. */
   readonly quotaBytes: number;
+  /** Whether `spec.tls.mode` is set explicitly. */
   readonly hasTlsMode: boolean;
 }
 
