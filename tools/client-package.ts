@@ -47,10 +47,10 @@ export function buildClientPackage(folder: string, flags: readonly string[] = []
   for (const path of globSync("**/*.d.ts", { cwd: folder })) rewriteImportExtensions(join(folder, path));
   const index = Object.entries(EXPORTS).map(([module, names]) => {
     const clause = names === "all" ? "*" : `{ ${names.join(", ")} }`;
-    return { module, which: clause, hasValues: names === "all" || names.some((name) => !name.startsWith("type ")) };
+    return { module, clause, hasValues: names === "all" || names.some((name) => !name.startsWith("type ")) };
   });
   const lines = (entries: typeof index): string =>
-    entries.map(({ module, which: clause }) => `export ${clause} from "./${module}.js";\n`).join("");
+    entries.map(({ module, clause }) => `export ${clause} from "./${module}.js";\n`).join("");
   writeFileSync(join(folder, "index.d.ts"), lines(index));
   writeFileSync(join(folder, "index.js"), lines(index.filter(({ hasValues }) => hasValues)));
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NODE_FLAGS } from "./launcher.ts";
 
-const READY = "ready to serve client requests";
+const READY_MESSAGE = "ready to serve client requests";
 const TIMEOUT_MS = 60_000;
 /** Unix sockets in the members' working directory, so that the build needs no free port. */
 const PEER_URLS = { a: "unix://localhost:1", b: "unix://localhost:2" } as const;
@@ -78,9 +78,9 @@ function saveWhenReady(member: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
     let log = "";
     member.stderr?.setEncoding("utf8").on("data", (text: string) => {
-      const wasReady = log.includes(READY);
+      const wasReady = log.includes(READY_MESSAGE);
       log += text;
-      if (!wasReady && log.includes(READY)) member.send("save");
+      if (!wasReady && log.includes(READY_MESSAGE)) member.send("save");
     });
     member.on("message", () => resolve());
     member.on("error", reject);

@@ -15,7 +15,7 @@ const MODULES: readonly GoModule[] = [
   {
     name: "etcd",
     require: ["server", "etcdctl", "etcdutl"].map((part) => `go.etcd.io/etcd/${part}/v3@${ETCD}`),
-    released: etcdRelease(ETCD),
+    releaseLayout: etcdRelease(ETCD),
     builds: [
       { name: "etcd", path: "go.etcd.io/etcd/server/v3", seconds: 40 },
       { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
@@ -29,10 +29,10 @@ const MODULES: readonly GoModule[] = [
   },
 ];
 
-const WITH_V2: GoModule = {
+const ETCD_WITH_V2_MODULE: GoModule = {
   name: "etcd-3.5",
   require: [`go.etcd.io/etcd/server/v3@${ETCD_WITH_V2}`],
-  released: (_, architecture) => etcdRelease(ETCD_WITH_V2)("etcd", architecture),
+  releaseLayout: (_, architecture) => etcdRelease(ETCD_WITH_V2)("etcd", architecture),
   builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3", seconds: 60 }],
 };
 
@@ -48,7 +48,7 @@ export function etcdBinaries(): string {
  * Like `etcdBinaries`, but omits the load generator, which is not part of any release and must be built from source.
  */
 export function releasedEtcdBinaries(): string {
-  return goBinaries(MODULES.filter(({ released }) => released !== undefined));
+  return goBinaries(MODULES.filter(({ releaseLayout }) => releaseLayout !== undefined));
 }
 
 /** Returns the path of etcdctl for an architecture, without fetching the other programs. */
@@ -65,13 +65,13 @@ export function etcdctlBinary(architecture: Architecture | undefined = hostArchi
 
 /** Returns the path of etcd 3.5, which can act as a v2 discovery service with --enable-v2. */
 export function etcdWithV2(): string {
-  return join(goBinaries([WITH_V2]), "etcd-3.5");
+  return join(goBinaries([ETCD_WITH_V2_MODULE]), "etcd-3.5");
 }
 
 const ETCD_3_7: GoModule = {
   name: "etcd-3.7",
   require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@${NEWER_ETCD}`),
-  released: (name, architecture) => etcdRelease(NEWER_ETCD)(name.replace("-3.7", ""), architecture),
+  releaseLayout: (name, architecture) => etcdRelease(NEWER_ETCD)(name.replace("-3.7", ""), architecture),
   builds: [
     { name: "etcd-3.7", path: "go.etcd.io/etcd/server/v3", seconds: 50 },
     { name: "etcdctl-3.7", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },

@@ -28,7 +28,7 @@ export interface GoModule {
   /** Build tags. */
   readonly tags?: string;
   /** The official release from which the same programs can be downloaded. */
-  readonly released?: ReleaseLayout;
+  readonly releaseLayout?: ReleaseLayout;
   /** conda-forge packages that contain the same programs, each as `name=version`. */
   readonly conda?: readonly string[];
   /** Go source files from this repository, which form the package ".". */
@@ -125,11 +125,11 @@ function isMissing(module: GoModule, name: string): boolean {
 
 function download(module: GoModule): void {
   const names = missingPrograms(module).map(({ name }) => name);
-  if (module.released === undefined || names.length === 0) return;
+  if (module.releaseLayout === undefined || names.length === 0) return;
   makeFolders();
-  const { released, architecture } = module;
+  const { releaseLayout, architecture } = module;
   downloadReleasedPrograms(
-    (name, defaultArchitecture) => released(name, architecture ?? defaultArchitecture),
+    (name, defaultArchitecture) => releaseLayout(name, architecture ?? defaultArchitecture),
     names,
     (name, path) => installProgram(module, name, (tempPath) => copyFileSync(path, tempPath)),
   );
@@ -158,7 +158,7 @@ function makeFolders(): void {
  * The oldest Go that can download the toolchain that a module requires. Older versions cannot even report that they
  * need it.
  */
-const GO_MINOR_MIN = 21;
+const MIN_GO_MINOR = 21;
 
 function requireGo(): void {
   const message = "Go 1.24 or newer is needed to build programs from source: install it from https://go.dev/dl";
@@ -169,7 +169,7 @@ function requireGo(): void {
     throw new Error(message, { cause: error });
   }
   const minor = /go1\.(\d+)/.exec(version)?.[1];
-  if (Number(minor) < GO_MINOR_MIN) throw new Error(`${message} (this one: ${version.trim()})`);
+  if (Number(minor) < MIN_GO_MINOR) throw new Error(`${message} (this one: ${version.trim()})`);
 }
 
 function build(module: GoModule, missing: readonly GoProgram[]): void {

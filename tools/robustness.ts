@@ -12,15 +12,16 @@ import { writeAsEtcd36 } from "./suite-server.ts";
  * `npm run suite -- robustness`: runs etcd's robustness suite against dist/bin/etcd. Clients write while members are
  * killed, partitioned and slowed down. Porcupine then checks linearizability, and a model checks every watch event.
  */
-const SCENARIOS = 8;
+const SCENARIO_COUNT = 8;
 /** The maximum number of retries for a scenario that was too slow to give a result. */
-const RETRIES_MAX = 4;
+const MAX_RETRIES = 4;
 /**
  * Matches the errors of a scenario that was too slow. Either the clients wrote too little, or the fault was not
  * triggered within a minute. The latter happens when a partially partitioned follower keeps up with the few writes and
  * never needs a snapshot.
  */
-const TOO_SLOW = /Requiring minimal|failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
+const TOO_SLOW_PATTERN =
+  /Requiring minimal|failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
 
 const { values: options } = parseArgs({
   options: {
@@ -33,7 +34,7 @@ const { values: options } = parseArgs({
 if (options.help) {
   console.log(`npm run suite -- robustness [--rounds N] [--run REGEX]
 
-Runs the ${String(SCENARIOS)} scenarios of etcd's robustness suite N times (default 3) against dist/bin/etcd.`);
+Runs the ${String(SCENARIO_COUNT)} scenarios of etcd's robustness suite N times (default 3) against dist/bin/etcd.`);
 } else {
   process.exitCode = run();
 }
@@ -63,7 +64,8 @@ function run(): number {
     retryWhileTooSlow(scenario, (name) => suite("1", name)[0]),
   );
   const passed = all.filter(({ verdict }) => verdict === "passed").length;
-  const expectedCount = options.run === "TestRobustnessExploratory" ? SCENARIOS * Number(options.rounds) : all.length;
+  const expectedCount =
+    options.run === "TestRobustnessExploratory" ? SCENARIO_COUNT * Number(options.rounds) : all.length;
   const failed = Math.max(all.length - passed, expectedCount - passed);
   console.log(`${String(passed)} passed, ${String(failed)} failed`);
   return failed === 0 && passed > 0 ? 0 : 1;
@@ -81,7 +83,7 @@ interface Scenario {
  */
 function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario | undefined): Scenario {
   let last = scenario;
-  for (let retriesLeft = RETRIES_MAX; last.verdict === "too slow" && retriesLeft > 0; retriesLeft--) {
+  for (let retriesLeft = MAX_RETRIES; last.verdict === "too slow" && retriesLeft > 0; retriesLeft--) {
     console.log(`${last.name}: retrying, because it was too slow to give a result`);
     last = rerun(last.name) ?? { ...last, verdict: "failed" };
   }
@@ -92,7 +94,7 @@ function parseScenarios(log: string): readonly Scenario[] {
   return Array.from(log.matchAll(/^ {4}--- (PASS|FAIL): (\S+)/gm), ([, verdict, name = ""]) => {
     if (verdict === "PASS") return { name, verdict: "passed" };
     const failureLines = findFailureLines(log, name);
-    const isSlow = failureLines.length > 0 && failureLines.every((line) => TOO_SLOW.test(line));
+    const isSlow = failureLines.length > 0 && failureLines.every((line) => TOO_SLOW_PATTERN.test(line));
     return { name, verdict: isSlow ? "too slow" : "failed" };
   });
 }

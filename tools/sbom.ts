@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { productionPackages } from "./production-packages.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
-const SBOM_BYTES_MAX = 64 << 20;
+const MAX_SBOM_BYTES = 64 << 20;
 
 /** The parts of an SPDX document that are read or changed here. */
 export interface Spdx {
@@ -20,7 +20,7 @@ export interface Spdx {
  * `--omit=dev` also drops production packages that a development tool depends on.
  */
 export function sbom(): Spdx {
-  const options = { cwd: repositoryRoot, encoding: "utf8", maxBuffer: SBOM_BYTES_MAX } as const;
+  const options = { cwd: repositoryRoot, encoding: "utf8", maxBuffer: MAX_SBOM_BYTES } as const;
   const flags = ["--package-lock-only", "--sbom-format=spdx", "--include=dev", "--include=optional"];
   const all = JSON.parse(execFileSync("npm", ["sbom", ...flags], options)) as Spdx;
   const locked = productionPackages(readFileSync(join(repositoryRoot, "package-lock.json"), "utf8"));

@@ -21,8 +21,8 @@ interface Counts {
 }
 
 /** These match vitest's summary and the last line of this project's own test runners. */
-const VITEST = /^\s*Tests\s+(?:(\d+) failed \| )?(?:(\d+) passed)?/;
-const PLAIN = /^(\d+) passed, (\d+) failed$/;
+const VITEST_SUMMARY = /^\s*Tests\s+(?:(\d+) failed \| )?(?:(\d+) passed)?/;
+const RUNNER_SUMMARY = /^(\d+) passed, (\d+) failed$/;
 
 /**
  * Runs the steps in order, and continues after a failure. Prints the total counts on a separate last line, and sets a
@@ -66,30 +66,30 @@ function runStep(step: Step): Promise<{ readonly code: number; readonly counts: 
     },
   });
   const counts: Counts = { passed: 0, failed: 0 };
-  let rest = "";
+  let partialLine = "";
   child.stdout.on("data", (data: Buffer) => {
     process.stdout.write(data);
-    const lines = (rest + data.toString()).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines) count(stripVTControlCharacters(line), counts);
+    const lines = (partialLine + data.toString()).split("\n");
+    partialLine = lines.pop() ?? "";
+    for (const line of lines) updateCounts(stripVTControlCharacters(line), counts);
   });
   return new Promise((resolve) => {
     child.on("close", (code) => {
-      count(stripVTControlCharacters(rest), counts);
+      updateCounts(stripVTControlCharacters(partialLine), counts);
       resolve({ code: code ?? 1, counts });
     });
   });
 }
 
-function count(line: string, counts: Counts): void {
-  const vitest = VITEST.exec(line);
-  const plain = PLAIN.exec(line.trim());
+function updateCounts(line: string, counts: Counts): void {
+  const vitest = VITEST_SUMMARY.exec(line);
+  const runnerSummary = RUNNER_SUMMARY.exec(line.trim());
   if (vitest) {
     counts.failed += Number(vitest[1] ?? 0);
     counts.passed += Number(vitest[2] ?? 0);
-  } else if (plain) {
+  } else if (runnerSummary) {
     // A runner's own total replaces the earlier counts.
-    counts.passed = Number(plain[1]);
-    counts.failed = Number(plain[2]);
+    counts.passed = Number(runnerSummary[1]);
+    counts.failed = Number(runnerSummary[2]);
   }
 }

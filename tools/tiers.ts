@@ -49,7 +49,7 @@ const e2e: readonly Step[] = [
 ];
 
 /** No step of these tiers asserts on real time, so none is retried. */
-const untimed: readonly Step[] = [
+const timingIndependentSteps: readonly Step[] = [
   { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
   { name: "check", command: ["npm", "run", "--silent", "check"] },
   ...new Set([...integration, ...compat, ...e2e]),
@@ -59,11 +59,11 @@ const untimed: readonly Step[] = [
 const TOO_SLOW_FOR_CI = new Set(["package", "membership-untimed", "etcd-common", "control-plane-short"]);
 
 /** The steps that `.ci/run` runs. */
-const ci = untimed.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
+const ci = timingIndependentSteps.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
 
 /** The long form of every suite, and every test that asserts on real time. */
 const verify: readonly Step[] = [
-  ...untimed,
+  ...timingIndependentSteps,
   { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
   {
     name: "timed-unit",

@@ -1,5 +1,5 @@
 import { readCatalogs } from "./archive/catalog.ts";
-import { windowsOf } from "./archive/coverage.ts";
+import { restorableWindows } from "./archive/coverage.ts";
 import { findLatestBackup } from "./operations/find-latest-backup.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
@@ -24,7 +24,7 @@ export function backupFind(flags: BackupFindFlags, environment: JobEnvironment):
     // Ignore failures, because a restore must work with credentials that can read only the backups.
     const catalogs = await readCatalogs(store, { ...flags, clusterUid: clusterUID }).catch(() => []);
     const catalog = catalogs.find(({ timeline }) => timeline.clusterId === clusterID);
-    const archivedRevision = catalog && windowsOf(catalog).findLast(({ last }) => last > revision)?.last;
+    const archivedRevision = catalog && restorableWindows(catalog).findLast(({ last }) => last > revision)?.last;
     const cause = skipped.at(-1)?.slice(0, MAX_CAUSE_LENGTH);
     return {
       ok: true,

@@ -38,7 +38,16 @@ export interface BackupUploadFlags extends StoreFlags {
 /** Takes one backup. */
 export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, dependencies) => {
-    const { key, backup, backupUid, clusterUid, clusterId, workFolder, peerPort, alone: isAlone = false } = flags;
+    const {
+      key,
+      backup,
+      backupUid,
+      clusterUid,
+      clusterId,
+      workFolder,
+      peerPort,
+      alone: allowWithoutQuorum = false,
+    } = flags;
     const { external = false } = flags;
     const location = parseSnapshotKey(key);
     if (!location || location.backup !== backup || location.clusterUid !== clusterUid) {
@@ -59,7 +68,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       dataFolder: flags.dataDir,
       fromArchive: flags.fromArchive,
       clusterId: clusterId === "" ? undefined : clusterId,
-      isAlone,
+      allowWithoutQuorum,
       ...credentials,
       store: await open(),
       keyFile: flags.encryptionKeyFile,

@@ -17,17 +17,17 @@ export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironme
     const { key, sha256, encryptionKeyFile: keyFile, workFolder, keepFolder } = flags;
     const store = await open();
     const verified = await verifyBackup({ store, key, sha256, keyFile, workFolder, keepFolder, dependencies });
-    const { facts, manifest } = verified;
+    const { summary, manifest } = verified;
     return {
       ok: true,
       command: "backup-verify",
       key,
       sizeBytes: verified.sizeBytes,
       sha256: verified.sha256,
-      revision: facts.revision,
-      compactRevision: facts.compactRevision,
-      hashKV: facts.hashKv,
-      raftTerm: facts.raftTerm,
+      revision: summary.revision,
+      compactRevision: summary.compactRevision,
+      hashKV: summary.hashKv,
+      raftTerm: summary.raftTerm,
       ...(manifest && { clusterID: manifest.clusterID }),
       verifiedAt: verified.verifiedAt.toISOString(),
     };

@@ -21,7 +21,7 @@ export interface RestoreFetchFlags extends StoreFlags {
    */
   readonly replace?: boolean;
   /** With `replace`, the highest revision that the operator has observed in that cluster. */
-  readonly seenRevision?: number;
+  readonly highestObservedRevision?: number;
 }
 
 /** Restores a stored snapshot onto the volume of a new cluster's first member. */
@@ -37,7 +37,7 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
     const keyFile = flags.encryptionKeyFile;
     const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, dependencies };
     const outcome = await (flags.replace === true
-      ? prepareReplacement(options, flags.seenRevision)
+      ? prepareReplacement(options, flags.highestObservedRevision)
       : restoreFetch(options));
     if (outcome.kind === "Owned") {
       dependencies.log(`the volume at ${dataDir} already belongs to a member: leaving it unchanged`);

@@ -40,11 +40,11 @@ export function signingCAData(caSecret: SecretData | undefined, nowMs: number): 
 }
 
 /** Caches the result for each Secret, because every reconcile needs it. */
-const casCache = new WeakMap<SecretData, ClusterCAs>();
+const clusterCAsCache = new WeakMap<SecretData, ClusterCAs>();
 
 /** Parses a CA Secret into the planner's model. Returns undefined if it has no certificate. */
 export function parseClusterCAs(caSecret: SecretData | undefined): ClusterCAs | undefined {
-  const cached = caSecret && casCache.get(caSecret);
+  const cached = caSecret && clusterCAsCache.get(caSecret);
   if (!caSecret || cached) return cached;
   const current = parseSigningCA(caSecret);
   if (!current) return undefined;
@@ -52,7 +52,7 @@ export function parseClusterCAs(caSecret: SecretData | undefined): ClusterCAs | 
   const certificate = secretCertificate(former);
   const canSign = certificate?.ca === true && validatePrivateKey(former, certificate) === undefined;
   const cas = { current, predecessor: canSign ? parseSigningCA(former) : undefined };
-  casCache.set(caSecret, cas);
+  clusterCAsCache.set(caSecret, cas);
   return cas;
 }
 

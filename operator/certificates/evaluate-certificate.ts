@@ -48,7 +48,7 @@ export function evaluateCertificate(
   const mustDeferHosts = cas !== undefined && nowMs < replaceableFromMs(cas, leaf, nowMs);
   const problem = detected === MISSING_HOSTS && mustDeferHosts ? undefined : detected;
   const hasCurrentBundle =
-    isCA || (cas !== undefined && trustsCurrentCAs(cas, leaf, nowMs) && hasDesiredFacts(data, desired));
+    isCA || (cas !== undefined && trustsCurrentCAs(cas, leaf, nowMs) && hasDesiredExtraData(data, desired));
   return { problem, hasCurrentBundle, renewalMs: dueMs, expiryMs: leaf.endMs };
 }
 
@@ -72,7 +72,7 @@ function validateLeaf(
   return hostNames(desired.hosts).every((host) => hosts.has(host)) ? undefined : MISSING_HOSTS;
 }
 
-function hasDesiredFacts(data: SecretData | undefined, { extraData }: DesiredCertificate): boolean {
+function hasDesiredExtraData(data: SecretData | undefined, { extraData }: DesiredCertificate): boolean {
   return Object.entries(extraData).every(([key, value]) => secretText(data, key) === value);
 }
 

@@ -43,8 +43,10 @@ export async function issueSecret(desired: DesiredCertificate, options: IssueOpt
   const isCA = desired.purpose === "Authority";
   const trusted = isCA ? [certificate] : trustedCertificates(existing && options.former, options);
   const sinceMs = (existing && caActiveSinceMs(options.former)) ?? options.nowMs;
-  const facts = isCA ? { [CHAIN_KEY]: "", [ACTIVE_SINCE_KEY]: new Date(sinceMs).toISOString() } : desired.extraData;
-  return secretData({ ...facts, "ca.crt": trusted.join(""), "tls.crt": certificate, "tls.key": key });
+  const extraEntries = isCA
+    ? { [CHAIN_KEY]: "", [ACTIVE_SINCE_KEY]: new Date(sinceMs).toISOString() }
+    : desired.extraData;
+  return secretData({ ...extraEntries, "ca.crt": trusted.join(""), "tls.crt": certificate, "tls.key": key });
 }
 
 function reusableCertificate(

@@ -1,5 +1,5 @@
 import type { X509Certificate } from "node:crypto";
-import { CLIENT, SERVER } from "../../server/host/x509/certificate-chain.ts";
+import { CLIENT_AUTH, SERVER_AUTH } from "../../server/host/x509/certificate-chain.ts";
 import { readCertificate } from "../../server/host/x509/certificate.ts";
 import type { DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { CERTIFICATE_LIFETIME_MS, DAY_MS } from "../plan/tls/certificate-lifetime.ts";
@@ -19,12 +19,12 @@ import {
  * How long before its expiry the operator warns about a CA that has not been renewed. The cluster stops working when
  * its CA expires.
  */
-const NOTICE_MS = 90 * DAY_MS;
+const EXPIRY_WARNING_MS = 90 * DAY_MS;
 
 /** Checks whether the CA in use expires so soon that its owner has to renew it now. */
-export function caExpiresSoon(own: SecretData | undefined, nowMs: number): boolean {
-  const certificate = secretCertificate(own);
-  return certificate !== undefined && certificate.validToDate.getTime() < nowMs + NOTICE_MS;
+export function caExpiresSoon(caSecret: SecretData | undefined, nowMs: number): boolean {
+  const certificate = secretCertificate(caSecret);
+  return certificate !== undefined && certificate.validToDate.getTime() < nowMs + EXPIRY_WARNING_MS;
 }
 
 /** Returns the reason why a user-provided CA cannot serve as a cluster's CA, or undefined if it can. */
@@ -48,23 +48,25 @@ export function validateProvidedCA(
  * at the first renewal.
  */
 function validateConstraints(certificate: X509Certificate): string | undefined {
-  const { constraints, purposes = [SERVER, CLIENT] } = readCertificate(certificate);
+  const { constraints, purposes = [SERVER_AUTH, CLIENT_AUTH] } = readCertificate(certificate);
   if (constraints)
     return "it has name constraints, which are not supported because the members' names and addresses change";
-  return purposes.includes(SERVER) && purposes.includes(CLIENT)
+  return purposes.includes(SERVER_AUTH) && purposes.includes(CLIENT_AUTH)
     ? undefined
     : "its extended key usage must allow server auth and client auth";
 }
 
 /** Checks whether the cluster's CA is a copy of the user-provided one. */
-export function isCopyOfProvidedCA(own: SecretData | undefined, provided: SecretData): boolean {
-  const chain = secretText(own, CHAIN_KEY) ?? "";
+export function isCopyOfProvidedCA(caSecret: SecretData | undefined, provided: SecretData): boolean {
+  const chain = secretText(caSecret, CHAIN_KEY) ?? "";
   const isSame =
     chain === ""
-      ? secretCertificate(own)?.fingerprint256 === secretCertificate(provided)?.fingerprint256
+      ? secretCertificate(caSecret)?.fingerprint256 === secretCertificate(provided)?.fingerprint256
       : chain === chainPem(provided);
   return (
-    isSame && secretCertificate(own) !== undefined && secretText(own, "tls.key") === secretText(provided, "tls.key")
+    isSame &&
+    secretCertificate(caSecret) !== undefined &&
+    secretText(caSecret, "tls.key") === secretText(provided, "tls.key")
   );
 }
 

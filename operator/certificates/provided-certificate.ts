@@ -30,7 +30,7 @@ export function providedSecretData(provided: SecretData, { extraData }: DesiredC
 export function validateProvidedCertificate(
   provided: SecretData,
   desired: DesiredCertificate,
-  reserved: readonly string[],
+  reservedNames: readonly string[],
   nowMs: number,
 ): string | undefined {
   const certificate = secretCertificate(provided);
@@ -38,7 +38,7 @@ export function validateProvidedCertificate(
   return (
     validatePrivateKey(provided, certificate) ??
     validateChain(provided, nowMs) ??
-    validateCommonName(certificate, desired, reserved) ??
+    validateCommonName(certificate, desired, reservedNames) ??
     validateKeyUsage(certificate, desired) ??
     validateHosts(certificate, desired)
   );
@@ -90,11 +90,11 @@ function buildChain(presenter: SecretData, verifier: SecretData): readonly X509C
 function validateCommonName(
   certificate: X509Certificate,
   { purpose, commonName }: DesiredCertificate,
-  reserved: readonly string[],
+  reservedNames: readonly string[],
 ): string | undefined {
   const name = [certificate.toLegacyObject().subject.CN ?? ""].flat().at(-1) ?? "";
   if (purpose === "Connection")
-    return reserved.includes(name)
+    return reservedNames.includes(name)
       ? `its common name "${name}" would give applications access to the peer ports`
       : undefined;
   return name === commonName ? undefined : `its common name is "${name}", but must be "${commonName}"`;

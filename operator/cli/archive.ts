@@ -6,7 +6,7 @@ import { PORTS } from "../types/names.ts";
 import { addStoreLocationFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type ParsedFlags = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: number; readonly keep: number };
+type ParsedFlags = Omit<ArchiveFlags, "periodMs" | "retentionMs"> & { readonly period: number; readonly keep: number };
 
 /** Adds `kvorum-operator archive`, which runs the archiver of a backup schedule. */
 export function addArchiveCommand(program: Command, { out }: Terminal): void {
@@ -17,12 +17,12 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
     .requiredOption("--keep <duration>", "how far back the archive reaches", parseDurationMs)
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
     .option("--port <port>", "port on which the archiver reports its state", Number, PORTS.metrics)
-    .action(async ({ period: periodMs, keep: keepMs, ...flags }: ParsedFlags) => {
+    .action(async ({ period: periodMs, keep: retentionMs, ...flags }: ParsedFlags) => {
       const { runArchiver } = await import("../backup/archive/archive-command.ts");
       const stop = new AbortController();
       for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
       await runArchiver(
-        { ...flags, periodMs, keepMs },
+        { ...flags, periodMs, retentionMs },
         (line) => out(`${new Date().toISOString()} ${line}\n`),
         stop.signal,
       );

@@ -45,14 +45,14 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");
       const { backupUpload } = await import("../backup/backup-upload-command.ts");
       const tls = loadTls(flags);
-      const user = loadLogin(flags);
+      const user = loadUserCredentials(flags);
       await runJobCommand(backupUpload, { ...flags, endpoints, peerPort: Number(flags.peerPort), tls, user }, terminal);
     });
 }
 
 const readValueFile = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n$/, "");
 
-function loadLogin({ passwordFile, userFile = "" }: ParsedFlags): BackupUploadFlags["user"] {
+function loadUserCredentials({ passwordFile, userFile = "" }: ParsedFlags): BackupUploadFlags["user"] {
   if (passwordFile === undefined) return undefined;
   return { name: existsSync(userFile) ? readValueFile(userFile) : "root", password: readValueFile(passwordFile) };
 }

@@ -26,7 +26,7 @@ export interface OperatorComponents {
 /** The controllers, which run while this process is the leader. */
 export interface RunningControllers {
   /** Returns the reason why the controllers are not ready yet, for `/readyz`. Returns undefined once they are. */
-  problem(): string | undefined;
+  notReadyReason(): string | undefined;
   /**
    * Stops starting new work. Resolves when the work in progress has finished, or at the latest shortly after `graceMs`.
    */

@@ -7,7 +7,7 @@ import { PORTS } from "../types/names.ts";
 import { runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type ParsedFlags = Omit<RehearseOptions, "programs" | "serverFlags">;
+type ParsedFlags = Omit<RehearseOptions, "programFolder" | "serverFlags">;
 
 /** Adds `kvorum-operator rehearse`, which a rehearsal's Job runs after the snapshot has been fetched. */
 export function addRehearseCommand(program: Command, terminal: Terminal): void {
@@ -24,8 +24,8 @@ export function addRehearseCommand(program: Command, terminal: Terminal): void {
     .option("--peer-port <port>", "loopback port for the member's peers", Number, PORTS.peer)
     .option("--result-file <file>", "file that receives the result (default: the container's termination message)")
     .action(async (serverFlags: readonly string[], flags: ParsedFlags) => {
-      const programs = findProgramFolder();
-      await runJobCommand(runRehearsal, { ...flags, programs, serverFlags }, terminal);
+      const programFolder = findProgramFolder();
+      await runJobCommand(runRehearsal, { ...flags, programFolder, serverFlags }, terminal);
     });
 }
 

@@ -23,13 +23,13 @@ export function addRestoreFetchCommand(program: Command, terminal: Terminal): vo
     .action(async (flags: ParsedFlags) => {
       const pod = flags.pod ?? process.env["POD_NAME"] ?? "";
       if (pod === "") command.error("error: --pod or POD_NAME is required");
-      const seenRevision = Number(process.env[HIGHEST_REVISION_VARIABLE] ?? 0);
-      if (!Number.isSafeInteger(seenRevision))
+      const highestObservedRevision = Number(process.env[HIGHEST_REVISION_VARIABLE] ?? 0);
+      if (!Number.isSafeInteger(highestObservedRevision))
         command.error(`error: ${HIGHEST_REVISION_VARIABLE} must be a revision number`);
       const { restoreFetchInPod } = await import("../backup/restore-fetch-command.ts");
       await runJobCommand(
         restoreFetchInPod,
-        { ...flags, pod, seenRevision, peerPort: Number(flags.peerPort) },
+        { ...flags, pod, highestObservedRevision, peerPort: Number(flags.peerPort) },
         terminal,
       );
     });

@@ -51,5 +51,5 @@ function flagSyntax({ name, kind }: Option): string {
 }
 
 function flagHelp(option: Option): string {
-  return `${option.help} (default: ${option.defaultShown ?? option.default})`;
+  return `${option.help} (default: ${option.defaultDescription ?? option.default})`;
 }

@@ -40,7 +40,7 @@ export async function runOperator(options: OperatorStartOptions): Promise<void> 
   const elector = config.leaderElect
     ? createLeaderElector(options, metrics, logger, leadershipAcquired.resolve)
     : undefined;
-  const components = createComponents(options, logger, registry, metrics, () => elector?.isHolding() ?? true);
+  const components = createComponents(options, logger, registry, metrics, () => elector?.isLeader() ?? true);
   let controllers: RunningControllers | undefined;
   const health = new HealthServer({
     metricsAddress: config.metricsAddr,
@@ -48,15 +48,18 @@ export async function runOperator(options: OperatorStartOptions): Promise<void> 
     registry,
     livenessChecks: [{ name: "ping", check: () => undefined }],
     // An operator that is waiting for leadership counts as ready, because it can take over.
-    readinessChecks: [{ name: "controllers", check: () => controllers?.problem() }],
+    readinessChecks: [{ name: "controllers", check: () => controllers?.notReadyReason() }],
   });
   const listening = (await health.start()).map(({ address, port }) => `${address}:${String(port)}`);
   const logFields = { version: OPERATOR_VERSION, server: connection.server, namespace, identity, listening };
   logger.info("starting kvorum-operator", logFields);
   if (elector) elector.start();
   else leadershipAcquired.resolve();
-  const isLeading = await Promise.race([leadershipAcquired.promise.then(() => true), stopSignal.then(() => false)]);
-  if (isLeading) controllers = await startControllers(components);
+  const hasBecomeLeader = await Promise.race([
+    leadershipAcquired.promise.then(() => true),
+    stopSignal.then(() => false),
+  ]);
+  if (hasBecomeLeader) controllers = await startControllers(components);
   logger.info("stopping kvorum-operator", { signal: await stopSignal });
   await controllers?.stop(config.shutdownGrace);
   await components.events.flush();

@@ -31,7 +31,7 @@ export async function startControllers(components: OperatorComponents): Promise<
       logger.warn(problem, { kind, error });
     },
   });
-  clusterMetrics.setExternal(() => externalSamples({ informers }));
+  clusterMetrics.setExternalSampleSource(() => externalSamples({ informers }));
   const controllers = new Controllers(
     {
       client,

@@ -58,14 +58,14 @@ const EXIT_BY_SIGTERM = 143;
 
 /** Runs the implementation of a Job command. Throws a `JobFailedError` if it returns a nonzero exit code. */
 export async function runJobCommand<F extends StoreFlags>(
-  work: (flags: F, environment: JobEnvironment) => Promise<number>,
+  implementation: (flags: F, environment: JobEnvironment) => Promise<number>,
   flags: F & { readonly resultFile?: string },
   { out }: Terminal,
 ): Promise<void> {
   const log = (line: string): void => out(`${line}\n`);
   process.once("SIGTERM", exitOnSigterm);
   try {
-    const exitCode = await work(flags, { log, resultFile: flags.resultFile });
+    const exitCode = await implementation(flags, { log, resultFile: flags.resultFile });
     if (exitCode !== 0) throw new JobFailedError(exitCode);
   } finally {
     process.off("SIGTERM", exitOnSigterm);

@@ -28,7 +28,7 @@ export interface Option {
   readonly default: string;
   readonly help: string;
   /** The text that the help shows instead of an empty default. */
-  readonly defaultShown?: string;
+  readonly defaultDescription?: string;
   /** The allowed values. */
   readonly choices?: readonly string[];
   readonly min?: number;
@@ -36,7 +36,7 @@ export interface Option {
 }
 
 /** A parsed value, or a description of the valid values. */
-export type Parsed = { readonly value: unknown } | { readonly problem: string };
+export type ParseResult = { readonly value: unknown } | { readonly problem: string };
 
 /** Returns the name of a setting's environment variable, such as KVORUM_OPERATOR_LOG_LEVEL for `--log-level`. */
 export function environmentName({ name }: Pick<Option, "name">): string {
@@ -44,7 +44,7 @@ export function environmentName({ name }: Pick<Option, "name">): string {
 }
 
 /** Parses the value of one setting. */
-export function parseOption(option: Option, text: string): Parsed {
+export function parseOption(option: Option, text: string): ParseResult {
   if (option.choices !== undefined && !option.choices.includes(text)) {
     return { problem: `must be ${option.choices.join(" or ")}` };
   }
@@ -67,26 +67,26 @@ export function parseOption(option: Option, text: string): Parsed {
   }
 }
 
-function parseDomain(text: string): Parsed {
+function parseDomain(text: string): ParseResult {
   const value = text.replace(/\.$/, "");
   const isName = value.split(".").every((label) => /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(label));
   return isName ? { value } : { problem: "must be a lower-case DNS name, such as cluster.local" };
 }
 
-function parseList(text: string): Parsed {
+function parseList(text: string): ParseResult {
   const items = text.split(",").map((item) => item.trim());
   if (text.trim() === "") return { value: [] };
   if (items.includes("")) return { problem: "must be a comma-separated list of names, such as team-a,team-b" };
   return { value: [...new Set(items)] };
 }
 
-function parseCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text: string): Parsed {
+function parseCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text: string): ParseResult {
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= min && count <= max) return { value: count };
   return { problem: `must be a whole number from ${String(min)} to ${String(max)}` };
 }
 
-function parseDuration({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text: string): Parsed {
+function parseDuration({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text: string): ParseResult {
   const ms = durationMs(text);
   if (ms === undefined) return { problem: "must be a duration such as 500ms, 30s, 10m or 1h30m" };
   if (ms < min || ms > max) return { problem: `must be from ${String(min / 1000)}s to ${String(max / 1000)}s` };
@@ -94,7 +94,7 @@ function parseDuration({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text:
 }
 
 /** Parses a listen address. As in Go, `:8080` means all addresses of the machine. `0` disables the listener. */
-function parseAddress(text: string): Parsed {
+function parseAddress(text: string): ParseResult {
   if (text === "0") return { value: undefined };
   const [, bracketed, unbracketed = "", digits = ""] = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(text) ?? [];
   const port = Number(digits);

@@ -78,7 +78,7 @@ export class Controllers {
   }
 
   /** Why the controllers are not ready, or undefined if they are. */
-  problem(): string | undefined {
+  notReadyReason(): string | undefined {
     return this.#dependencies.informers.hasSynced ? undefined : "the caches have not synced yet";
   }
 

@@ -18,12 +18,13 @@ export async function observeJob(
   startTimeoutMs?: number,
 ): Promise<JobOutcome> {
   const nowMs = clock.unixMs();
-  const isLate = job && nowMs - Date.parse(job.metadata.creationTimestamp ?? "") >= POD_EXPECTED_MS;
+  const isPodOverdue = job && nowMs - Date.parse(job.metadata.creationTimestamp ?? "") >= POD_EXPECTED_MS;
   const hasPod = pods.some(
     ({ metadata, status }) =>
       status?.phase !== "Failed" && metadata.ownerReferences?.some(({ uid }) => uid === job?.metadata.uid),
   );
   const isFinished = job?.status?.conditions?.some(({ status }) => status === "True") === true;
-  const refusal = isLate && !hasPod && !isFinished ? await creationFailure(client, "Job", job.metadata) : undefined;
+  const refusal =
+    isPodOverdue && !hasPod && !isFinished ? await creationFailure(client, "Job", job.metadata) : undefined;
   return jobOutcome(job, pods, nowMs, refusal, startTimeoutMs);
 }

@@ -33,6 +33,6 @@ export function isRefusal(error: unknown): error is KubeError {
 }
 
 function adviceFor(step: Step): string {
-  const isGrowth = step.kind === "ApplyObject" && step.object === "PersistentVolumeClaim";
-  return isGrowth ? " (to cancel the expansion, revert spec.storage.size or remove spec.storage.autoGrow)" : "";
+  const isExpansion = step.kind === "ApplyObject" && step.object === "PersistentVolumeClaim";
+  return isExpansion ? " (to cancel the expansion, revert spec.storage.size or remove spec.storage.autoGrow)" : "";
 }

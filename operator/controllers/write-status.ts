@@ -23,6 +23,6 @@ export async function writeStatus<T extends WithConditions>(
   const event = conditionEvent(live.status?.conditions, written.status?.conditions);
   if (!event) return written;
   const { type } = EVENT_REASONS[event.reason];
-  events.emit({ ...event, regarding: written, type, action: "SetCondition", budget: "conditions" });
+  events.emit({ ...event, regarding: written, type, action: "SetCondition", rateLimitGroup: "conditions" });
   return written;
 }

@@ -81,16 +81,16 @@ function startChange(
     }
     case "AddUser": {
       // This random password is a placeholder, which is later replaced by the one in the Secret.
-      const login = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
-      const call = auth.userAdd({ name: user, ...login }, OPTIONS);
+      const credentials = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
+      const call = auth.userAdd({ name: user, ...credentials }, OPTIONS);
       return { description: `creating user ${user}`, call, alreadyAppliedKind: "Conflict" };
     }
-    case "GiveRole":
+    case "GrantRole":
       return {
         description: `granting user ${user} the role ${change.role}`,
         call: auth.userGrantRole({ user, role: change.role }, OPTIONS),
       };
-    case "TakeRole": {
+    case "RevokeRole": {
       const call = auth.userRevokeRole({ name: user, role: change.role }, OPTIONS);
       return {
         description: `revoking the role ${change.role} from user ${user}`,

@@ -8,7 +8,7 @@ const MAX_CLIENTS = 512;
 /** A source of clients for one cluster's members. */
 export interface MemberClients {
   /** Returns the client that tries these endpoints in order. The caller must not close it. */
-  readonly of: (...endpoints: readonly string[]) => Client;
+  readonly clientFor: (...endpoints: readonly string[]) => Client;
 }
 
 /** A client certificate for connections to members. */
@@ -26,18 +26,18 @@ export class EndpointClients implements MemberClients {
   /** The clients, from the least to the most recently used. */
   readonly #clients = new Map<string, Client>();
 
-  of(...endpoints: readonly string[]): Client {
+  clientFor(...endpoints: readonly string[]): Client {
     return this.#getOrCreate(endpoints, undefined);
   }
 
   /** Returns a view of the cache for members that require a client certificate. */
   withTls(tls: MemberTls): MemberClients {
-    return { of: (...endpoints) => this.#getOrCreate(endpoints, tls) };
+    return { clientFor: (...endpoints) => this.#getOrCreate(endpoints, tls) };
   }
 
   /** Returns a view of the cache for members that require a password. */
   withLogin(user: UserLogin): MemberClients {
-    return { of: (...endpoints) => this.#getOrCreate(endpoints, undefined, user) };
+    return { clientFor: (...endpoints) => this.#getOrCreate(endpoints, undefined, user) };
   }
 
   close(): void {

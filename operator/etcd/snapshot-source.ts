@@ -12,7 +12,7 @@ export type { ClientTls, UserLogin };
 /** A snapshot ends with the SHA-256 of its database. */
 const TRAILER_BYTES = 32;
 /** A database consists of whole pages, and no page is smaller than this. */
-const PAGE_UNIT_BYTES = 512;
+const MIN_PAGE_BYTES = 512;
 /** The member first writes its database to a file, which takes minutes for many gigabytes. */
 const FIRST_CHUNK_TIMEOUT_MS = 600_000;
 const NEXT_CHUNK_TIMEOUT_MS = 60_000;
@@ -21,7 +21,7 @@ const NEXT_CHUNK_TIMEOUT_MS = 60_000;
  * The member to take a snapshot from if there is a choice. A follower has less load than the leader. `Alone` accepts a
  * member without a quorum, for when it is the only one left.
  */
-export type SourcePreference = "PreferFollower" | "Leader" | "Alone";
+export type SourcePreference = "PreferFollower" | "Leader" | "AllowWithoutQuorum";
 
 /** A member that can provide a snapshot. */
 export interface SnapshotSource {
@@ -63,21 +63,21 @@ export async function findSnapshotSources(
   user?: UserLogin,
 ): Promise<readonly SnapshotSource[]> {
   const results = await Promise.all(endpoints.map((endpoint) => checkEndpoint(endpoint, tls, user)));
-  const healthy = results.flatMap(({ endpoint, health }) =>
-    health.kind === "Running" && (preference === "Alone" || (health.healthy && !health.isLearner))
+  const candidates = results.flatMap(({ endpoint, health }) =>
+    health.kind === "Running" && (preference === "AllowWithoutQuorum" || (health.healthy && !health.isLearner))
       ? [{ endpoint, member: health }]
       : [],
   );
-  if (healthy.length === 0) {
+  if (candidates.length === 0) {
     const reasons = results.map(({ endpoint, health }) => `${endpoint} ${describeUnusableMember(health)}`);
     throw new SnapshotSourceError(`no healthy member to take a snapshot from: ${reasons.join("; ")}`);
   }
-  const clusters = new Set(healthy.map(({ member }) => member.clusterId));
+  const clusters = new Set(candidates.map(({ member }) => member.clusterId));
   if (clusters.size > 1) {
     throw new SnapshotSourceError(`the endpoints belong to several clusters: ${[...clusters].join(", ")}`);
   }
   const rank = ({ isLeader }: RunningMember): number => (isLeader === (preference === "Leader") ? 0 : 1);
-  return healthy
+  return candidates
     .toSorted((a, b) => rank(a.member) - rank(b.member) || b.member.raftIndex - a.member.raftIndex)
     .map(({ endpoint, member }) => toSnapshotSource(endpoint, member));
 }
@@ -192,7 +192,7 @@ class TrailerCheck {
   /** Returns a description of the problem, or undefined if the snapshot is intact. */
   validate(): string | undefined {
     if (this.bytes === 0) return "it is empty";
-    if (this.bytes % PAGE_UNIT_BYTES !== TRAILER_BYTES) return `it is truncated at ${String(this.bytes)} bytes`;
+    if (this.bytes % MIN_PAGE_BYTES !== TRAILER_BYTES) return `it is truncated at ${String(this.bytes)} bytes`;
     return this.#hash.digest().equals(this.#tail) ? undefined : "its hash does not match its content";
   }
 }

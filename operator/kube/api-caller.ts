@@ -163,7 +163,7 @@ export class ApiCaller {
 
   #toKubeError(call: ApiCall, error: unknown, deadline: Deadline): KubeError {
     const description = describeCall(call);
-    if (deadline.reason === "late") {
+    if (deadline.reason === "timeout") {
       const seconds = String(deadline.timeoutMs / 1000);
       return new KubeError({ kind: "Timeout" }, `${description}: the API server did not respond for ${seconds} s`, {
         cause: error,

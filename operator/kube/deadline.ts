@@ -7,7 +7,7 @@ export class Deadline {
   #timeoutMs: number;
   readonly #callerSignal: AbortSignal | undefined;
   #timer: Timer | undefined;
-  #reason: "none" | "late" | "cancelled" = "none";
+  #reason: "none" | "timeout" | "cancelled" = "none";
 
   constructor(clock: Clock, timeoutMs: number, callerSignal: AbortSignal | undefined) {
     this.#clock = clock;
@@ -23,7 +23,7 @@ export class Deadline {
   }
 
   /** Why the call was aborted, if it was. */
-  get reason(): "none" | "late" | "cancelled" {
+  get reason(): "none" | "timeout" | "cancelled" {
     return this.#reason;
   }
 
@@ -36,7 +36,7 @@ export class Deadline {
   extend(timeoutMs: number): void {
     this.#timeoutMs = timeoutMs;
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(timeoutMs, () => this.#abort("late"));
+    this.#timer = this.#clock.after(timeoutMs, () => this.#abort("timeout"));
   }
 
   /** Stops the deadline when the call has finished, so that it aborts nothing. */
@@ -45,7 +45,7 @@ export class Deadline {
     this.#callerSignal?.removeEventListener("abort", this.#cancel);
   }
 
-  #abort(reason: "late" | "cancelled"): void {
+  #abort(reason: "timeout" | "cancelled"): void {
     if (this.#reason !== "none") return;
     this.#reason = reason;
     this.#controller.abort();

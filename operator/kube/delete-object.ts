@@ -19,8 +19,8 @@ export async function deleteObject(
 ): Promise<void> {
   const { namespace = "", name, uid, resourceVersion } = metadata;
   if (uid === undefined) throw new Error(`cannot delete ${kind.kind} ${name}: its UID is unknown`);
-  const isUnchanged = guard === "unchanged" && resourceVersion !== undefined;
-  const preconditions = { uid, ...(isUnchanged && { resourceVersion }) };
+  const requiresUnchanged = guard === "unchanged" && resourceVersion !== undefined;
+  const preconditions = { uid, ...(requiresUnchanged && { resourceVersion }) };
   try {
     await client.delete(kind, { namespace, name }, { ...options, preconditions });
   } catch (error) {

@@ -13,7 +13,7 @@ const SERIES_WRITE_INTERVAL_MS = 60_000;
 /** The rate limit for each object: a burst that covers a whole membership change, then one event every ten seconds. */
 const OBJECT_RATE_LIMIT = { burst: 60, perSecond: 0.1 } as const;
 /** The maximum number of queued events. Further events are dropped. */
-const UNSENT_MAX = 200;
+const MAX_QUEUED_EVENTS = 200;
 /** How many series, and how many rate limiters, are kept. The oldest are evicted first. */
 const MAX_CACHE_ENTRIES = 2_000;
 /** The API server's limits (events.k8s.io/v1). */
@@ -31,7 +31,7 @@ export interface EventNotice {
   readonly action: string;
   readonly note: string;
   /** Events that name a budget have a rate limit of their own, so that they do not crowd out the others. */
-  readonly budget?: string;
+  readonly rateLimitGroup?: string;
 }
 
 /** The dependencies and settings of an event recorder. */
@@ -49,7 +49,7 @@ interface Series {
   readonly notice: EventNotice;
   readonly name: string;
   count: number;
-  written: number;
+  writtenCount: number;
   lastMs: number;
   timer: Timer | undefined;
 }
@@ -62,7 +62,7 @@ export class EventRecorder {
   readonly #options: RecorderOptions;
   readonly #series = new Map<string, Series>();
   readonly #buckets = new Map<string, TokenBucket>();
-  #unsent = 0;
+  #queuedCount = 0;
   #sequence = 0;
   #sending: Promise<void> = Promise.resolve();
 
@@ -77,11 +77,11 @@ export class EventRecorder {
     const existing = this.#series.get(key);
     if (existing && nowMs - existing.lastMs < SERIES_WINDOW_MS) return this.#repeat(existing, nowMs);
     existing?.timer?.cancel();
-    if (!this.#bucket(`${notice.regarding.metadata.uid ?? ""}/${notice.budget ?? ""}`, nowMs).tryTake(nowMs)) {
+    if (!this.#bucket(`${notice.regarding.metadata.uid ?? ""}/${notice.rateLimitGroup ?? ""}`, nowMs).tryTake(nowMs)) {
       return this.#options.onDropped(notice, "too many events for one object");
     }
     const name = this.#eventName(notice.regarding.metadata.name);
-    setBounded(this.#series, key, { notice, name, count: 1, written: 1, lastMs: nowMs, timer: undefined });
+    setBounded(this.#series, key, { notice, name, count: 1, writtenCount: 1, lastMs: nowMs, timer: undefined });
     this.#send(notice, () =>
       this.#options.client.create(eventKind, this.#buildEvent(notice, name), { attemptsMax: 3 }),
     );
@@ -92,7 +92,7 @@ export class EventRecorder {
     for (const series of this.#series.values()) {
       series.timer?.cancel();
       series.timer = undefined;
-      if (series.count > series.written) this.#writeSeries(series);
+      if (series.count > series.writtenCount) this.#writeSeries(series);
     }
     await this.#sending;
   }
@@ -104,14 +104,14 @@ export class EventRecorder {
     this.#writeSeries(series);
     series.timer = this.#options.clock.after(SERIES_WRITE_INTERVAL_MS, () => {
       series.timer = undefined;
-      if (series.count > series.written) this.#writeSeries(series);
+      if (series.count > series.writtenCount) this.#writeSeries(series);
     });
   }
 
   #writeSeries(series: Series): void {
     const { client, clock } = this.#options;
     const { notice, name, count } = series;
-    series.written = count;
+    series.writtenCount = count;
     const key = { namespace: namespaceOf(notice.regarding), name };
     const patch = { series: { count, lastObservedTime: microTime(clock.unixMs()) } };
     this.#send(notice, async () => {
@@ -126,8 +126,8 @@ export class EventRecorder {
   }
 
   #send(notice: EventNotice, write: () => Promise<unknown>): void {
-    if (this.#unsent >= UNSENT_MAX) return this.#options.onDropped(notice, "the event queue is full");
-    this.#unsent++;
+    if (this.#queuedCount >= MAX_QUEUED_EVENTS) return this.#options.onDropped(notice, "the event queue is full");
+    this.#queuedCount++;
     this.#sending = this.#sending.then(async () => {
       try {
         await write();
@@ -135,7 +135,7 @@ export class EventRecorder {
         if (!(error instanceof KubeError)) throw error;
         this.#options.onDropped(notice, error.message);
       } finally {
-        this.#unsent--;
+        this.#queuedCount--;
       }
     });
   }
@@ -162,15 +162,15 @@ export class EventRecorder {
     };
   }
 
-  #bucket(uid: string, nowMs: number): TokenBucket {
-    const bucket = this.#buckets.get(uid) ?? new TokenBucket(OBJECT_RATE_LIMIT, nowMs);
-    setBounded(this.#buckets, uid, bucket);
+  #bucket(key: string, nowMs: number): TokenBucket {
+    const bucket = this.#buckets.get(key) ?? new TokenBucket(OBJECT_RATE_LIMIT, nowMs);
+    setBounded(this.#buckets, key, bucket);
     return bucket;
   }
 
-  #eventName(regarding: string): string {
+  #eventName(objectName: string): string {
     const timestamp = this.#options.clock.unixMs().toString(16);
-    return `${regarding.slice(0, NAME_CHARACTERS_MAX)}.${timestamp}-${(this.#sequence++).toString(16)}`;
+    return `${objectName.slice(0, NAME_CHARACTERS_MAX)}.${timestamp}-${(this.#sequence++).toString(16)}`;
   }
 }
 

@@ -33,7 +33,7 @@ export class Informer<T extends KubeObject> {
   readonly #handlers: KeyHandler[] = [];
   readonly #indexHandlers: { readonly valuesOf: IndexFunction<T>; readonly handler: KeyHandler }[] = [];
   readonly #reflectors: readonly Reflector<T>[];
-  readonly #unlisted: Set<number>;
+  readonly #unsyncedReflectors: Set<number>;
   readonly #synced = Promise.withResolvers<void>();
   #resync: Timer | undefined;
 
@@ -41,13 +41,13 @@ export class Informer<T extends KubeObject> {
     this.#options = options;
     this.#cache = new ObjectCache(options.indexes ?? {}, (before, after) => this.#notify(before, after));
     const namespaces = options.namespaces ?? [undefined];
-    this.#unlisted = new Set(namespaces.keys());
+    this.#unsyncedReflectors = new Set(namespaces.keys());
     this.#reflectors = namespaces.map((namespace, index) => this.#createReflector(namespace, index));
   }
 
   /** Whether the initial list has been loaded. Until then, an object that is missing from the cache may still exist. */
   get hasSynced(): boolean {
-    return this.#unlisted.size === 0;
+    return this.#unsyncedReflectors.size === 0;
   }
 
   /** Resolves when the initial list has been loaded. */
@@ -115,9 +115,9 @@ export class Informer<T extends KubeObject> {
       random,
       onProblem,
       sink: {
-        onList: ({ items, resourceVersion }, isNewHistory) => {
-          this.#cache.replace({ items: items.map(withOwnFieldsOnly), resourceVersion }, namespace, isNewHistory);
-          this.#unlisted.delete(index);
+        onList: ({ items, resourceVersion }, wasRolledBack) => {
+          this.#cache.replace({ items: items.map(withOwnFieldsOnly), resourceVersion }, namespace, wasRolledBack);
+          this.#unsyncedReflectors.delete(index);
           if (this.hasSynced) this.#synced.resolve();
         },
         onEvent: ({ type, object }) => {

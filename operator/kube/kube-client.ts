@@ -216,13 +216,13 @@ export class KubeClient {
   async #listPages<T extends KubeObject>(
     kind: ResourceKind<T>,
     selection: Selection,
-    limit: number | undefined,
+    pageSize: number | undefined,
     limits: CallLimits,
   ): Promise<ObjectList<T>> {
     const items: T[] = [];
     let continueToken: string | undefined;
     for (;;) {
-      const query = { limit, continue: continueToken, ...selectorQuery(selection) };
+      const query = { limit: pageSize, continue: continueToken, ...selectorQuery(selection) };
       const call: ApiCall = { verb: "list", kind, target: selectionTarget(selection), query, ...limits };
       const page = (await this.#caller.call(call)) as WireList<T>;
       for (const item of page.items ?? []) items.push(withTypeMeta(kind, item));

@@ -60,7 +60,7 @@ export class LeaderElector {
   readonly #options: ElectorOptions;
   readonly #times: ElectionTimes;
   readonly #stopped = new AbortController();
-  #state: "candidate" | "leading" | "over" = "candidate";
+  #state: "candidate" | "leading" | "stopped" = "candidate";
   #observed: { readonly lease: Lease; readonly atMs: number } | undefined;
   /** When the request that last renewed the lease was sent. */
   #renewedMs = 0;
@@ -73,7 +73,7 @@ export class LeaderElector {
   }
 
   /** Whether this process is the leader at this moment. */
-  isHolding(): boolean {
+  isLeader(): boolean {
     const { clock } = this.#options;
     return this.#state === "leading" && clock.monotonicMs() < this.#renewedMs + this.#times.renewDeadlineMs;
   }
@@ -93,12 +93,12 @@ export class LeaderElector {
    * calling this.
    */
   async stop(): Promise<void> {
-    const wasHolding = this.isHolding();
-    this.#state = "over";
+    const wasLeader = this.isLeader();
+    this.#state = "stopped";
     this.#deadline?.cancel();
     this.#stopped.abort();
     await this.#loop;
-    if (wasHolding) await this.#release();
+    if (wasLeader) await this.#release();
   }
 
   async #run(): Promise<void> {
@@ -106,7 +106,7 @@ export class LeaderElector {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
-        await this.#tryOnce();
+        await this.#tryAcquireOrRenew();
       } catch (error) {
         if (!(error instanceof KubeError)) throw error;
         if (!signal.aborted && !isFault(error, "Conflict", "AlreadyExists")) {
@@ -118,7 +118,7 @@ export class LeaderElector {
     }
   }
 
-  async #tryOnce(): Promise<void> {
+  async #tryAcquireOrRenew(): Promise<void> {
     const { client, clock, lease: key, identity } = this.#options;
     if (this.#state === "leading" && this.#observed) {
       const sentMs = clock.monotonicMs();
@@ -131,7 +131,7 @@ export class LeaderElector {
     this.#observe(current);
     const holder = leaseHolder(current);
     if (holder !== undefined && holder !== identity) {
-      if (this.#state === "leading") return this.#lose(`${holder} has acquired the Lease`);
+      if (this.#state === "leading") return this.#loseLeadership(`${holder} has acquired the Lease`);
       if (sentMs < (this.#observed?.atMs ?? sentMs) + leaseDurationMs(current, this.#times)) return;
     }
     await this.#update(current, sentMs);
@@ -178,22 +178,22 @@ export class LeaderElector {
   }
 
   #onLeaseWritten(lease: Lease, sentMs: number): void {
-    if (this.#state === "over") return;
+    if (this.#state === "stopped") return;
     this.#observe(lease);
     this.#renewedMs = sentMs;
     this.#deadline?.cancel();
     const remainingMs = sentMs + this.#times.renewDeadlineMs - this.#options.clock.monotonicMs();
     this.#deadline = this.#options.clock.after(remainingMs, () => {
-      this.#lose(`the Lease could not be renewed for ${String(this.#times.renewDeadlineMs / 1000)} s`);
+      this.#loseLeadership(`the Lease could not be renewed for ${String(this.#times.renewDeadlineMs / 1000)} s`);
     });
     if (this.#state === "leading") return;
     this.#state = "leading";
     this.#options.onAcquired();
   }
 
-  #lose(reason: string): void {
-    if (this.#state === "over") return;
-    this.#state = "over";
+  #loseLeadership(reason: string): void {
+    if (this.#state === "stopped") return;
+    this.#state = "stopped";
     this.#deadline?.cancel();
     this.#stopped.abort();
     this.#options.onLost(reason);

@@ -73,9 +73,9 @@ export class ObjectCache<T extends KubeObject> {
    * Replaces the objects of one namespace, or of all, with a complete list. Cached objects that are newer than the list
    * are kept. With `isNewHistory` the list always wins, because the server has been rolled back to an earlier state.
    */
-  replace(list: ObjectList<T>, namespace: string | undefined, isNewHistory: boolean): void {
+  replace(list: ObjectList<T>, namespace: string | undefined, wasRolledBack: boolean): void {
     const isNewerThanList = ({ metadata }: T): boolean =>
-      !isNewHistory && isOlder(list.resourceVersion, metadata.resourceVersion);
+      !wasRolledBack && isOlder(list.resourceVersion, metadata.resourceVersion);
     const listed = new Map(list.items.map((object) => [keyOf(object), object]));
     for (const [key, cached] of this.#objects) {
       const isInScope = namespace === undefined || cached.metadata.namespace === namespace;

@@ -26,7 +26,7 @@ export interface ReflectorSink<T> {
    * Receives a complete list. `isNewHistory` means that the server was rolled back, for example by a restore, so any
    * newer versions seen before are invalid.
    */
-  onList(list: ObjectList<T>, isNewHistory: boolean): void;
+  onList(list: ObjectList<T>, wasRolledBack: boolean): void;
   onEvent(event: Exclude<WatchEvent<T>, { type: "BOOKMARK" }>): void;
 }
 

@@ -24,7 +24,7 @@ export async function replacementRefusal(
   client: KubeClient,
   kind: ResourceKind,
   replacement: DesiredKubeObject,
-  freed: QuotaUsage,
+  oldUsage: QuotaUsage,
 ): Promise<string | undefined> {
   try {
     await client.dryRunCreate(kind, replacement, SHORT_CALL_LIMITS);
@@ -33,7 +33,7 @@ export async function replacementRefusal(
     // The API server checks the name only after validation and admission.
     if (isFault(error, "AlreadyExists")) return undefined;
     if (isInconclusive(error)) return undefined;
-    if (isFault(error, "Forbidden")) return fitsQuota(error.message, freed) ? undefined : error.message;
+    if (isFault(error, "Forbidden")) return fitsQuota(error.message, oldUsage) ? undefined : error.message;
     // An admission webhook that is down causes a server error, and would do so for the real object too.
     const isServerError = error instanceof KubeError && (error.status ?? 0) >= 500;
     if (isServerError || isFault(error, "Invalid", "Timeout")) return error.message;
@@ -49,12 +49,12 @@ function isInconclusive(error: unknown): boolean {
 }
 
 /** Whether the error is about a quota that is exceeded only because the old object still counts against it. */
-function fitsQuota(message: string, freed: QuotaUsage): boolean {
+function fitsQuota(message: string, oldUsage: QuotaUsage): boolean {
   const [requested, used, limited] = (EXCEEDED_QUOTA.exec(message) ?? []).slice(1).map(parseAmounts);
   if (!requested || !used || !limited) return false;
   return [...requested].every(([resource, amount]) => {
-    const after = (used.get(resource) ?? 0) - freed(resource) + amount;
-    return Math.round(1000 * after) <= Math.round(1000 * (limited.get(resource) ?? Infinity));
+    const usageAfterReplacement = (used.get(resource) ?? 0) - oldUsage(resource) + amount;
+    return Math.round(1000 * usageAfterReplacement) <= Math.round(1000 * (limited.get(resource) ?? Infinity));
   });
 }
 

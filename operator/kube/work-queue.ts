@@ -5,7 +5,7 @@ import { TokenBucket } from "./token-bucket.ts";
 const BACKOFF_MIN_MS = 100;
 const BACKOFF_MAX_MS = 60_000;
 /** The rate limit for the retries of all keys together, so that retries do not make an outage worse. */
-const RETRIES = { burst: 100, perSecond: 10 } as const;
+const RETRY_RATE_LIMIT = { burst: 100, perSecond: 10 } as const;
 /**
  * Far more keys than one operator has objects. A key beyond the limit is dropped, and the next resync adds it again.
  */
@@ -50,7 +50,7 @@ export interface WorkQueueOptions {
  */
 export class WorkQueue {
   readonly #options: WorkQueueOptions;
-  readonly #retries: TokenBucket;
+  readonly #retryLimiter: TokenBucket;
   readonly #waiting = new Map<string, { readonly sinceMs: number }>();
   readonly #running = new Map<string, { isDirty: boolean }>();
   readonly #delayed = new Map<string, { readonly dueMs: number; readonly timer: Timer }>();
@@ -61,7 +61,7 @@ export class WorkQueue {
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
-    this.#retries = new TokenBucket(RETRIES, options.clock.monotonicMs());
+    this.#retryLimiter = new TokenBucket(RETRY_RATE_LIMIT, options.clock.monotonicMs());
   }
 
   /** Queues the key. */
@@ -73,7 +73,7 @@ export class WorkQueue {
     } else if (!this.#waiting.has(key) && this.#waiting.size < KEYS_MAX) {
       this.#waiting.set(key, { sinceMs: this.#options.clock.monotonicMs() });
       this.#options.observer?.added();
-      this.#pump();
+      this.#dispatch();
     }
   }
 
@@ -96,7 +96,7 @@ export class WorkQueue {
   start(): void {
     if (this.#state !== "created") return;
     this.#state = "started";
-    this.#pump();
+    this.#dispatch();
   }
 
   /**
@@ -116,7 +116,7 @@ export class WorkQueue {
     timer.cancel();
   }
 
-  #pump(): void {
+  #dispatch(): void {
     for (const [key, { sinceMs }] of this.#waiting) {
       if (this.#state !== "started" || this.#running.size >= this.#options.concurrency) break;
       this.#waiting.delete(key);
@@ -150,7 +150,11 @@ export class WorkQueue {
     const failures = (this.#failures.get(key) ?? 0) + 1;
     this.#failures.set(key, failures);
     const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** (failures - 1)) * (0.75 + random() / 4);
-    const retryMs = Math.max(backoffMs, this.#retries.reserve(clock.monotonicMs()), retryAfterDelayMs?.(error) ?? 0);
+    const retryMs = Math.max(
+      backoffMs,
+      this.#retryLimiter.reserve(clock.monotonicMs()),
+      retryAfterDelayMs?.(error) ?? 0,
+    );
     observer?.retried();
     onError(key, error, failures, retryMs);
     this.addAfter(key, retryMs);
@@ -160,7 +164,7 @@ export class WorkQueue {
     const isDirty = this.#running.get(key)?.isDirty ?? false;
     this.#running.delete(key);
     if (isDirty) this.add(key);
-    this.#pump();
+    this.#dispatch();
     if (this.#state === "stopped" && this.#running.size === 0) this.#idle.resolve();
   }
 }

@@ -57,15 +57,15 @@ export class ClusterMetrics {
   readonly #clusters = new Map<string, LabelledSample>();
   #externalSamples: () => readonly LabelledSample[] = () => [];
   /** The samples of the current scrape, which all gauges share. */
-  #scraped: readonly LabelledSample[] = [];
+  #scrapeSamples: readonly LabelledSample[] = [];
 
   constructor(registry: Registry) {
     registry.beforeScrape(() => {
-      this.#scraped = [...this.#clusters.values(), ...this.#externalSamples()];
+      this.#scrapeSamples = [...this.#clusters.values(), ...this.#externalSamples()];
     });
     const clusterLabels = ["namespace", "cluster"];
     const addClusterGauge = (name: string, help: string, read: (sample: ClusterSample) => number | undefined): void =>
-      registry.gaugeOf(name, help, () => this.#collectValues(read), clusterLabels);
+      registry.callbackGauge(name, help, () => this.#collectValues(read), clusterLabels);
     addClusterGauge(
       "kvorum_cluster_last_look_timestamp_seconds",
       "Unix time at which the operator last observed the cluster. The cluster's other series date from that time.",
@@ -109,13 +109,13 @@ export class ClusterMetrics {
       "Unix time at which the first of the cluster's certificates expires unless it is renewed.",
       (sample) => sample.certificateExpirySeconds,
     );
-    registry.gaugeOf(
+    registry.callbackGauge(
       "kvorum_cluster_condition",
       "Status of the cluster's conditions: 1 is True, 0 is False, -1 is Unknown.",
       () => this.#collectSeries(({ conditions }) => conditionSeries(conditions)),
       [...clusterLabels, "type"],
     );
-    registry.gaugeOf(
+    registry.callbackGauge(
       "kvorum_cluster_condition_reason",
       "1 for the current reason of each of the cluster's conditions.",
       () => this.#collectSeries(({ conditions }) => reasonSeries(conditions)),
@@ -126,7 +126,12 @@ export class ClusterMetrics {
 
   #addMemberGauges(registry: Registry, labelNames: readonly string[]): void {
     const addMemberGauge = (name: string, help: string, read: (sample: MemberSample) => number | undefined): void =>
-      registry.gaugeOf(name, help, () => this.#collectSeries(({ members }) => memberSeries(members, read)), labelNames);
+      registry.callbackGauge(
+        name,
+        help,
+        () => this.#collectSeries(({ members }) => memberSeries(members, read)),
+        labelNames,
+      );
     addMemberGauge("kvorum_cluster_member_leader", "1 if the member is the leader.", ({ isLeader }) =>
       Number(isLeader),
     );
@@ -151,7 +156,7 @@ export class ClusterMetrics {
   }
 
   /** Sets the source of the samples of etcd clusters that the operator only backs up. Each scrape reads it. */
-  setExternal(samples: () => readonly LabelledSample[]): void {
+  setExternalSampleSource(samples: () => readonly LabelledSample[]): void {
     this.#externalSamples = samples;
   }
 
@@ -168,7 +173,7 @@ export class ClusterMetrics {
   }
 
   #collectSeries(read: (sample: ClusterSample) => readonly LabelledValue[]): readonly LabelledValue[] {
-    return this.#scraped.flatMap(({ labels, sample }) =>
+    return this.#scrapeSamples.flatMap(({ labels, sample }) =>
       read(sample).map((series) => ({ labels: { ...labels, ...series.labels }, value: series.value })),
     );
   }

@@ -50,7 +50,7 @@ export class HealthServer {
       "/healthz": (response) => respondWithChecks(livenessChecks, response),
       "/readyz": (response) => respondWithChecks(readinessChecks, response),
     };
-    const isShared = sameAddress(metricsAddress, healthAddress);
+    const isShared = isSameAddress(metricsAddress, healthAddress);
     if (metricsAddress)
       await this.#listen("--metrics-addr", metricsAddress, isShared ? { ...metrics, ...health } : metrics);
     if (healthAddress && !isShared) await this.#listen("--health-addr", healthAddress, health);
@@ -110,6 +110,6 @@ function respondWithChecks(checks: readonly HealthCheck[], response: ServerRespo
   response.writeHead(isHealthy ? 200 : 503, { "Content-Type": "text/plain; charset=utf-8" }).end(text);
 }
 
-function sameAddress(left: ListenAddress | undefined, right: ListenAddress | undefined): boolean {
+function isSameAddress(left: ListenAddress | undefined, right: ListenAddress | undefined): boolean {
   return left !== undefined && left.host === right?.host && left.port === right.port && left.port !== 0;
 }

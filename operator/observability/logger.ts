@@ -47,10 +47,10 @@ export function operatorLogger({ level, format, destination }: LoggerOptions): L
 }
 
 /** Formats an error and its chain of causes as one string. */
-export function errorText(error: unknown, hasStack = false): string {
+export function errorText(error: unknown, includeStack = false): string {
   if (!(error instanceof Error)) return String(error);
-  const text = hasStack ? (error.stack ?? error.message) : error.message;
-  return error.cause === undefined ? text : `${text}: ${errorText(error.cause, hasStack)}`;
+  const text = includeStack ? (error.stack ?? error.message) : error.message;
+  return error.cause === undefined ? text : `${text}: ${errorText(error.cause, includeStack)}`;
 }
 
 /** Adapts pino, which takes the fields before the message, to the `Logger` interface. */

@@ -50,17 +50,21 @@ export class OperatorMetrics {
     );
     this.#leader = registry.gauge("kvorum_operator_leader", "1 if this operator is the leader.");
     this.#leader.set(0);
-    const queue = ["name"];
-    this.#depth = registry.gauge("workqueue_depth", "Number of keys in the work queue.", queue);
-    this.#adds = registry.counter("workqueue_adds_total", "Number of keys added to the work queue.", queue);
-    this.#retries = registry.counter("workqueue_retries_total", "Number of keys requeued after a failure.", queue);
+    const queueLabelNames = ["name"];
+    this.#depth = registry.gauge("workqueue_depth", "Number of keys in the work queue.", queueLabelNames);
+    this.#adds = registry.counter("workqueue_adds_total", "Number of keys added to the work queue.", queueLabelNames);
+    this.#retries = registry.counter(
+      "workqueue_retries_total",
+      "Number of keys requeued after a failure.",
+      queueLabelNames,
+    );
     this.#queueWaitSeconds = registry.histogram(
       "workqueue_queue_duration_seconds",
       "Time that keys spent in the work queue.",
       DURATION_BUCKETS_SECONDS,
-      queue,
+      queueLabelNames,
     );
-    const controller = ["controller"];
+    const controllerLabelNames = ["controller"];
     this.#reconciles = registry.counter(
       "kvorum_operator_reconcile_total",
       "Number of reconciles by result: success, requeued or error.",
@@ -69,13 +73,13 @@ export class OperatorMetrics {
     this.#errors = registry.counter(
       "kvorum_operator_reconcile_errors_total",
       "Number of failed reconciles.",
-      controller,
+      controllerLabelNames,
     );
     this.#reconcileSeconds = registry.histogram(
       "kvorum_operator_reconcile_duration_seconds",
       "Duration of reconciles.",
       DURATION_BUCKETS_SECONDS,
-      controller,
+      controllerLabelNames,
     );
     this.#watchProblems = registry.counter(
       "kvorum_operator_watch_problems_total",
@@ -102,20 +106,20 @@ export class OperatorMetrics {
 
   /** Returns the observer to which a controller's work queue reports its events. */
   controller(name: string): ControllerObserver {
-    const queue = { name };
-    const controller = { controller: name };
-    this.#depth.set(0, queue);
-    this.#errors.add(0, controller);
+    const queueLabels = { name };
+    const controllerLabels = { controller: name };
+    this.#depth.set(0, queueLabels);
+    this.#errors.add(0, controllerLabels);
     return {
-      added: () => this.#adds.add(1, queue),
-      depth: (keys) => this.#depth.set(keys, queue),
-      started: (waitedMs) => this.#queueWaitSeconds.observe(waitedMs / 1000, queue),
+      added: () => this.#adds.add(1, queueLabels),
+      depth: (keys) => this.#depth.set(keys, queueLabels),
+      started: (waitedMs) => this.#queueWaitSeconds.observe(waitedMs / 1000, queueLabels),
       finished: (workedMs, result) => {
         this.#reconciles.add(1, { controller: name, result });
-        if (result === "error") this.#errors.add(1, controller);
-        this.#reconcileSeconds.observe(workedMs / 1000, controller);
+        if (result === "error") this.#errors.add(1, controllerLabels);
+        this.#reconcileSeconds.observe(workedMs / 1000, controllerLabels);
       },
-      retried: () => this.#retries.add(1, queue),
+      retried: () => this.#retries.add(1, queueLabels),
     };
   }
 }

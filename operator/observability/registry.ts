@@ -45,7 +45,12 @@ export class Registry {
   }
 
   /** Registers a gauge that calls `read` at each scrape. It exports only the series that `read` returns. */
-  gaugeOf(name: string, help: string, read: () => readonly LabelledValue[], labelNames: readonly string[] = []): void {
+  callbackGauge(
+    name: string,
+    help: string,
+    read: () => readonly LabelledValue[],
+    labelNames: readonly string[] = [],
+  ): void {
     const collect = (): void => {
       gauge.reset();
       for (const { labels, value } of read()) gauge.set(labels, value);

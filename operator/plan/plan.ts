@@ -1,10 +1,10 @@
 import { adopt, adoptObjects } from "./cluster/lifecycle/adopt.ts";
 import { planDisableAuth, planEnableAuth } from "./cluster/authentication.ts";
 import { bootstrap } from "./cluster/lifecycle/bootstrap.ts";
-import { clusterIdentity } from "./cluster/membership/cluster-identity.ts";
+import { blockOnClusterIdMismatch } from "./cluster/membership/cluster-identity.ts";
 import type { Decision } from "./cluster/decision.ts";
-import { deletion } from "./cluster/lifecycle/deletion.ts";
-import { hibernation } from "./cluster/lifecycle/hibernation.ts";
+import { planDeletion } from "./cluster/lifecycle/deletion.ts";
+import { planHibernation } from "./cluster/lifecycle/hibernation.ts";
 import { changeMembership } from "./cluster/membership/change-membership.ts";
 import { addFinalizer, applyObjectsFirst } from "./cluster/objects.ts";
 import type { Observation } from "./cluster/observation.ts";
@@ -35,7 +35,7 @@ import { takeOver } from "./cluster/takeover/take-over.ts";
 export function plan(observation: Observation): Decision {
   const decision =
     giveBackBeforeDeletion(observation) ??
-    deletion(observation, noDataMessage(observation)) ??
+    planDeletion(observation, noDataMessage(observation)) ??
     pause(observation) ??
     addFinalizer(observation) ??
     adoptObjects(observation) ??
@@ -51,7 +51,7 @@ function planPodsAndMembers(observation: Observation): Decision {
   return (
     adoptPods(observation) ??
     takeOver(observation) ??
-    unlessSeedRefused(observation, replaceData(observation, planLifecycle)) ??
+    unlessFirstPodRefused(observation, replaceData(observation, planLifecycle)) ??
     recover(observation, planLifecycle(observation))
   );
 }
@@ -60,7 +60,7 @@ function planPodsAndMembers(observation: Observation): Decision {
  * Blocks an in-place restore from beginning while the API server would refuse the first new pod, because the restore
  * stops every pod.
  */
-function unlessSeedRefused(observation: Observation, decision: Decision | undefined): Decision | undefined {
+function unlessFirstPodRefused(observation: Observation, decision: Decision | undefined): Decision | undefined {
   const refusal = decision?.step.kind === "BeginReplacement" ? podAt(observation, 0)?.replacementRefusal : undefined;
   return refusal === undefined ? decision : blockRestart(observation, refusal);
 }
@@ -68,10 +68,10 @@ function unlessSeedRefused(observation: Observation, decision: Decision | undefi
 /** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */
 function planLifecycle(observation: Observation): Decision {
   return (
-    clusterIdentity(observation) ??
+    blockOnClusterIdMismatch(observation) ??
     adopt(observation) ??
     bootstrap(observation) ??
-    hibernation(observation) ??
+    planHibernation(observation) ??
     (hasQuorum(observation) ? freeSpace(observation, planWithQuorum(observation)) : quorumLost(observation))
   );
 }

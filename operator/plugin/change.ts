@@ -28,7 +28,7 @@ export interface Write {
 export interface Change {
   readonly writes: readonly Write[];
   /** A description of the data that the change discards. The user must confirm it. */
-  readonly loss?: string;
+  readonly dataLossWarning?: string;
   readonly progress: () => Promise<Progress>;
 }
 
@@ -44,25 +44,25 @@ export function addChangeFlags(command: Command): Command {
 
 /** Asks for confirmation if necessary, writes the objects, and waits for the change to finish. */
 export async function makeChange(session: Session, flags: ChangeFlags, change: Change): Promise<void> {
-  const { writes, loss, progress } = change;
-  if (loss !== undefined) session.note(loss);
+  const { writes, dataLossWarning, progress } = change;
+  if (dataLossWarning !== undefined) session.printNote(dataLossWarning);
   if (flags.dryRun) {
     const objects = writes.map(({ object }) => ({ ...object, status: undefined }) as KubeObject);
     return print(session, objects, flags.output ?? "yaml");
   }
-  if (loss !== undefined && !flags.yes) await confirm(session);
+  if (dataLossWarning !== undefined && !flags.yes) await confirm(session);
   const { stdout, stderr } = session.streams;
   const report = (line: string): void => void (flags.output ? stderr : stdout).write(`${line}\n`);
-  let request: { readonly kind: ResourceKind; readonly stored: KubeObject } | undefined;
+  let lastCreated: { readonly kind: ResourceKind; readonly stored: KubeObject } | undefined;
   for (const { kind, object, patch } of writes) {
     const { name } = object.metadata;
     if (patch) await session.client.mergePatch(kind, session.key(name), patch);
-    else request = { kind, stored: await session.client.create(kind, object) };
+    else lastCreated = { kind, stored: await session.client.create(kind, object) };
     report(`${kind.kind.toLowerCase()}/${name} ${patch ? "patched" : "created"}`);
   }
   // The last object that was created represents the request, so deleting it cancels the change.
   const poll = async (): Promise<Progress> => {
-    if (request) await reread(session, request.kind, request.stored);
+    if (lastCreated) await reread(session, lastCreated.kind, lastCreated.stored);
     return progress();
   };
   if (flags.wait) report(await follow(session, poll, flags.timeout));

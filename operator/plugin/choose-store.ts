@@ -14,8 +14,9 @@ export async function chooseStore(session: Session, cluster: string, requested: 
     throw new PluginError(
       `the namespace ${session.namespace} has no EtcdBackupStore: create one as in docs/operator/backup.md`,
     );
-  const [only, ...others] = requested === undefined ? await candidateStores(session, cluster, stores) : [requested];
-  if (only !== undefined && others.length === 0 && stores.includes(only)) return only;
+  const [candidate, ...others] =
+    requested === undefined ? await candidateStores(session, cluster, stores) : [requested];
+  if (candidate !== undefined && others.length === 0 && stores.includes(candidate)) return candidate;
   const cause = requested === undefined ? "there are several stores" : `there is no EtcdBackupStore ${requested}`;
   throw new PluginError(`${cause}: set --store to one of ${stores.join(", ")}`);
 }

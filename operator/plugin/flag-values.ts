@@ -15,6 +15,6 @@ export function parsePositive(text: string): number {
 }
 
 /** Gathers the values of a flag that may be repeated. */
-export function collect(value: string, previous: readonly string[] = []): readonly string[] {
+export function collectRepeated(value: string, previous: readonly string[] = []): readonly string[] {
   return [...previous, value];
 }

@@ -35,7 +35,7 @@ export interface Progress {
 /** Polls a change and prints its progress. Returns its last message, or throws if it fails. */
 export async function follow(session: Session, poll: () => Promise<Progress>, timeoutMs = 0): Promise<string> {
   const startMs = performance.now();
-  let shown = { message: "", atMs: 0 };
+  let lastPrinted = { message: "", atMs: 0 };
   for (;;) {
     const { state, message } = await poll().catch((error: unknown): Progress => {
       if (!isFault(error, "Unavailable", "Timeout", "TooManyRequests")) throw error;
@@ -46,9 +46,9 @@ export async function follow(session: Session, poll: () => Promise<Progress>, ti
     const elapsedMs = performance.now() - startMs;
     if (timeoutMs > 0 && elapsedMs >= timeoutMs)
       throw new PluginError(`timed out, and the operator continues with the change: ${message}`);
-    if (message !== shown.message || elapsedMs - shown.atMs >= REPEAT_MS) {
-      session.note(`[${(elapsedMs / 1000).toFixed(0)}s] ${message}`);
-      shown = { message, atMs: elapsedMs };
+    if (message !== lastPrinted.message || elapsedMs - lastPrinted.atMs >= REPEAT_MS) {
+      session.printNote(`[${(elapsedMs / 1000).toFixed(0)}s] ${message}`);
+      lastPrinted = { message, atMs: elapsedMs };
     }
     await sleep(POLL_MS);
   }
@@ -88,14 +88,15 @@ export function canceledProgress({ metadata: { name } }: EtcdCluster, cause: str
  */
 export function clusterProgress(
   { metadata, status }: EtcdCluster,
-  failures: readonly ClusterReason[],
+  failureReasons: readonly ClusterReason[],
   result: string | undefined,
 ): Progress {
   const ready = findCondition(status?.conditions, "Ready");
   if (!ready || status?.observedGeneration !== metadata.generation)
     return { state: "Running", message: WAITING_FOR_OPERATOR };
   const { reason, message } = ready;
-  if (failures.some((failure) => failure === reason)) return { state: "Failed", message: `${reason}: ${message}` };
+  if (failureReasons.some((failure) => failure === reason))
+    return { state: "Failed", message: `${reason}: ${message}` };
   const isOtherwiseHealthy =
     LOW_PRIORITY_REASONS.includes(reason) && status?.members?.every(({ healthy }) => healthy) === true;
   if (isOtherwiseHealthy && result !== undefined)

@@ -13,7 +13,7 @@ import { addRestore } from "./commands/restore.ts";
 import { addStatus } from "./commands/status.ts";
 import { addTop } from "./commands/top.ts";
 import { addUndo } from "./commands/undo.ts";
-import { collect } from "./flag-values.ts";
+import { collectRepeated } from "./flag-values.ts";
 import type { ConnectionFlags } from "./kubectl/kubectl-flags.ts";
 import { ChildProcessError, PluginError } from "./plugin-error.ts";
 import { requireTextArguments } from "./require-text-arguments.ts";
@@ -41,7 +41,7 @@ export async function pluginMain(args: readonly string[], streams: Streams): Pro
     .option("--context <name>", "the kubeconfig context to use")
     .option("--kubeconfig <file>", "the kubeconfig file to use")
     .option("--as <user>", "the Kubernetes user to impersonate")
-    .option("--as-group <group>", "a group to impersonate; may be repeated", collect)
+    .option("--as-group <group>", "a group to impersonate; may be repeated", collectRepeated)
     .version(`kubectl-kvorum ${OPERATOR_VERSION}`, "--version")
     .exitOverride()
     .configureHelp({ helpWidth: 120, showGlobalOptions: true })

@@ -15,10 +15,10 @@ export function parsePoint(input: string, nowMs: number): PointInTime {
   if (text === "LATEST") return {};
   if (/^[1-9]\d{0,14}$/.test(text)) return { revision: Number(text) };
   const agoMs = durationMs(text.toLowerCase());
-  const [, date = "", clock = "", zone = ""] = RFC_3339.exec(text) ?? [];
+  const [, date = "", timeOfDay = "", zone = ""] = RFC_3339.exec(text) ?? [];
   // JavaScript would read February 30 as a day in March.
   const isDate = !Number.isNaN(Date.parse(date)) && new Date(date).toISOString().startsWith(date);
-  const ms = agoMs === undefined ? (isDate ? Date.parse(`${date}T${clock}${zone}`) : Number.NaN) : nowMs - agoMs;
+  const ms = agoMs === undefined ? (isDate ? Date.parse(`${date}T${timeOfDay}${zone}`) : Number.NaN) : nowMs - agoMs;
   if (!(ms >= 0))
     throw new InvalidArgumentError(
       "Use a time with its zone (2026-12-01T10:00:00Z), a duration (10m), a revision or latest.",

@@ -28,14 +28,14 @@ export function restoreTemplate(
   const { version, image, server, maintenance, resources, scheduling, podMetadata, disruption, access, auth } = spec;
   const mode = spec.tls?.mode ?? status?.tls?.mode;
   const compatibility = server.compatibility ?? (status?.etcdVersion?.startsWith("3.6.") === true ? "v3.6" : undefined);
-  const volume = size ?? desiredVolumeSize(original);
+  const volumeSize = size ?? desiredVolumeSize(original);
   const hasUsedAutoGrow = status?.autoGrowSize !== undefined && server.quotaBackendBytes === undefined;
   return {
     replicas: spec.replicas || status?.voters,
     version,
     image,
     // Without autoGrow, the default quota would be capped at 8Gi.
-    storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volume } }), ...spec.storage, size: volume },
+    storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volumeSize } }), ...spec.storage, size: volumeSize },
     server: { ...server, compatibility },
     maintenance,
     resources,

@@ -16,7 +16,7 @@ import { kubectlFlags, type ConnectionFlags } from "./kubectl/kubectl-flags.ts";
 import { KubectlProxy } from "./kubectl/kubectl-proxy.ts";
 import { PluginError } from "./plugin-error.ts";
 
-const PLUGIN = "kubectl-kvorum";
+const PLUGIN_NAME = "kubectl-kvorum";
 
 /** Results go to `stdout`. Progress, prompts and errors go to `stderr`. */
 export interface Streams {
@@ -43,8 +43,8 @@ export class Session {
       connection,
       clock: systemClock,
       random: Math.random,
-      userAgent: `${PLUGIN}/${OPERATOR_VERSION}`,
-      fieldManager: PLUGIN,
+      userAgent: `${PLUGIN_NAME}/${OPERATOR_VERSION}`,
+      fieldManager: PLUGIN_NAME,
     });
     this.namespace = flags.namespace || connection.namespace || "default";
     this.streams = streams;
@@ -97,7 +97,7 @@ export class Session {
   }
 
   /** Prints a line of progress or a warning. */
-  note(text: string): void {
+  printNote(text: string): void {
     this.streams.stderr.write(`${text}\n`);
   }
 

@@ -48,14 +48,14 @@ export interface ClusterState {
 /** The state of TLS between clients and members. */
 export interface TlsState {
   /** Whether all members accept TLS clients, so that the connection Secret can be published to applications. */
-  readonly isServed: boolean;
+  readonly isAcceptedByAllMembers: boolean;
   /** Whether the CA exists. No other certificate can be issued without it. */
   readonly hasCA: boolean;
   /** The hosts at which clients outside Kubernetes reach the members. The members' certificates name them. */
-  readonly outsideHosts: readonly string[];
+  readonly externalHosts: readonly string[];
   readonly members: MemberSecrets;
   /** The ordinals whose pods already mount their own Secret. */
-  readonly mounted: readonly number[];
+  readonly mountedOrdinals: readonly number[];
 }
 
 /** An existing claim. */
@@ -109,9 +109,12 @@ function desiredCertificateSecrets(
   if (!tls) return [];
   const canIssue = tls.hasCA || cluster.spec.tls?.secrets !== undefined;
   const isNotMountedYet = ({ ordinal }: DesiredCertificate): boolean =>
-    ordinal !== undefined && !tls.mounted.includes(ordinal);
-  return clusterCertificates(cluster, tls.outsideHosts, tls.members, clusterDomain)
-    .filter(({ purpose }) => purpose === "Authority" || (canIssue && (purpose !== "Connection" || tls.isServed)))
+    ordinal !== undefined && !tls.mountedOrdinals.includes(ordinal);
+  return clusterCertificates(cluster, tls.externalHosts, tls.members, clusterDomain)
+    .filter(
+      ({ purpose }) =>
+        purpose === "Authority" || (canIssue && (purpose !== "Connection" || tls.isAcceptedByAllMembers)),
+    )
     .toSorted((a, b) => Number(isNotMountedYet(a)) - Number(isNotMountedYet(b)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }

@@ -19,7 +19,7 @@ export const KINDS: readonly KindDefinition[] = [
   ETCD_USER,
 ];
 
-const ENVELOPE = {
+const STANDARD_PROPERTIES = {
   apiVersion: { type: "string", description: `${GROUP}/${VERSION}.` },
   kind: { type: "string", description: "The kind of the object." },
   metadata: { type: "object" },
@@ -49,7 +49,10 @@ export function customResourceDefinition(definition: KindDefinition): object {
           served: true,
           storage: true,
           schema: {
-            openAPIV3Schema: withExpandedDefaults({ ...schema, properties: { ...ENVELOPE, ...schema.properties } }),
+            openAPIV3Schema: withExpandedDefaults({
+              ...schema,
+              properties: { ...STANDARD_PROPERTIES, ...schema.properties },
+            }),
           },
           ...((hasStatus || scale) && { subresources: { ...(hasStatus && { status: {} }), ...(scale && { scale }) } }),
           additionalPrinterColumns: columns,

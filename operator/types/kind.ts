@@ -37,7 +37,7 @@ export interface KindDefinition {
 }
 
 /** The Age column, which every kind has. */
-export const AGE: Column = {
+export const AGE_COLUMN: Column = {
   name: "Age",
   type: "date",
   jsonPath: ".metadata.creationTimestamp",

@@ -1,4 +1,4 @@
 /** Checks whether a version, such as 3.5.21, is at least `minimum`. */
-export function isAtLeast(version: string, minimum: string): boolean {
+export function isVersionAtLeast(version: string, minimum: string): boolean {
   return version.localeCompare(minimum, "en", { numeric: true }) >= 0;
 }

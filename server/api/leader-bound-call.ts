@@ -4,7 +4,7 @@ import type { StreamCall } from "../rpc/service.ts";
 import { WrappedStream } from "./wrapped-stream.ts";
 
 /** How long a stream that requires a leader stays open without one, in election timeouts (etcd's v3rpc interceptor). */
-const LEADERLESS_ELECTIONS = 3;
+const MAX_LEADERLESS_ELECTION_TIMEOUTS = 3;
 
 /** The parts of a node that are needed to determine how long it has been without a leader. */
 export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
@@ -15,33 +15,34 @@ export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
  */
 export class LeaderBoundCall extends WrappedStream {
   readonly requests: AsyncIterable<unknown>;
-  readonly #lost = Promise.withResolvers<never>();
+  readonly #leaderLost = Promise.withResolvers<never>();
   readonly #timer: { cancel(): void };
-  readonly #onCancelled: (() => void)[] = [];
-  #isLost = false;
+  readonly #cancelListeners: (() => void)[] = [];
+  #isLeaderLost = false;
   #endRequests: () => void = () => undefined;
 
   constructor(node: LeaderSource, call: StreamCall<unknown, unknown>) {
     super(call);
     this.requests = this.#readUntilLeaderLost(call.requests);
     // Code that awaits the promise still gets the rejection. It is not a bug if nothing awaits it.
-    this.#lost.promise.catch(() => undefined);
+    this.#leaderLost.promise.catch(() => undefined);
     const { tickMs, electionTicks } = node.config;
-    const electionMs = tickMs * electionTicks;
-    this.#timer = node.clock.every(electionMs, () => {
+    const electionTimeoutMs = tickMs * electionTicks;
+    this.#timer = node.clock.every(electionTimeoutMs, () => {
       const sinceMs = node.leadership.leaderlessSinceMs;
       if (sinceMs === undefined) return;
-      if (node.clock.monotonicMs() - sinceMs >= LEADERLESS_ELECTIONS * electionMs) this.#onLeaderLost();
+      if (node.clock.monotonicMs() - sinceMs >= MAX_LEADERLESS_ELECTION_TIMEOUTS * electionTimeoutMs)
+        this.#onLeaderLost();
     });
   }
 
   /** Rejects with no-leader once there has been no leader for too long. */
-  get lost(): Promise<never> {
-    return this.#lost.promise;
+  get leaderLost(): Promise<never> {
+    return this.#leaderLost.promise;
   }
 
   override get isCancelled(): boolean {
-    return this.#isLost || super.isCancelled;
+    return this.#isLeaderLost || super.isCancelled;
   }
 
   /** Stops checking for a leader. Call it when the stream has finished. */
@@ -55,26 +56,26 @@ export class LeaderBoundCall extends WrappedStream {
       if (!hasRun) run();
       hasRun = true;
     };
-    if (this.#isLost) once();
-    else this.#onCancelled.push(once);
+    if (this.#isLeaderLost) once();
+    else this.#cancelListeners.push(once);
     super.onCancelled(once);
   }
 
   override send(message: unknown): boolean {
-    return this.#isLost || super.send(message);
+    return this.#isLeaderLost || super.send(message);
   }
 
   override drained(): Promise<void> {
-    return this.#isLost ? Promise.resolve() : super.drained();
+    return this.#isLeaderLost ? Promise.resolve() : super.drained();
   }
 
   #onLeaderLost(): void {
-    if (this.#isLost) return;
-    this.#isLost = true;
+    if (this.#isLeaderLost) return;
+    this.#isLeaderLost = true;
     this.#timer.cancel();
-    this.#lost.reject(new DomainError("no-leader"));
+    this.#leaderLost.reject(new DomainError("no-leader"));
     this.#endRequests();
-    for (const run of this.#onCancelled) run();
+    for (const run of this.#cancelListeners) run();
   }
 
   /**
@@ -83,7 +84,7 @@ export class LeaderBoundCall extends WrappedStream {
    */
   async *#readUntilLeaderLost(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
     const iterator = requests[Symbol.asyncIterator]();
-    while (!this.#isLost) {
+    while (!this.#isLeaderLost) {
       const next = await new Promise<IteratorResult<unknown>>((resolve, reject) => {
         this.#endRequests = () => {
           resolve({ done: true, value: undefined });

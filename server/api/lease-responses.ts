@@ -12,7 +12,7 @@ import {
 import { encodeHeader } from "../proto/header-codec.ts";
 import { lengthDelimitedSize, numberFieldSize, type WireWriter } from "../proto/wire.ts";
 
-const HEADER = 0x0a;
+const HEADER_TAG = 0x0a;
 const TAG = { leases: 0x12, leaseId: 0x08, id: 0x10, ttl: 0x18, grantedTtl: 0x20, keys: 0x2a } as const;
 /** The number of leases that are read or written in one time slice. */
 export const SLICE_LEASES = 5000;
@@ -45,7 +45,7 @@ export class LeaseListWireResponse extends WireResponse implements LeaseLeasesRe
   }
 
   *writeTo(writer: WireWriter): Slices<void> {
-    writer.byte(HEADER);
+    writer.byte(HEADER_TAG);
     writer.bytes(this.#headerBytes);
     for (const [index, id] of this.#ids.entries()) {
       writer.byte(TAG.leases);
@@ -87,7 +87,7 @@ export class LeaseKeysWireResponse extends WireResponse implements LeaseTimeToLi
   }
 
   *writeTo(writer: WireWriter): Slices<void> {
-    writer.byte(HEADER);
+    writer.byte(HEADER_TAG);
     writer.bytes(this.#headerBytes);
     writer.numberField(TAG.id, this.ID);
     writer.numberField(TAG.ttl, this.TTL);

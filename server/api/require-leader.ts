@@ -37,11 +37,11 @@ async function runWhileLeaderExists(
   call: StreamCall<unknown, unknown>,
   handle: StreamHandler<unknown, unknown>,
 ): Promise<void> {
-  const bound = new LeaderBoundCall(node, call);
+  const leaderBoundCall = new LeaderBoundCall(node, call);
   try {
-    await Promise.race([bound.lost, handle(bound)]);
+    await Promise.race([leaderBoundCall.leaderLost, handle(leaderBoundCall)]);
   } finally {
-    bound.release();
+    leaderBoundCall.release();
   }
 }
 

@@ -32,8 +32,8 @@ export async function writeAs<T extends ResponseMessage>(
   context: RequestContext,
   command: Command,
 ): Promise<T> {
-  const checking = node.checkQuota(toRaftRequest(command));
-  if (checking) await checking;
+  const quotaCheck = node.checkQuota(toRaftRequest(command));
+  if (quotaCheck) await quotaCheck;
   const { fault, response } = await node.propose(command, caller, context);
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");
@@ -46,7 +46,7 @@ export async function writeAs<T extends ResponseMessage>(
  * The request context of a write that has been applied. Its response must be delivered, so it never waits for memory.
  */
 class AppliedWriteContext implements RequestContext {
-  readonly isDone = true;
+  readonly isWriteApplied = true;
   readonly #context: RequestContext;
 
   constructor(context: RequestContext) {

@@ -5,13 +5,13 @@ import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Operation } from "./operation.ts";
-import type { Fact, ResponseMessage } from "./outcome.ts";
+import type { ApplyEvent, ResponseMessage } from "./outcome.ts";
 
 /** The result of applying one operation. A rejected operation throws a DomainError instead, and changes nothing. */
-export interface Applied {
+export interface ApplyResult {
   readonly response: Deferred<ResponseMessage> | undefined;
   readonly changes: readonly KeyChange[];
-  readonly facts: readonly Fact[];
+  readonly applyEvents: readonly ApplyEvent[];
   /** Set if the operation takes effect but its client still gets an error. */
   readonly fault: Fault | undefined;
   /**
@@ -28,7 +28,7 @@ export interface ApplyContext {
   /** Monotonic time, used for lease expiry. */
   readonly nowMs: number;
   /** Whether a request on this member is waiting for the response. If none is, reads can be skipped. */
-  readonly isWaiting: boolean;
+  readonly hasWaitingRequest: boolean;
   /** The user who made the request, from the entry's header. */
   readonly username: string;
   readonly authRevision: bigint;
@@ -38,18 +38,18 @@ export interface ApplyContext {
  * An operation's result, or a generator that computes it. Most puts never need to yield, and a generator costs more
  * than the put itself.
  */
-export type Applying = Applied | Fetching<Applied>;
+export type Evaluation = ApplyResult | Fetching<ApplyResult>;
 
 /** Checks whether the result is already available, as opposed to a generator that must still run. */
-export function isEvaluated(applying: Applying): applying is Applied {
-  return "changes" in applying;
+export function isEvaluated(evaluation: Evaluation): evaluation is ApplyResult {
+  return "changes" in evaluation;
 }
 
 /** One link in the apply chain. A guard rejects the operation or passes it on, and the last link evaluates it. */
-export type Apply = (operation: Operation, context: ApplyContext) => Applying;
+export type Applier = (operation: Operation, context: ApplyContext) => Evaluation;
 
 /** Wraps an applier with a check (etcd apply/uber_applier.go: corrupt → capped → auth → quota → backend). */
-export type Guard = (next: Apply) => Apply;
+export type Guard = (next: Applier) => Applier;
 
 /** The result of an operation that has no response and no effect. */
-export const EMPTY_RESULT: Applied = { response: undefined, changes: [], facts: [], fault: undefined };
+export const EMPTY_RESULT: ApplyResult = { response: undefined, changes: [], applyEvents: [], fault: undefined };

@@ -6,9 +6,9 @@ import { resolvedDeferred } from "../mvcc/deferred.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { AuthStatusResponse, AuthenticateResponse } from "../proto/gen/rpc_pb.js";
 import type { InternalAuthenticateRequest } from "../proto/gen/raft_internal_pb.js";
-import type { Applied } from "./applier.ts";
+import type { ApplyResult } from "./applier.ts";
 import type { AuthCommand } from "./auth-command.ts";
-import type { Fact, ResponseMessage } from "./outcome.ts";
+import type { ApplyEvent, ResponseMessage } from "./outcome.ts";
 
 /** The current revision of the key-value store, and the index of the log entry that is being applied. */
 export interface AuthPosition {
@@ -17,20 +17,20 @@ export interface AuthPosition {
 }
 
 /** Executes a request to the auth store. The caller's permission has already been checked. */
-export function applyAuth(auth: AuthStore, command: AuthCommand, position: AuthPosition): Applied {
+export function applyAuth(auth: AuthStore, command: AuthCommand, position: AuthPosition): ApplyResult {
   const header = revisionHeader(position.revision);
   switch (command.name) {
     case "authenticate": {
-      const { response, facts } = authenticate(auth, command.request, position);
-      return resultWithResponse({ ...response, header }, facts);
+      const { response, applyEvents } = authenticate(auth, command.request, position);
+      return resultWithResponse({ ...response, header }, applyEvents);
     }
     case "authEnable": {
-      const facts: readonly Fact[] = auth.enable() ? [{ kind: "auth-enabled" }] : [];
-      return resultWithResponse({ $typeName: "etcdserverpb.AuthEnableResponse", header }, facts);
+      const applyEvents: readonly ApplyEvent[] = auth.enable() ? [{ kind: "auth-enabled" }] : [];
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthEnableResponse", header }, applyEvents);
     }
     case "authDisable": {
-      const facts: readonly Fact[] = auth.disable() ? [{ kind: "auth-disabled" }] : [];
-      return resultWithResponse({ $typeName: "etcdserverpb.AuthDisableResponse", header }, facts);
+      const applyEvents: readonly ApplyEvent[] = auth.disable() ? [{ kind: "auth-disabled" }] : [];
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthDisableResponse", header }, applyEvents);
     }
     case "authStatus":
       return resultWithResponse({ ...status(auth), header });
@@ -52,15 +52,15 @@ export function applyAuth(auth: AuthStore, command: AuthCommand, position: AuthP
   }
 }
 
-function resultWithResponse(response: ResponseMessage, facts: readonly Fact[] = []): Applied {
-  return { response: resolvedDeferred(response), changes: [], facts, fault: undefined };
+function resultWithResponse(response: ResponseMessage, applyEvents: readonly ApplyEvent[] = []): ApplyResult {
+  return { response: resolvedDeferred(response), changes: [], applyEvents, fault: undefined };
 }
 
 type Header = ReturnType<typeof revisionHeader>;
 type UserCommand = Extract<AuthCommand, { readonly name: `authUser${string}` }>;
 type RoleCommand = Extract<AuthCommand, { readonly name: `authRole${string}` }>;
 
-function applyToUser(auth: AuthStore, command: UserCommand, header: Header): Applied {
+function applyToUser(auth: AuthStore, command: UserCommand, header: Header): ApplyResult {
   switch (command.name) {
     case "authUserAdd":
       auth.addUser(command.request);
@@ -94,7 +94,7 @@ function applyToUser(auth: AuthStore, command: UserCommand, header: Header): App
   }
 }
 
-function applyToRole(auth: AuthStore, command: RoleCommand, header: Header): Applied {
+function applyToRole(auth: AuthStore, command: RoleCommand, header: Header): ApplyResult {
   switch (command.name) {
     case "authRoleAdd":
       auth.addRole(command.request.name);
@@ -132,9 +132,9 @@ function authenticate(
   auth: AuthStore,
   { name: username, simpleToken: prefix }: InternalAuthenticateRequest,
   { index }: AuthPosition,
-): { readonly response: AuthenticateResponse; readonly facts: readonly Fact[] } {
+): { readonly response: AuthenticateResponse; readonly applyEvents: readonly ApplyEvent[] } {
   auth.checkLogin(username);
   const token = prefix === "" ? "" : simpleToken(prefix, index);
-  const facts: readonly Fact[] = prefix === "" ? [] : [{ kind: "logged-in", username, token }];
-  return { response: { $typeName: "etcdserverpb.AuthenticateResponse", token }, facts };
+  const applyEvents: readonly ApplyEvent[] = prefix === "" ? [] : [{ kind: "logged-in", username, token }];
+  return { response: { $typeName: "etcdserverpb.AuthenticateResponse", token }, applyEvents };
 }

@@ -31,7 +31,7 @@ export function* allComparesHold(source: CompareSource, compares: readonly Compa
 function* holdsForAllKeys({ view, records, pace }: CompareSource, compare: Compare): Fetching<boolean> {
   const revision = view.currentRevision;
   const range = keyRange(compare.key, compare.rangeEnd);
-  const allowance = newCacheAllowance();
+  const cacheAllowance = newCacheAllowance();
   let isMissing = true;
   let remaining: KeyRange | undefined = range;
   while (remaining) {
@@ -45,10 +45,10 @@ function* holdsForAllKeys({ view, records, pace }: CompareSource, compare: Compa
     remaining = range.isSingle ? visitOne(view, range, visit) : view.index.scan(remaining, SLICE_KEYS, visit);
     if (found.length > 0) isMissing = false;
     if (needsRecords(compare)) {
-      for (const record of yield* fetchRecords(records, found, allowance))
+      for (const record of yield* fetchRecords(records, found, cacheAllowance))
         if (!compareHolds(compare, comparedKeyFromRecord(record))) return false;
     } else if (!found.every((version) => compareHolds(compare, comparedKeyFromIndex(version)))) return false;
-    if (pace.isDue(visitedCount)) yield;
+    if (pace.shouldYield(visitedCount)) yield;
   }
   return !isMissing || compareHolds(compare, undefined);
 }

@@ -4,7 +4,7 @@ import type { Alarms } from "./alarms.ts";
 import type { Guard } from "./applier.ts";
 import type { Operation } from "./operation.ts";
 
-const REFUSED: ReadonlySet<Operation["kind"]> = new Set([
+const REJECTED_KINDS: ReadonlySet<Operation["kind"]> = new Set([
   "range",
   "put",
   "delete-range",
@@ -17,7 +17,7 @@ const REFUSED: ReadonlySet<Operation["kind"]> = new Set([
 /** Rejects operations on keys and leases while any member has a CORRUPT alarm. */
 export function corruptGuard(alarms: Alarms): Guard {
   return (next) => (operation, context) => {
-    if (REFUSED.has(operation.kind) && alarms.has(AlarmType.CORRUPT)) throw new DomainError("corrupt");
+    if (REJECTED_KINDS.has(operation.kind) && alarms.has(AlarmType.CORRUPT)) throw new DomainError("corrupt");
     return next(operation, context);
   };
 }

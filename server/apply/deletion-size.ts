@@ -23,11 +23,11 @@ export function* checkDeletionSize(
   { mvcc, indexMemory }: StateMachine,
   request: DeleteRangeRequest | TxnRequest,
 ): Slices<void> {
-  const size = yield* sizeOf(mvcc.index, request, new Pace());
+  const size = yield* measureDeletion(mvcc.index, request, new Pace());
   // Ranges may overlap, but no key is deleted twice.
   const keys = Math.min(size.keys, mvcc.keyCount);
   if (keys === 0) return;
-  const maxKeys = Math.floor((indexMemory.freeBytes * size.keys) / size.bytes);
+  const maxKeys = Math.floor((indexMemory.deletionBudgetBytes * size.keys) / size.bytes);
   if (keys <= Math.max(1, maxKeys)) return;
   const detail =
     `the request would delete ${keys} keys, and the member has memory to delete ${maxKeys} at once; ` +
@@ -35,7 +35,7 @@ export function* checkDeletionSize(
   throw new DomainError("deletion-too-large", { detail });
 }
 
-interface Size {
+interface DeletionSize {
   keys: number;
   bytes: number;
 }
@@ -44,36 +44,40 @@ function opDeletesRange({ request }: RequestOp): boolean {
   return (request.case === "requestDeleteRange" || request.case === "requestTxn") && deletesRange(request.value);
 }
 
-function* sizeOf(index: TreeIndex, request: DeleteRangeRequest | TxnRequest, pace: Pace): Slices<Size> {
+function* measureDeletion(
+  index: TreeIndex,
+  request: DeleteRangeRequest | TxnRequest,
+  pace: Pace,
+): Slices<DeletionSize> {
   if ("rangeEnd" in request) return yield* rangeSize(index, keyRange(request.key, request.rangeEnd), pace);
   const success = yield* branchSize(index, request.success, pace);
   const failure = yield* branchSize(index, request.failure, pace);
   return success.bytes > failure.bytes ? success : failure;
 }
 
-function* branchSize(index: TreeIndex, ops: readonly RequestOp[], pace: Pace): Slices<Size> {
-  const size: Size = { keys: 0, bytes: 0 };
+function* branchSize(index: TreeIndex, ops: readonly RequestOp[], pace: Pace): Slices<DeletionSize> {
+  const size: DeletionSize = { keys: 0, bytes: 0 };
   for (const { request } of ops) {
-    if (pace.isDue()) yield;
+    if (pace.shouldYield()) yield;
     if (request.case !== "requestDeleteRange" && request.case !== "requestTxn") continue;
-    const { keys, bytes } = yield* sizeOf(index, request.value, pace);
+    const { keys, bytes } = yield* measureDeletion(index, request.value, pace);
     size.keys += keys;
     size.bytes += bytes;
   }
   return size;
 }
 
-function* rangeSize(index: TreeIndex, range: KeyRange, pace: Pace): Slices<Size> {
-  const size: Size = { keys: 0, bytes: 0 };
+function* rangeSize(index: TreeIndex, range: KeyRange, pace: Pace): Slices<DeletionSize> {
+  const size: DeletionSize = { keys: 0, bytes: 0 };
   for (let remaining: KeyRange | undefined = range; remaining;) {
-    let units = 0;
+    let workUnits = 0;
     remaining = index.scan(remaining, SLICE_KEYS, ({ isAlive, keyLength }) => {
-      units += keyUnits(keyLength);
+      workUnits += keyUnits(keyLength);
       if (!isAlive) return;
       size.keys++;
       size.bytes += deletionBytes(1, keyLength);
     });
-    if (pace.isDue(units)) yield;
+    if (pace.shouldYield(workUnits)) yield;
   }
   return size;
 }

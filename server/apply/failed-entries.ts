@@ -1,5 +1,5 @@
 import type { Index } from "../base/ids.ts";
-import { PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
 import { readUint64, uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 
@@ -39,7 +39,7 @@ export class FailedEntries {
 
   recordDivergence(index: Index): void {
     this.#divergedAt = index;
-    this.#buffer.put(PRIVATE, PRIVATE_ROWS.divergedAt, uint64Bytes(index));
+    this.#buffer.put(PRIVATE_BUCKET, PRIVATE_ROWS.divergedAt, uint64Bytes(index));
   }
 
   /** The indexes of the failed entries, in ascending order. */
@@ -52,6 +52,6 @@ export class FailedEntries {
     const row = new Uint8Array(this.#indexes.length * INDEX_BYTES);
     for (const [position, failedIndex] of this.#indexes.entries())
       row.set(uint64Bytes(failedIndex), position * INDEX_BYTES);
-    this.#buffer.put(PRIVATE, PRIVATE_ROWS.failedEntries, row);
+    this.#buffer.put(PRIVATE_BUCKET, PRIVATE_ROWS.failedEntries, row);
   }
 }

@@ -1,15 +1,15 @@
-import { PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ExplainedError } from "../base/explained-error.ts";
 import type { Lessor } from "../lease/lessor.ts";
-import { deletionBytes, INDEX_SHARE, MIN_DELETION_BYTES, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
+import { deletionBytes, MAX_INDEX_SHARE, MIN_DELETION_BYTES, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 
 /**
  * Leases are on V8's heap, which may use only half of the memory. They get extra weight, so that startup aborts before
  * the heap is full.
  */
-const LOADED_LEASE_WEIGHT = 1.5;
+const LEASE_MEMORY_FACTOR_AT_LOAD = 1.5;
 /** The value cache keeps this fraction of its limit, however large the index is. */
 const MIN_CACHE_SHARE = 1 / 8;
 /**
@@ -18,7 +18,7 @@ const MIN_CACHE_SHARE = 1 / 8;
  */
 const DELETION_SHARE = 1 / 2;
 /** Rows that wait for a flush may use this fraction of the free memory. */
-const BUFFER_SHARE = 1 / 4;
+const WRITE_BUFFER_SHARE = 1 / 4;
 
 interface IndexMemoryComponents {
   readonly mvcc: Mvcc;
@@ -35,16 +35,16 @@ export class IndexMemory {
   readonly #dataBytes: number;
   /** The member raises NOSPACE when `bytes` reaches this. */
   readonly limitBytes: number;
-  #hasCausedAlarm = false;
+  #hasCausedNoSpaceAlarm = false;
 
   constructor(components: IndexMemoryComponents, dataBytes: number) {
     this.#components = components;
     this.#dataBytes = dataBytes;
-    this.limitBytes = dataBytes * INDEX_SHARE;
+    this.limitBytes = dataBytes * MAX_INDEX_SHARE;
   }
 
   /** The memory of the index and the leases, including what must stay free to delete them. */
-  get bytes(): number {
+  get usedBytes(): number {
     const { mvcc, lessor } = this.#components;
     const indexBytes = Math.max(mvcc.index.bytes, mvcc.keyCount * MIN_LIVE_KEY_BYTES);
     const { bytes, reservedKeys, meanKeyLength } = lessor.memory;
@@ -52,16 +52,16 @@ export class IndexMemory {
   }
 
   get isFull(): boolean {
-    return this.bytes >= this.limitBytes;
+    return this.usedBytes >= this.limitBytes;
   }
 
   /** The fraction of its limit that the value cache may use. It shrinks once the index is half full. */
   get cacheShare(): number {
-    return Math.max(MIN_CACHE_SHARE, Math.min(1, 2 * (1 - this.bytes / this.limitBytes)));
+    return Math.max(MIN_CACHE_SHARE, Math.min(1, 2 * (1 - this.usedBytes / this.limitBytes)));
   }
 
   /** The memory that the deletions of one request may use until they are flushed. */
-  get freeBytes(): number {
+  get deletionBudgetBytes(): number {
     const { mvcc, lessor } = this.#components;
     const unusedBytes = this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes;
     return Math.max(MIN_DELETION_BYTES, unusedBytes * DELETION_SHARE);
@@ -69,39 +69,39 @@ export class IndexMemory {
 
   /** Whether applying must wait for a flush, so that large deletions do not add up. */
   get needsFlush(): boolean {
-    const bytes = deletionBytes(this.#components.buffer.activeRows, 0);
-    return bytes > MIN_DELETION_BYTES && bytes > this.freeBytes * BUFFER_SHARE;
+    const unflushedBytes = deletionBytes(this.#components.buffer.activeRows, 0);
+    return unflushedBytes > MIN_DELETION_BYTES && unflushedBytes > this.deletionBudgetBytes * WRITE_BUFFER_SHARE;
   }
 
   /** Whether memory caused this member's NOSPACE alarm. It is stored, because the index is smaller after a restart. */
-  get hasCausedAlarm(): boolean {
-    return this.#hasCausedAlarm;
+  get hasCausedNoSpaceAlarm(): boolean {
+    return this.#hasCausedNoSpaceAlarm;
   }
 
-  setCausedAlarm(hasCaused: boolean): void {
-    if (hasCaused === this.#hasCausedAlarm) return;
-    this.#hasCausedAlarm = hasCaused;
-    if (hasCaused) this.#components.buffer.put(PRIVATE, PRIVATE_ROWS.memoryAlarm, Uint8Array.of(1));
-    else this.#components.buffer.delete(PRIVATE, PRIVATE_ROWS.memoryAlarm);
+  setCausedNoSpaceAlarm(hasCaused: boolean): void {
+    if (hasCaused === this.#hasCausedNoSpaceAlarm) return;
+    this.#hasCausedNoSpaceAlarm = hasCaused;
+    if (hasCaused) this.#components.buffer.put(PRIVATE_BUCKET, PRIVATE_ROWS.memoryAlarm, Uint8Array.of(1));
+    else this.#components.buffer.delete(PRIVATE_BUCKET, PRIVATE_ROWS.memoryAlarm);
   }
 
   /** Restores `hasCausedNoSpaceAlarm` when the loader finds its row in the store. */
-  loadCausedAlarm(): void {
-    this.#hasCausedAlarm = true;
+  loadCausedNoSpaceAlarm(): void {
+    this.#hasCausedNoSpaceAlarm = true;
   }
 
   /**
    * Checks whether the data loaded so far fits in memory. `pendingBytes` covers keys that are not attached to their
    * leases yet.
    */
-  fitsLoaded(pendingBytes: number): boolean {
+  loadedDataFits(pendingBytes: number): boolean {
     const { mvcc, lessor } = this.#components;
-    return mvcc.index.bytes + (lessor.memory.bytes + pendingBytes) * LOADED_LEASE_WEIGHT <= this.#dataBytes;
+    return mvcc.index.bytes + (lessor.memory.bytes + pendingBytes) * LEASE_MEMORY_FACTOR_AT_LOAD <= this.#dataBytes;
   }
 
   /** Throws unless `fitsLoaded` is true, so that the member exits with a clear error before the kernel kills it. */
-  checkLoaded(pendingBytes: number): void {
-    if (this.fitsLoaded(pendingBytes)) return;
+  checkLoadedDataFits(pendingBytes: number): void {
+    if (this.loadedDataFits(pendingBytes)) return;
     const { mvcc, lessor } = this.#components;
     throw new ExplainedError(
       `the key index does not fit in memory: the first ${mvcc.keyCount} keys and ${lessor.leaseCount} leases fill the ` +

@@ -32,7 +32,7 @@ import type {
 } from "../proto/gen/rpc_pb.js";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
-import type { MembershipFact } from "../cluster/membership-fact.ts";
+import type { MembershipEvent } from "../cluster/membership-event.ts";
 
 /** The possible responses to a request in the log. Their headers carry only the revision. */
 export type ResponseMessage =
@@ -70,7 +70,7 @@ type AuthResponse =
  * An event that occurred while an entry was applied and that affects other components. The code outside the state
  * machine logs it and acts on it.
  */
-export type Fact =
+export type ApplyEvent =
   | { readonly kind: "lease-granted"; readonly id: LeaseId; readonly ttlSeconds: number }
   | { readonly kind: "lease-revoked"; readonly id: LeaseId }
   | {
@@ -88,8 +88,8 @@ export type Fact =
   /** All tokens that were issued to the user earlier are invalid. */
   | { readonly kind: "tokens-invalidated"; readonly username: string }
   /** A write was applied, but this member's database exceeds its quota. The member should raise NOSPACE. */
-  | { readonly kind: "quota-exceeded"; readonly costBytes: number; readonly isCurrent: boolean }
-  | MembershipFact;
+  | { readonly kind: "quota-exceeded"; readonly costBytes: number; readonly isSizeCurrent: boolean }
+  | MembershipEvent;
 
 /** The result of applying one log entry. */
 export interface Outcome {
@@ -104,7 +104,7 @@ export interface Outcome {
   readonly changes: readonly KeyChange[];
   /** The store's revision after this entry. */
   readonly revision: Revision;
-  readonly facts: readonly Fact[];
+  readonly applyEvents: readonly ApplyEvent[];
 }
 
 /** The result of applying a configuration change. `effective` must be passed to Raft. */
@@ -113,5 +113,5 @@ export interface ConfOutcome<Change extends ConfChange | ConfChangeV2 = ConfChan
   /** The change itself, or a copy with its node IDs zeroed if it was rejected. */
   readonly effective: Change;
   readonly fault: Fault | undefined;
-  readonly facts: readonly Fact[];
+  readonly applyEvents: readonly ApplyEvent[];
 }

@@ -1,7 +1,7 @@
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
-import { isEvaluated, type Applied, type Applying, type Guard } from "./applier.ts";
-import type { Fact } from "./outcome.ts";
+import { isEvaluated, type ApplyResult, type Evaluation, type Guard } from "./applier.ts";
+import type { ApplyEvent } from "./outcome.ts";
 import { quotaCost, type Quota } from "./quota.ts";
 
 /**
@@ -13,12 +13,15 @@ export function quotaGuard(quota: Quota, mvcc: Mvcc): Guard {
     const costBytes = quotaCost(operation);
     if (quota.fits(costBytes)) return next(operation, context);
     // An entry for which a client of this member is waiting was proposed just now, so the member has caught up.
-    const isCurrent = context.isWaiting && mvcc.compactionJobs.length === 0;
-    return withQuotaExceeded(next(operation, context), { kind: "quota-exceeded", costBytes, isCurrent });
+    const isSizeCurrent = context.hasWaitingRequest && mvcc.compactionJobs.length === 0;
+    return withQuotaExceeded(next(operation, context), { kind: "quota-exceeded", costBytes, isSizeCurrent });
   };
 }
 
-function* withQuotaExceeded(applying: Applying, fact: Fact & { readonly kind: "quota-exceeded" }): Fetching<Applied> {
-  const applied = isEvaluated(applying) ? applying : yield* applying;
-  return { ...applied, ...(fact.isCurrent && { fault: "no-space" }), facts: [...applied.facts, fact] };
+function* withQuotaExceeded(
+  evaluation: Evaluation,
+  event: ApplyEvent & { readonly kind: "quota-exceeded" },
+): Fetching<ApplyResult> {
+  const result = isEvaluated(evaluation) ? evaluation : yield* evaluation;
+  return { ...result, ...(event.isSizeCurrent && { fault: "no-space" }), applyEvents: [...result.applyEvents, event] };
 }

@@ -4,14 +4,14 @@ import type { IndexMemory } from "./index-memory.ts";
 import type { Operation } from "./operation.ts";
 
 /** etcd's estimates (storage/quota.go). */
-const PUT_OVERHEAD = 256;
-const LEASE_COST = 64;
+const PUT_OVERHEAD_BYTES = 256;
+const LEASE_COST_BYTES = 64;
 
 /** Estimates how many bytes an operation may add to the database. Returns 0 for an operation that adds nothing. */
 export function quotaCost(operation: Operation): number {
   if (operation.kind === "put") return putCost(operation.request);
   if (operation.kind === "txn") return txnCost(operation.request);
-  return operation.kind === "lease-grant" ? LEASE_COST : 0;
+  return operation.kind === "lease-grant" ? LEASE_COST_BYTES : 0;
 }
 
 /** The limits on the database's size and on the memory of its index. */
@@ -32,7 +32,7 @@ export class Quota {
    */
   get usedShare(): number {
     const sizeShare = this.#quotaBytes > 0 ? this.#sizes.dbSize / this.#quotaBytes : 0;
-    return Math.max(sizeShare, this.#memory.bytes / this.#memory.limitBytes);
+    return Math.max(sizeShare, this.#memory.usedBytes / this.#memory.limitBytes);
   }
 
   /** Checks whether an operation with this `quotaCost` fits. */
@@ -43,7 +43,7 @@ export class Quota {
 }
 
 function putCost({ key, value }: PutRequest): number {
-  return PUT_OVERHEAD + key.length + value.length;
+  return PUT_OVERHEAD_BYTES + key.length + value.length;
 }
 
 function txnCost({ success, failure }: TxnRequest): number {

@@ -32,11 +32,11 @@ import type { Membership } from "../cluster/membership.ts";
 import { alarmOf } from "./alarms.ts";
 import type { Alarms } from "./alarms.ts";
 import { EMPTY_RESULT } from "./applier.ts";
-import type { Applied, Apply, ApplyContext, Applying } from "./applier.ts";
+import type { ApplyResult, Applier, ApplyContext, Evaluation } from "./applier.ts";
 import { applyAuth } from "./auth-operations.ts";
 import { checkSinglePut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 import type { Operation } from "./operation.ts";
-import type { Fact, ResponseMessage } from "./outcome.ts";
+import type { ApplyEvent, ResponseMessage } from "./outcome.ts";
 import { TxnResponseCache } from "./txn-response-cache.ts";
 import { RangeAllowance } from "./range-allowance.ts";
 import { checkTxn, choosePath, executeTxn } from "./txn.ts";
@@ -51,13 +51,13 @@ export interface State {
 }
 
 /** Returns the last link of the apply chain, which evaluates the operation against the state. */
-export function stateApplier(state: State): Apply {
+export function stateApplier(state: State): Applier {
   return (operation, context) => {
     switch (operation.kind) {
       case "put":
         return applyPut(state, operation.request);
       case "range":
-        return context.isWaiting ? applyRange(state.mvcc, operation.request) : EMPTY_RESULT;
+        return context.hasWaitingRequest ? applyRange(state.mvcc, operation.request) : EMPTY_RESULT;
       case "delete-range":
         return applyDeleteRange(state, operation.request);
       case "txn":
@@ -79,14 +79,14 @@ export function stateApplier(state: State): Apply {
   };
 }
 
-type SlicedKind = "put" | "range" | "delete-range" | "txn" | "lease-revoke" | "none";
+type KindHandledSeparately = "put" | "range" | "delete-range" | "txn" | "lease-revoke" | "none";
 
 /** Applies an operation that touches no keys. Each one validates and encodes first, and only then changes the state. */
 function applySynchronously(
   state: State,
-  operation: Exclude<Operation, { readonly kind: SlicedKind }>,
+  operation: Exclude<Operation, { readonly kind: KindHandledSeparately }>,
   context: ApplyContext,
-): Applied {
+): ApplyResult {
   const { mvcc, membership } = state;
   switch (operation.kind) {
     case "compaction":
@@ -117,11 +117,11 @@ function applySynchronously(
 }
 
 /** Returns the result for a transaction whose changes have been evaluated but not yet written. */
-function writeResult(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>): Applied {
-  return { response, changes: txn.changes, facts: [], fault: undefined, write: () => mvcc.commit(txn) };
+function writeResult(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>): ApplyResult {
+  return { response, changes: txn.changes, applyEvents: [], fault: undefined, write: () => mvcc.commit(txn) };
 }
 
-function applyPut({ mvcc, lessor }: State, request: PutRequest): Applying {
+function applyPut({ mvcc, lessor }: State, request: PutRequest): Evaluation {
   const context = { lessor, records: mvcc };
   checkSinglePut(mvcc, context, request);
   if (request.ignoreValue) return putExistingValue(mvcc, context, request);
@@ -130,24 +130,28 @@ function applyPut({ mvcc, lessor }: State, request: PutRequest): Applying {
 }
 
 /** Applies a put that keeps the key's current value, which may have to be fetched. */
-function* putExistingValue(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<Applied> {
+function* putExistingValue(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<ApplyResult> {
   const txn = mvcc.beginWrite();
   const value = yield* valueOfPut(txn, context, request);
   return writeResult(mvcc, txn, put(txn, context, request, value));
 }
 
-function* applyRange(mvcc: Mvcc, request: RangeRequest): Fetching<Applied> {
+function* applyRange(mvcc: Mvcc, request: RangeRequest): Fetching<ApplyResult> {
   const plan = yield* planRange(mvcc, request);
   return resultWithResponse({ make: () => buildRangeResponse(mvcc, plan) });
 }
 
-function* applyDeleteRange({ mvcc, lessor }: State, request: DeleteRangeRequest): Slices<Applied> {
+function* applyDeleteRange({ mvcc, lessor }: State, request: DeleteRangeRequest): Slices<ApplyResult> {
   const txn = mvcc.beginWrite();
   const response = yield* deleteRange(txn, { lessor, records: mvcc }, request, new Pace());
   return writeResult(mvcc, txn, response);
 }
 
-function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: ApplyContext): Fetching<Applied> {
+function* applyTxn(
+  { mvcc, lessor }: State,
+  request: TxnRequest,
+  { hasWaitingRequest }: ApplyContext,
+): Fetching<ApplyResult> {
   const pace = new Pace();
   const context = {
     lessor,
@@ -155,7 +159,7 @@ function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: 
     pace,
     responseCache: new TxnResponseCache(),
     allowance: new RangeAllowance(),
-    skipsRanges: !isWaiting,
+    skipsRanges: !hasWaitingRequest,
   };
   const path = yield* choosePath({ view: mvcc, ...context }, request);
   yield* checkTxn(mvcc, context, request, path);
@@ -172,7 +176,7 @@ function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: 
 }
 
 /** Revokes a lease. Deletes its attached keys in key order and in one revision, and then the lease itself. */
-function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slices<Applied> {
+function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slices<ApplyResult> {
   if (!lessor.lookup(id)) throw new DomainError("lease-not-found");
   const txn = mvcc.beginWrite();
   const pace = new Pace();
@@ -180,13 +184,13 @@ function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slice
     keyUnits(length),
   )) {
     yield* txn.deleteRange({ from: key, to: `${key}\0`, isSingle: true }, pace);
-    if (pace.isDue(keyUnits(key.length))) yield;
+    if (pace.shouldYield(keyUnits(key.length))) yield;
   }
   const header = revisionHeader(txn.currentRevision);
   return {
     response: resolvedDeferred({ $typeName: "etcdserverpb.LeaseRevokeResponse", header }),
     changes: txn.changes,
-    facts: [{ kind: "lease-revoked", id }],
+    applyEvents: [{ kind: "lease-revoked", id }],
     fault: undefined,
     write: () => commitRevocation({ mvcc, lessor }, txn, id),
   };
@@ -198,19 +202,19 @@ function* commitRevocation({ mvcc, lessor }: Pick<State, "mvcc" | "lessor">, txn
   lessor.revoke(id);
 }
 
-function compact(mvcc: Mvcc, { revision, physical }: CompactionRequest): Applied {
+function compact(mvcc: Mvcc, { revision, physical }: CompactionRequest): ApplyResult {
   const job = mvcc.scheduleCompaction(Number(revision));
-  const fact: Fact = {
+  const event: ApplyEvent = {
     kind: "compaction-scheduled",
     revision: job.revision,
     previousRevision: job.previousRevision,
     isPhysical: physical,
   };
   const header = revisionHeader(mvcc.currentRevision);
-  return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.CompactionResponse", header }), [fact]);
+  return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.CompactionResponse", header }), [event]);
 }
 
-function grant({ mvcc, lessor }: State, { ID, TTL }: LeaseGrantRequest, { nowMs }: ApplyContext): Applied {
+function grant({ mvcc, lessor }: State, { ID, TTL }: LeaseGrantRequest, { nowMs }: ApplyContext): ApplyResult {
   const { id, ttlSeconds } = lessor.grant(ID, Number(TTL), nowMs);
   const response = {
     $typeName: "etcdserverpb.LeaseGrantResponse",
@@ -222,7 +226,7 @@ function grant({ mvcc, lessor }: State, { ID, TTL }: LeaseGrantRequest, { nowMs 
   return resultWithResponse(resolvedDeferred(response), [{ kind: "lease-granted", id, ttlSeconds }]);
 }
 
-function checkpoint({ mvcc, lessor }: State, request: LeaseCheckpointRequest, { nowMs }: ApplyContext): Applied {
+function checkpoint({ mvcc, lessor }: State, request: LeaseCheckpointRequest, { nowMs }: ApplyContext): ApplyResult {
   const checkpoints = request.checkpoints.map(({ ID, remainingTTL }) => ({
     id: ID,
     remainingTtlSeconds: Number(remainingTTL),
@@ -232,7 +236,7 @@ function checkpoint({ mvcc, lessor }: State, request: LeaseCheckpointRequest, { 
   return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.LeaseCheckpointResponse", header }));
 }
 
-function applyAlarm({ alarms }: State, request: AlarmRequest): Applied {
+function applyAlarm({ alarms }: State, request: AlarmRequest): ApplyResult {
   const alarm = alarmOf(request.memberID, request.alarm);
   switch (request.action) {
     case AlarmAction.GET:
@@ -247,14 +251,17 @@ function applyAlarm({ alarms }: State, request: AlarmRequest): Applied {
   }
 }
 
-function alarmResult(alarms: readonly AlarmMember[], facts: readonly Fact[] = []): Applied {
-  return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.AlarmResponse", alarms: [...alarms] }), facts);
+function alarmResult(alarms: readonly AlarmMember[], applyEvents: readonly ApplyEvent[] = []): ApplyResult {
+  return resultWithResponse(
+    resolvedDeferred({ $typeName: "etcdserverpb.AlarmResponse", alarms: [...alarms] }),
+    applyEvents,
+  );
 }
 
-function resultWithResponse(response: Deferred<ResponseMessage>, facts: readonly Fact[] = []): Applied {
-  return { response, changes: [], facts, fault: undefined };
+function resultWithResponse(response: Deferred<ResponseMessage>, applyEvents: readonly ApplyEvent[] = []): ApplyResult {
+  return { response, changes: [], applyEvents, fault: undefined };
 }
 
-function resultWithoutResponse(facts: readonly Fact[]): Applied {
-  return { ...EMPTY_RESULT, facts };
+function resultWithoutResponse(applyEvents: readonly ApplyEvent[]): ApplyResult {
+  return { ...EMPTY_RESULT, applyEvents };
 }

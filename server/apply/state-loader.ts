@@ -52,28 +52,28 @@ type OnFinish = (recovered: RecoveredState, writtenDbSize: number) => void;
 /** Loads all rows of a store into an empty state. The rows must arrive with their store keys, in key order. */
 export class StateLoader {
   readonly #targets: LoadTargets;
-  readonly #keys: MvccLoader;
+  readonly #keyLoader: MvccLoader;
   readonly #meta = new Map<string, Uint8Array>();
   readonly #onFinish: OnFinish;
   #dbSize = 0;
-  #earlyPackings = 0;
+  #earlyPackingCount = 0;
 
   constructor(targets: LoadTargets, onFinish: OnFinish) {
     this.#targets = targets;
-    this.#keys = targets.mvcc.loader();
+    this.#keyLoader = targets.mvcc.loader();
     this.#onFinish = onFinish;
   }
 
-  row(storeKey: Uint8Array, value: Uint8Array): void {
+  loadRow(storeKey: Uint8Array, value: Uint8Array): void {
     // Nearly all rows are records, which are read in place.
-    if (storeKey[0] === KEY_PREFIX) return this.#keys.row(storeKey, 1, value);
+    if (storeKey[0] === KEY_PREFIX) return this.#keyLoader.row(storeKey, 1, value);
     const { bucket, key } = splitBucketKey(storeKey);
-    this.bucketRow(bucket, key, value);
+    this.loadBucketRow(bucket, key, value);
   }
 
   /** Loads a page of the saved index. The pages must be loaded before the records that are newer than the index. */
-  indexPage(page: Uint8Array): void {
-    this.#keys.loadIndexPage(page);
+  loadIndexPage(page: Uint8Array): void {
+    this.#keyLoader.loadIndexPage(page);
   }
 
   /**
@@ -82,19 +82,19 @@ export class StateLoader {
    */
   checkMemory(compactedRevision: Revision): void {
     const { indexMemory } = this.#targets;
-    const pendingBytes = this.#keys.leases.size * ATTACHED_KEY_BYTES;
-    if (indexMemory.fitsLoaded(pendingBytes)) return;
-    this.#keys.compact(compactedRevision);
-    if (this.#earlyPackings++ < MAX_EARLY_PACKINGS) runToCompletion(this.#keys.pack());
-    indexMemory.checkLoaded(pendingBytes);
+    const pendingBytes = this.#keyLoader.leases.size * ATTACHED_KEY_BYTES;
+    if (indexMemory.loadedDataFits(pendingBytes)) return;
+    this.#keyLoader.compact(compactedRevision);
+    if (this.#earlyPackingCount++ < MAX_EARLY_PACKINGS) runToCompletion(this.#keyLoader.pack());
+    indexMemory.checkLoadedDataFits(pendingBytes);
   }
 
   /** Loads a row that is identified by its bucket and key, as in a snapshot. */
-  bucketRow(bucket: AnyBucket, key: Uint8Array, value: Uint8Array): void {
+  loadBucketRow(bucket: AnyBucket, key: Uint8Array, value: Uint8Array): void {
     const { lessor, membership, alarms, auth, failedEntries } = this.#targets;
     switch (bucket) {
       case "key":
-        return this.#keys.row(key, 0, value);
+        return this.#keyLoader.row(key, 0, value);
       case "lease":
         return lessor.load(value);
       case "members":
@@ -110,7 +110,8 @@ export class StateLoader {
         if (decodeText(key) === decodeText(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
         else if (decodeText(key) === decodeText(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
         else if (decodeText(key) === decodeText(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
-        else if (decodeText(key) === decodeText(PRIVATE_ROWS.memoryAlarm)) this.#targets.indexMemory.loadCausedAlarm();
+        else if (decodeText(key) === decodeText(PRIVATE_ROWS.memoryAlarm))
+          this.#targets.indexMemory.loadCausedNoSpaceAlarm();
         return;
       case "auth":
       case "authRoles":
@@ -126,44 +127,44 @@ export class StateLoader {
   *finish(saved?: { readonly revision: Revision; readonly compactRevision: Revision }): Slices<RecoveredState> {
     const { mvcc, lessor, auth, sizes, storageVersion } = this.#targets;
     auth.finishLoading();
-    const finished = this.#compactRevision(META.finishedCompactRevision);
-    if (saved && finished > saved.compactRevision) this.#keys.compact(finished);
-    yield* this.#keys.pack();
+    const finishedRevision = this.#compactRevision(META.finishedCompactRevision);
+    if (saved && finishedRevision > saved.compactRevision) this.#keyLoader.compact(finishedRevision);
+    yield* this.#keyLoader.pack();
     mvcc.restore({
-      lastRevision: this.#keys.lastRevision,
+      lastRevision: this.#keyLoader.lastRevision,
       scheduledCompactRevision: this.#compactRevision(META.scheduledCompactRevision),
-      finishedCompactRevision: finished,
-      unsavedRecords: this.#keys.rows,
+      finishedCompactRevision: finishedRevision,
+      unsavedRecords: this.#keyLoader.rows,
       savedRevision: saved?.revision ?? 0,
     });
     sizes.restore(this.#dbSize);
-    for (const [key, lease] of this.#keys.leases) {
+    for (const [key, lease] of this.#keyLoader.leases) {
       lessor.attach(key, lease);
-      this.#targets.indexMemory.checkLoaded(0);
+      this.#targets.indexMemory.checkLoadedDataFits(0);
     }
-    const confState = this.#row(META.confState);
-    const version = this.#row(META.storageVersion);
+    const confState = this.#metaRow(META.confState);
+    const version = this.#metaRow(META.storageVersion);
     if (version) storageVersion.load(decodeText(version));
     const recovered: RecoveredState = {
-      index: this.#counter(META.consistentIndex),
-      term: this.#counter(META.term),
+      index: this.#metaCounter(META.consistentIndex),
+      term: this.#metaCounter(META.term),
       confState: confState && parseConfState(confState),
     };
     this.#onFinish(recovered, this.#dbSize);
     return recovered;
   }
 
-  #row(name: Uint8Array): Uint8Array | undefined {
+  #metaRow(name: Uint8Array): Uint8Array | undefined {
     return this.#meta.get(decodeText(name));
   }
 
-  #counter(name: Uint8Array): number {
-    const row = this.#row(name);
+  #metaCounter(name: Uint8Array): number {
+    const row = this.#metaRow(name);
     return row ? readUint64(row) : 0;
   }
 
   #compactRevision(name: Uint8Array): Revision {
-    const row = this.#row(name);
+    const row = this.#metaRow(name);
     return (row && decodeRevision(row)?.main) ?? -1;
   }
 }

@@ -7,7 +7,7 @@ import type { Slices } from "../base/slices.ts";
 import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
-import { PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
 import { SizeAccounting } from "../backend/size-accounting.ts";
 import { uint64Bytes } from "../backend/uint64.ts";
 import type { StoreOperation } from "../backend/store.ts";
@@ -22,7 +22,7 @@ import { Membership } from "../cluster/membership.ts";
 import { StorageVersion } from "../cluster/storage-version.ts";
 import { Alarms } from "./alarms.ts";
 import { isEvaluated, EMPTY_RESULT } from "./applier.ts";
-import type { Applied, Apply, ApplyContext } from "./applier.ts";
+import type { ApplyResult, Applier, ApplyContext } from "./applier.ts";
 import { authGuard } from "./auth-guard.ts";
 import { corruptGuard } from "./corrupt-guard.ts";
 import { EntryFailure } from "./entry-failure.ts";
@@ -63,7 +63,7 @@ export interface ApplyOptions {
   /** Monotonic time, used for lease expiry. */
   readonly nowMs: number;
   /** Whether a request on this member is waiting for the response. */
-  readonly isWaiting: boolean;
+  readonly hasWaitingRequest: boolean;
 }
 
 /**
@@ -89,7 +89,7 @@ export class StateMachine {
   readonly memberId: NodeId;
   readonly compatibility: Compatibility;
   readonly quota: Quota;
-  readonly #apply: Apply;
+  readonly #apply: Applier;
   #position: EntryPosition = { index: 0, term: 0 };
   /** The database size that the store has recorded; 0 if it has none. */
   #writtenDbSize = 0;
@@ -144,19 +144,19 @@ export class StateMachine {
    */
   *apply(entry: EntryPosition, request: InternalRaftRequest | undefined, options: ApplyOptions): Fetching<Outcome> {
     assert(entry.index > this.#position.index, "no entry is applied twice");
-    let applied: Applied;
+    let result: ApplyResult;
     try {
-      const applying = request ? this.#apply(operationOf(request), contextOf(entry, request, options)) : EMPTY_RESULT;
-      applied = isEvaluated(applying) ? applying : yield* applying;
+      const evaluation = request ? this.#apply(operationOf(request), contextOf(entry, request, options)) : EMPTY_RESULT;
+      result = isEvaluated(evaluation) ? evaluation : yield* evaluation;
     } catch (error) {
       if (!(error instanceof DomainError)) throw new EntryFailure(error);
-      applied = { ...EMPTY_RESULT, fault: error.fault };
+      result = { ...EMPTY_RESULT, fault: error.fault };
     }
-    const { write, response, changes, facts, fault } = applied;
-    const writing = write?.();
-    if (writing) yield* writing;
+    const { write, response, changes, applyEvents, fault } = result;
+    const writeSlices = write?.();
+    if (writeSlices) yield* writeSlices;
     this.#position = entry;
-    return { index: entry.index, revision: this.mvcc.currentRevision, response, changes, facts, fault };
+    return { index: entry.index, revision: this.mvcc.currentRevision, response, changes, applyEvents, fault };
   }
 
   /** Applies a committed configuration change. The caller must pass the outcome's effective change to Raft. */
@@ -191,7 +191,7 @@ export class StateMachine {
     return this.buffer.seal(position);
   }
 
-  #buildApplyChain(): Apply {
+  #buildApplyChain(): Applier {
     const { mvcc, lessor, membership, alarms, auth } = this;
     const state = { mvcc, lessor, membership, alarms, auth };
     const guards = [
@@ -200,7 +200,7 @@ export class StateMachine {
       authGuard({ auth, lessor }),
       quotaGuard(this.quota, mvcc),
     ];
-    return guards.reduceRight<Apply>((next, guard) => guard(next), stateApplier(state));
+    return guards.reduceRight<Applier>((next, guard) => guard(next), stateApplier(state));
   }
 
   /** Skips an entry that the members failed to apply. The entry is recorded as failed and changes no data. */
@@ -219,11 +219,17 @@ export class StateMachine {
     const { allocatedDbSize } = this.sizes;
     if (allocatedDbSize === this.sizes.sizeAfterRestore(this.#writtenDbSize)) return;
     this.#writtenDbSize = allocatedDbSize;
-    this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(allocatedDbSize));
+    this.buffer.put(PRIVATE_BUCKET, PRIVATE_ROWS.dbSize, uint64Bytes(allocatedDbSize));
   }
 }
 
 function contextOf({ index }: EntryPosition, { header }: InternalRaftRequest, options: ApplyOptions): ApplyContext {
-  const { nowMs, isWaiting } = options;
-  return { index, nowMs, isWaiting, username: header?.username ?? "", authRevision: header?.authRevision ?? 0n };
+  const { nowMs, hasWaitingRequest } = options;
+  return {
+    index,
+    nowMs,
+    hasWaitingRequest,
+    username: header?.username ?? "",
+    authRevision: header?.authRevision ?? 0n,
+  };
 }

@@ -40,7 +40,7 @@ export function* choosePath(source: CompareSource, txn: TxnRequest): Fetching<Tx
   const nested = new Map<number, TxnPath>();
   for (const [index, { request }] of operations.entries()) {
     if (request.case === "requestTxn") nested.set(index, yield* choosePath(source, request.value));
-    if (source.pace.isDue()) yield;
+    if (source.pace.shouldYield()) yield;
   }
   return { isSuccess, nested };
 }
@@ -56,7 +56,7 @@ export function* checkTxn(
     if (request.case === "requestRange") checkRange(view, request.value);
     else if (request.case === "requestPut") checkPut(view, context, request.value);
     else if (request.case === "requestTxn") yield* checkTxn(view, context, request.value, must(path.nested.get(index)));
-    if (context.pace.isDue()) yield;
+    if (context.pace.shouldYield()) yield;
   }
 }
 
@@ -74,7 +74,7 @@ export function* executeTxn(
   for (const operation of branch(request, path.isSuccess)) {
     const part = tryExecuteSimpleOp(txn, context, operation);
     parts.push(part ?? (yield* executeOp(txn, context, operation, path.nested.get(parts.length))));
-    if (context.pace.isDue()) yield;
+    if (context.pace.shouldYield()) yield;
   }
   return combineResponses(parts, path.isSuccess, context);
 }
@@ -96,7 +96,7 @@ export function* readTxn(
       const value = yield* buildRangeResponse(records, plan);
       responses.push(responseOp({ case: "responseRange", value }));
     }
-    if (pace.isDue()) yield;
+    if (pace.shouldYield()) yield;
   }
   return new TxnWireResponse(path.isSuccess, responses, revisionHeader(view.currentRevision));
 }
@@ -202,7 +202,7 @@ function combineResponses(
       const responses: ResponseOp[] = [];
       for (const part of parts) {
         responses.push("value" in part ? part.value : yield* part.make());
-        if (pace.isDue()) yield;
+        if (pace.shouldYield()) yield;
       }
       return new TxnWireResponse(succeeded, responses);
     },

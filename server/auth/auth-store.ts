@@ -179,8 +179,8 @@ export class AuthStore {
     if (this.isEnabled && name === ROOT) throw new DomainError("invalid-auth-management");
     this.#role(name);
     this.#records.deleteRole(name);
-    const holders = [...this.#records.users].filter(({ roles }) => roles.includes(name));
-    for (const user of holders) this.#records.putUser(withoutRole(user, name));
+    const usersWithRole = [...this.#records.users].filter(({ roles }) => roles.includes(name));
+    for (const user of usersWithRole) this.#records.putUser(withoutRole(user, name));
     this.#onChanged();
   }
 

@@ -32,13 +32,13 @@ export class PermissionRanges {
    */
   covers(keys: RequestKeyRange): boolean {
     const { from, to } = intervalOf(keys);
-    const interval = this.#lastBefore(from);
+    const interval = this.#lastStartingAtOrBefore(from);
     if (!interval || (interval.to !== undefined && interval.to <= from)) return false;
     return interval.to === undefined || (to !== undefined && to <= interval.to);
   }
 
   /** Returns the last interval that begins at or before `key`. */
-  #lastBefore(key: ByteString): Interval | undefined {
+  #lastStartingAtOrBefore(key: ByteString): Interval | undefined {
     let low = 0;
     let high = this.#merged.length;
     while (low < high) {

@@ -17,8 +17,8 @@ export const BUCKETS = [
 export type Bucket = (typeof BUCKETS)[number];
 
 /** Kvorum's own bucket, for rows that must not appear in snapshots or hashes. It sorts before all of etcd's buckets. */
-export const PRIVATE = "private";
-export type AnyBucket = Bucket | typeof PRIVATE;
+export const PRIVATE_BUCKET = "private";
+export type AnyBucket = Bucket | typeof PRIVATE_BUCKET;
 
 const PREFIX = {
   private: 0x01,
@@ -35,7 +35,7 @@ const PREFIX = {
 } as const satisfies Record<AnyBucket, number>;
 
 const BUCKET_BY_PREFIX = new Map<number, AnyBucket>(
-  ([PRIVATE, ...BUCKETS] as const).map((bucket) => [PREFIX[bucket], bucket]),
+  ([PRIVATE_BUCKET, ...BUCKETS] as const).map((bucket) => [PREFIX[bucket], bucket]),
 );
 
 /** The first byte of every key-bucket row in the store. */

@@ -9,31 +9,31 @@ export const SLICE_ROWS = 4096;
 
 /** Records in revision order. They are stored as columns instead of objects, because every write adds a row. */
 export class RevisionRows {
-  #mains: number[] = [];
+  #mainRevisions: number[] = [];
   /** Sub revisions and tombstone flags, as `packSubRevision` encodes them. */
-  #packedSubs: number[] = [];
+  #packedSubRevisions: number[] = [];
   /** An element is undefined if its record has been removed. */
   #records: (Uint8Array | undefined)[] = [];
   #bytes = 0;
 
   get count(): number {
-    return this.#mains.length;
+    return this.#mainRevisions.length;
   }
 
   get bytes(): number {
     return this.#bytes;
   }
 
-  get firstMain(): Revision | undefined {
-    return this.#mains[0];
+  get firstMainRevision(): Revision | undefined {
+    return this.#mainRevisions[0];
   }
 
   append(revision: RevisionKey, record: Uint8Array): void {
     const { main, sub } = revision;
-    const last = this.#mains.length - 1;
+    const last = this.#mainRevisions.length - 1;
     assert(last < 0 || this.#isBefore(last, main, sub), "records are appended in revision order");
-    this.#mains.push(main);
-    this.#packedSubs.push(packSubRevision(revision));
+    this.#mainRevisions.push(main);
+    this.#packedSubRevisions.push(packSubRevision(revision));
     this.#records.push(record);
     this.#bytes += 1 + REVISION_BYTES + record.length;
   }
@@ -43,10 +43,10 @@ export class RevisionRows {
    * instead of row by row.
    */
   appendAll(rows: RevisionRows): void {
-    const [main, last] = [rows.firstMain, this.#mains.at(-1)];
+    const [main, last] = [rows.firstMainRevision, this.#mainRevisions.at(-1)];
     assert(main === undefined || last === undefined || last < main, "records are appended in revision order");
-    this.#mains = concatColumns(this.#mains, rows.#mains);
-    this.#packedSubs = concatColumns(this.#packedSubs, rows.#packedSubs);
+    this.#mainRevisions = concatColumns(this.#mainRevisions, rows.#mainRevisions);
+    this.#packedSubRevisions = concatColumns(this.#packedSubRevisions, rows.#packedSubRevisions);
     this.#records = concatColumns(this.#records, rows.#records);
     this.#bytes += rows.#bytes;
   }
@@ -66,7 +66,7 @@ export class RevisionRows {
 
   /** Appends the rows starting at revision `main` to `into`, until it holds `limit` rows. */
   collectFrom(main: Revision, limit: number, into: StoreRow[]): void {
-    for (let index = this.#lowerBound(main, 0); index < this.#mains.length && into.length < limit; index++) {
+    for (let index = this.#lowerBound(main, 0); index < this.#mainRevisions.length && into.length < limit; index++) {
       const record = this.#records[index];
       if (record) into.push([this.#storeKey(index), record]);
     }
@@ -74,7 +74,7 @@ export class RevisionRows {
 
   *operations(): Slices<StoreOperation[]> {
     const operations: StoreOperation[] = [];
-    for (let index = 0; index < this.#mains.length; index++) {
+    for (let index = 0; index < this.#mainRevisions.length; index++) {
       if (index > 0 && index % SLICE_ROWS === 0) yield;
       const value = this.#records[index];
       if (value) operations.push({ key: this.#storeKey(index), value });
@@ -84,18 +84,24 @@ export class RevisionRows {
 
   /** Builds a row's store key on demand, so that buffered rows do not hold memory for it. */
   #storeKey(index: number): Uint8Array {
-    const packedSub = this.#packedSubs[index] as number;
-    return rowKey({ main: this.#mains[index] as number, sub: packedSub >>> 1, isTombstone: (packedSub & 1) === 1 });
+    const packedSub = this.#packedSubRevisions[index] as number;
+    return rowKey({
+      main: this.#mainRevisions[index] as number,
+      sub: packedSub >>> 1,
+      isTombstone: (packedSub & 1) === 1,
+    });
   }
 
   #find(main: Revision, sub: number): number | undefined {
     const index = this.#lowerBound(main, sub);
-    return this.#mains[index] === main && (this.#packedSubs[index] as number) >>> 1 === sub ? index : undefined;
+    return this.#mainRevisions[index] === main && (this.#packedSubRevisions[index] as number) >>> 1 === sub
+      ? index
+      : undefined;
   }
 
   #lowerBound(main: Revision, sub: number): number {
     let low = 0;
-    let high = this.#mains.length;
+    let high = this.#mainRevisions.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#isBefore(middle, main, sub)) low = middle + 1;
@@ -105,8 +111,8 @@ export class RevisionRows {
   }
 
   #isBefore(index: number, main: Revision, sub: number): boolean {
-    const rowMain = this.#mains[index] as number;
-    return rowMain < main || (rowMain === main && (this.#packedSubs[index] as number) >>> 1 < sub);
+    const rowMain = this.#mainRevisions[index] as number;
+    return rowMain < main || (rowMain === main && (this.#packedSubRevisions[index] as number) >>> 1 < sub);
   }
 }
 

@@ -4,7 +4,7 @@ const BASE_BYTES = 5 * PAGE_BYTES;
 /** The bytes of a page that rows fill. bbolt leaves 10% free in the key bucket. */
 const PAGE_FILL_BYTES = 3686;
 /** The element header of a row in a bbolt page. */
-const ROW_OVERHEAD = 16;
+const ROW_OVERHEAD_BYTES = 16;
 
 /**
  * Tracks the database size that counts against the quota. LevelDB's file sizes do not reflect it, so this class counts
@@ -40,7 +40,7 @@ export class SizeAccounting {
 
   /** The total bytes of the current rows' keys and values. */
   get bytes(): number {
-    return this.#rowBytes - this.#rows * ROW_OVERHEAD;
+    return this.#rowBytes - this.#rows * ROW_OVERHEAD_BYTES;
   }
 
   /** The number of rows ever added, including those that have been removed. */
@@ -50,14 +50,14 @@ export class SizeAccounting {
 
   /** Records that rows were added. `rowBytes` is the total size of their keys and values. */
   addRows(rowBytes: number, rows = 1): void {
-    this.#rowBytes += rowBytes + rows * ROW_OVERHEAD;
+    this.#rowBytes += rowBytes + rows * ROW_OVERHEAD_BYTES;
     this.#rows += rows;
     this.#addedRows += rows;
     this.#grow();
   }
 
   removeRow(rowBytes: number): void {
-    this.#rowBytes -= rowBytes + ROW_OVERHEAD;
+    this.#rowBytes -= rowBytes + ROW_OVERHEAD_BYTES;
     this.#rows--;
   }
 

@@ -27,11 +27,11 @@ export interface AppliedPosition {
 class Generation {
   readonly revisions = new RevisionRows();
   /** The rows of all buckets but `key`, and the deletions of records, by store key. */
-  readonly others = new LargeMap<Uint8Array | "deleted">();
+  readonly otherRows = new LargeMap<Uint8Array | "deleted">();
   otherBytes = 0;
 
   get isEmpty(): boolean {
-    return this.revisions.count === 0 && this.others.size === 0;
+    return this.revisions.count === 0 && this.otherRows.size === 0;
   }
 
   get bytes(): number {
@@ -39,7 +39,7 @@ class Generation {
   }
 
   set(storeKey: Uint8Array, row: Uint8Array | "deleted"): void {
-    this.others.set(byteString(storeKey), row);
+    this.otherRows.set(byteString(storeKey), row);
     this.otherBytes += storeKey.length + (row === "deleted" ? 0 : row.length);
   }
 }
@@ -64,7 +64,7 @@ export class WriteBuffer {
   /** Looks up a row. For records (bucket `key`), use `getRevision`. */
   get(bucket: AnyBucket, key: Uint8Array): BufferedRow {
     const storeKey = byteString(bucketKey(bucket, key));
-    return this.#active.others.get(storeKey) ?? this.#sealed?.others.get(storeKey);
+    return this.#active.otherRows.get(storeKey) ?? this.#sealed?.otherRows.get(storeKey);
   }
 
   /**
@@ -104,7 +104,7 @@ export class WriteBuffer {
 
   /** The number of rows that the next batch will hold. */
   get activeRows(): number {
-    return this.#active.revisions.count + this.#active.others.size;
+    return this.#active.revisions.count + this.#active.otherRows.size;
   }
 
   /** Whether neither generation has rows to write. The position may still have advanced. */
@@ -124,15 +124,18 @@ export class WriteBuffer {
   }
 
   /** Drops the sealed generation. Call it once the store has its batch. */
-  flushed(): void {
+  onFlushed(): void {
     assert(this.#sealed !== undefined, "a batch is being written");
     this.#sealed = undefined;
   }
 }
 
-function* buildBatch({ revisions, others }: Generation, position: AppliedPosition): Slices<readonly StoreOperation[]> {
+function* buildBatch(
+  { revisions, otherRows }: Generation,
+  position: AppliedPosition,
+): Slices<readonly StoreOperation[]> {
   const operations = yield* revisions.operations();
-  for (const [key, row] of others) {
+  for (const [key, row] of otherRows) {
     const count = operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
     if (count % SLICE_ROWS === 0) yield;
   }

@@ -19,7 +19,7 @@ export interface Compatibility {
   /**
    * The error text for a message that cannot be decoded. etcd 3.6 has many such texts, and this is the most common one.
    */
-  readonly unreadableText: string;
+  readonly decodeErrorText: string;
   /** The maximum number of concurrent streams on a TLS port that serves both gRPC and HTTP. */
   readonly maxTlsStreams: number;
   /** Matches the names of the flags that this release has removed. */
@@ -27,12 +27,12 @@ export interface Compatibility {
   /**
    * Whether setting both an `experimental-` flag and its new name is an error. Otherwise the new name takes precedence.
    */
-  readonly refusesBothNames: boolean;
+  readonly rejectsFlagWithAlias: boolean;
   /** The mutually exclusive bootstrap flags, as the error message lists them. */
   readonly bootstrapFlags: string;
-  readonly unknownGates: readonly string[];
+  readonly unsupportedFeatureGates: readonly string[];
   /** Whether the path of a Unix socket may be advertised to clients. */
-  readonly advertisesSockets: boolean;
+  readonly canAdvertiseUnixSockets: boolean;
   /** Whether the metrics include the durations of requests and of sending to watchers. */
   readonly hasLatencyMetrics: boolean;
   /** Whether the metrics count reads and writes of the v2 store. */
@@ -61,13 +61,13 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     txnPutReportsMissing: "key",
     authStatusNeedsRoot: true,
     alarmSuffix: " ",
-    unreadableText: "unexpected EOF",
+    decodeErrorText: "unexpected EOF",
     maxTlsStreams: 2 ** 32 - 1,
     removedFlags: undefined,
-    refusesBothNames: true,
+    rejectsFlagWithAlias: true,
     bootstrapFlags: '"initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
-    unknownGates: ["FastLeaseKeepAlive", "PriorityRequest"],
-    advertisesSockets: false,
+    unsupportedFeatureGates: ["FastLeaseKeepAlive", "PriorityRequest"],
+    canAdvertiseUnixSockets: false,
     hasLatencyMetrics: false,
     hasV2StoreMetrics: true,
     localAddressField: "experimental-local-address",
@@ -83,13 +83,13 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     txnPutReportsMissing: "lease",
     authStatusNeedsRoot: false,
     alarmSuffix: "",
-    unreadableText: "proto: cannot parse invalid wire-format data",
+    decodeErrorText: "proto: cannot parse invalid wire-format data",
     maxTlsStreams: 2 ** 31 - 1,
     removedFlags: /^(?:discovery|discovery-proxy)$/,
-    refusesBothNames: false,
+    rejectsFlagWithAlias: false,
     bootstrapFlags: '"initial-cluster", "discovery-endpoints" or "discovery-srv"',
-    unknownGates: [],
-    advertisesSockets: true,
+    unsupportedFeatureGates: [],
+    canAdvertiseUnixSockets: true,
     hasLatencyMetrics: true,
     hasV2StoreMetrics: false,
     localAddressField: "local-address",

@@ -10,11 +10,11 @@ const MIN_NATIVE_BYTES = 400;
 /** An implementation of the same checksum, continued from `previous`. */
 export type NativeCrc32c = (bytes: Uint8Array, previous: number) => number;
 
-let native: NativeCrc32c | undefined;
+let nativeCrc32c: NativeCrc32c | undefined;
 
 /** Makes `crc32c` pass long inputs to a faster implementation. No result changes, so its callers stay pure. */
 export function accelerateCrc32c(implementation: NativeCrc32c | undefined): void {
-  native = implementation;
+  nativeCrc32c = implementation;
 }
 
 /**
@@ -22,8 +22,8 @@ export function accelerateCrc32c(implementation: NativeCrc32c | undefined): void
  * Passing consecutive parts in order gives the checksum of the whole. The result is an unsigned 32-bit number.
  */
 export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.length): number {
-  if (native && to - from >= MIN_NATIVE_BYTES)
-    return native(to - from === bytes.length ? bytes : bytes.subarray(from, to), previous);
+  if (nativeCrc32c && to - from >= MIN_NATIVE_BYTES)
+    return nativeCrc32c(to - from === bytes.length ? bytes : bytes.subarray(from, to), previous);
   const t = TABLES;
   let crc = ~previous;
   let i = from;

@@ -3,7 +3,7 @@ const INITIAL_SLOTS = 16;
 /** After this many probes for one fingerprint, the keys are assumed to have been crafted to collide. */
 const MAX_PROBES = 64;
 /** Only this many bytes at each end of a long key are hashed. */
-const END_BYTES = 256;
+const HASHED_BYTES_PER_END = 256;
 
 /**
  * A set of 32-bit key fingerprints, which distinguishes new keys from keys that may have been seen before. The keys of
@@ -23,7 +23,7 @@ export class KeyFingerprints {
   static fingerprintOf(key: Uint8Array): number {
     let hash = 0x811c9dc5;
     for (let index = 0; index < key.length; index++) {
-      if (index === END_BYTES) index = Math.max(index, key.length - END_BYTES);
+      if (index === HASHED_BYTES_PER_END) index = Math.max(index, key.length - HASHED_BYTES_PER_END);
       hash = Math.imul(hash ^ (key[index] as number), 0x01000193);
     }
     hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);

@@ -5,7 +5,7 @@ import { SortedArrayMap } from "./sorted-array-map.ts";
  * The maximum number of entries in one shard. V8 moves all entries of a map when it grows, which takes about 10 ms for
  * this many. A map also cannot hold more than 2^24 entries.
  */
-const SHARD_ENTRIES = 2 ** 18;
+const MAX_SHARD_ENTRIES = 2 ** 18;
 /**
  * V8 hashes a longer string by its length alone (`String::kMaxHashCalcLength`), so all keys of one length would
  * collide.
@@ -23,7 +23,7 @@ export class LargeMap<V extends {}> {
   #longKeys: SortedArrayMap<V> | undefined;
   #size = 0;
 
-  constructor(shardEntries = SHARD_ENTRIES) {
+  constructor(shardEntries = MAX_SHARD_ENTRIES) {
     this.#shardEntries = shardEntries;
   }
 

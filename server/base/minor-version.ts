@@ -14,7 +14,7 @@ export const STORAGE_VERSION_SINCE: MinorVersion = { major: 3, minor: 6 };
 export const IMPLICIT_STORAGE_VERSION: MinorVersion = { major: 3, minor: 5 };
 
 /** Checks whether `a` is older than `b`. */
-export function isBefore(a: MinorVersion, b: MinorVersion): boolean {
+export function isOlderVersion(a: MinorVersion, b: MinorVersion): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
@@ -36,7 +36,7 @@ export function parseStoredVersion(text: string): MinorVersion | undefined {
 
 /** Returns the value of the storage version row for this version, or undefined if the version predates that row. */
 export function storageVersionRow(version: MinorVersion): string | undefined {
-  return isBefore(version, STORAGE_VERSION_SINCE) ? undefined : formatStoredVersion(version);
+  return isOlderVersion(version, STORAGE_VERSION_SINCE) ? undefined : formatStoredVersion(version);
 }
 
 /**
@@ -50,15 +50,15 @@ export function validateStorageUpdate(
   current: MinorVersion,
   target: MinorVersion,
   release: MinorVersion,
-  neededByLog: () => MinorVersion | undefined,
+  versionRequiredByLog: () => MinorVersion | undefined,
 ): string | undefined {
   const planError = validateMigrationPlan(current, target, release);
   if (planError !== undefined) return `cannot create migration plan: ${planError}`;
-  const needed = isBefore(target, current) ? neededByLog() : undefined;
-  if (needed === undefined || !isBefore(target, needed)) return undefined;
+  const requiredVersion = isOlderVersion(target, current) ? versionRequiredByLog() : undefined;
+  if (requiredVersion === undefined || !isOlderVersion(target, requiredVersion)) return undefined;
   return (
     "cannot downgrade storage, WAL contains newer entries, as the target version " +
-    `(${formatStoredVersion(target)}) is lower than the version (${formatStoredVersion(needed)}) detected from WAL logs`
+    `(${formatStoredVersion(target)}) is lower than the version (${formatStoredVersion(requiredVersion)}) detected from WAL logs`
   );
 }
 
@@ -74,7 +74,7 @@ export function validateMigrationPlan(
 ): string | undefined {
   const { major } = current;
   if (major !== target.major) return "changing major storage version is not supported";
-  const isUpgrade = isBefore(current, target);
+  const isUpgrade = isOlderVersion(current, target);
   const lowest = isUpgrade ? current.minor : target.minor;
   const steps = Array.from({ length: Math.abs(target.minor - current.minor) }, (_, step) => lowest + step + 1);
   const unsupportedMinor = (isUpgrade ? steps : steps.toReversed()).find(

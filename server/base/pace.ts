@@ -2,19 +2,19 @@
  * The units of work in one time slice. A unit is one key that is read or written, or one operation, and takes a few
  * microseconds.
  */
-const SLICE_UNITS = 500;
+const UNITS_PER_SLICE = 500;
 
 /**
  * Decides when sliced work should yield. Nested work shares one instance, so that all of it is counted in one place.
  */
 export class Pace {
-  #remainingUnits = SLICE_UNITS;
+  #remainingUnits = UNITS_PER_SLICE;
 
   /** Records completed units of work, and returns whether it is time to yield. */
-  isDue(units = 1): boolean {
+  shouldYield(units = 1): boolean {
     this.#remainingUnits -= units;
     if (this.#remainingUnits > 0) return false;
-    this.#remainingUnits = SLICE_UNITS;
+    this.#remainingUnits = UNITS_PER_SLICE;
     return true;
   }
 }

@@ -36,7 +36,7 @@ export class Slab {
 }
 
 /** The most memory that a part of a request may keep alive without being accounted for. */
-const MAX_UNCOUNTED_BYTES = 8 * 1024;
+const MAX_VIEW_OVERHEAD_BYTES = 8 * 1024;
 
 /**
  * Returns a part of a client's input for a call that may hold it for a long time. The result is a view if that keeps
@@ -44,7 +44,7 @@ const MAX_UNCOUNTED_BYTES = 8 * 1024;
  */
 export function viewOrCopy(bytes: Uint8Array, from: number, to: number): Uint8Array {
   const view = bytes.subarray(from, to);
-  return bytes.buffer.byteLength - view.length <= MAX_UNCOUNTED_BYTES ? view : new Uint8Array(view);
+  return bytes.buffer.byteLength - view.length <= MAX_VIEW_OVERHEAD_BYTES ? view : new Uint8Array(view);
 }
 
 /** Returns a copy if the array is a view on a larger buffer, and the array itself otherwise. */

@@ -4,7 +4,7 @@ import type { Slices } from "./slices.ts";
 /** The number of items that are sorted without yielding. Ten thousand items take a millisecond or two. */
 const RUN_LENGTH = 2048;
 /** The number of items that are merged per time slice. */
-const MERGED_PER_SLICE = 8192;
+const MERGED_ITEMS_PER_SLICE = 8192;
 
 /**
  * Sorts like `toSorted` (stable, and without changing the input), but yields regularly, because a million items take a
@@ -49,7 +49,7 @@ function* mergeRuns<T>(
     const item = (takesLeft ? left[leftIndex++] : right[rightIndex++]) as T;
     result.push(item);
     units += weightOf(item);
-    if (units < MERGED_PER_SLICE) continue;
+    if (units < MERGED_ITEMS_PER_SLICE) continue;
     units = 0;
     yield;
   }

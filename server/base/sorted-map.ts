@@ -3,7 +3,7 @@ import type { ByteString } from "./byte-string.ts";
 import { insertAt, lowerBound, upperBound } from "./sorted-array.ts";
 
 /** The maximum number of entries in a leaf, and of children in an inner node. */
-const WIDTH = 64;
+const MAX_NODE_WIDTH = 64;
 
 interface Leaf<V> {
   readonly keys: ByteString[];
@@ -16,12 +16,12 @@ interface Leaf<V> {
  * An inner node. `keys[i]` is greater than all keys of `children[i]`, and not greater than any key of `children[i +
  * 1]`.
  */
-interface Inner<V> {
+interface InnerNode<V> {
   readonly keys: ByteString[];
   readonly children: Node<V>[];
 }
 
-type Node<V> = Leaf<V> | Inner<V>;
+type Node<V> = Leaf<V> | InnerNode<V>;
 
 /** The result of splitting a node: the right half, and the smallest key that belongs in it. */
 interface Split<V> {
@@ -102,7 +102,7 @@ export class SortedMap<V> {
     if (!split) return undefined;
     insertAt(node.keys, index, split.key);
     insertAt(node.children, index + 1, split.right);
-    return node.children.length > WIDTH ? splitInner(node) : undefined;
+    return node.children.length > MAX_NODE_WIDTH ? splitInner(node) : undefined;
   }
 
   #insertIntoLeaf(leaf: Leaf<V>, key: ByteString, value: V): Split<V> | undefined {
@@ -114,10 +114,10 @@ export class SortedMap<V> {
     this.#size++;
     insertAt(leaf.keys, index, key);
     insertAt(leaf.values, index, value);
-    if (leaf.keys.length <= WIDTH) return undefined;
+    if (leaf.keys.length <= MAX_NODE_WIDTH) return undefined;
     // Splitting at the end keeps the leaves full when keys are inserted in ascending order.
-    const isAppend = leaf.next === undefined && index === WIDTH;
-    return splitLeaf(leaf, isAppend ? WIDTH : WIDTH >> 1);
+    const isAppend = leaf.next === undefined && index === MAX_NODE_WIDTH;
+    return splitLeaf(leaf, isAppend ? MAX_NODE_WIDTH : MAX_NODE_WIDTH >> 1);
   }
 
   /** Removes the key from a subtree, and returns whether the subtree has become empty. */
@@ -147,7 +147,7 @@ function newLeaf<V>(): Leaf<V> {
   return { keys: [], values: [], next: undefined, previous: undefined };
 }
 
-function isInner<V>(node: Node<V>): node is Inner<V> {
+function isInner<V>(node: Node<V>): node is InnerNode<V> {
   return "children" in node;
 }
 
@@ -163,8 +163,8 @@ function splitLeaf<V>(leaf: Leaf<V>, index: number): Split<V> {
   return { key: must(right.keys[0]), right };
 }
 
-function splitInner<V>(node: Inner<V>): Split<V> {
+function splitInner<V>(node: InnerNode<V>): Split<V> {
   const half = node.children.length >> 1;
-  const right: Inner<V> = { keys: node.keys.splice(half), children: node.children.splice(half) };
+  const right: InnerNode<V> = { keys: node.keys.splice(half), children: node.children.splice(half) };
   return { key: must(node.keys.pop()), right };
 }

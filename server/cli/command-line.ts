@@ -51,7 +51,7 @@ export async function runTool(program: Command, args: readonly string[]): Promis
 }
 
 /** Returns a command's single argument. Otherwise throws an error with etcd's exit code for bad arguments. */
-export function onlyArgument(args: readonly string[], command: string): string {
+export function requireSingleArgument(args: readonly string[], command: string): string {
   const [argument] = args;
   if (argument === undefined || args.length > 1) {
     throw new CommandError(`${command} requires exactly one argument`, ExitCode.badArguments);
@@ -75,10 +75,10 @@ export function parseCount(text: string, flag: string): number {
 /**
  * Rewrites `--flag=true` to `--flag`, and drops `--flag=false`. Go's flags accept this syntax, but commander does not.
  */
-export function normalizeBooleanFlags(args: readonly string[], switches: readonly string[]): readonly string[] {
+export function normalizeBooleanFlags(args: readonly string[], booleanFlags: readonly string[]): readonly string[] {
   return args.flatMap((arg) => {
     const [, name = "", value = ""] = /^--([^=]+)=(true|false|1|0|t|f)$/i.exec(arg) ?? [];
-    if (!switches.includes(name)) return [arg];
+    if (!booleanFlags.includes(name)) return [arg];
     return /^(true|1|t)$/i.test(value) ? [`--${name}`] : [];
   });
 }

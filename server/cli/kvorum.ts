@@ -4,9 +4,9 @@ import { nodeDisk } from "../host/disk/node-disk.ts";
 import { dataFolder } from "../data-dir/data-folder.ts";
 import { walExists } from "../wal/wal.ts";
 import { addClientCommands, CLIENT_COMMANDS } from "./client/client-commands.ts";
-import { withSwitchValues } from "./client/connection-flags.ts";
+import { addBooleanFlagValues } from "./client/connection-flags.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
-import { onlyArgument, requireUtf8, runTool, subcommand, toolCommand } from "./command-line.ts";
+import { requireSingleArgument, requireUtf8, runTool, subcommand, toolCommand } from "./command-line.ts";
 import { startDemo } from "./demo-command.ts";
 import { addDevCommand } from "./dev/dev-command.ts";
 import { addMemberCommand } from "./member.ts";
@@ -40,7 +40,7 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
   program.hook("preAction", (_, command) => {
     if (!CLIENT_COMMANDS.includes(command.name())) requireUtf8(raw, "ETCD_");
   });
-  await runTool(program, withSwitchValues(raw));
+  await runTool(program, addBooleanFlagValues(raw));
 }
 
 /**
@@ -77,7 +77,7 @@ If a record is corrupt, the command prints its file and offset and exits with co
 the log does not count as corruption.`,
     )
     .action(async (_folder: unknown, flags: { format: string; walDir: string }, command: Command) => {
-      const root = onlyArgument(command.args, "dump-log");
+      const root = requireSingleArgument(command.args, "dump-log");
       const folder = flags.walDir || dataFolder(root, undefined).wal;
       if (!(await walExists(nodeDisk, folder))) throw new CommandError(`${folder} contains no write-ahead log`);
       await dumpLog(folder, parseFormat(flags.format));

@@ -173,7 +173,7 @@ async function superviseMember(
         etcdVersion: config.compatibility.version,
         identity: () => ({
           ...identityResponse(recipient, run.phase),
-          plainConnections: clientPort.plainConnections,
+          plainConnections: clientPort.plaintextConnections,
           progress: run.progress,
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),

@@ -20,7 +20,7 @@ export function commandForUser(): string {
   const folders = (process.env["PATH"] ?? "")
     .split(delimiter)
     .filter((folder) => !folder.endsWith("node_modules/.bin"));
-  const found = folders.map((folder) => join(folder, "kvorum")).find((path) => existsSync(path));
-  if (found !== undefined && realpathSync(found) === command[0]) return "kvorum";
+  const pathMatch = folders.map((folder) => join(folder, "kvorum")).find((path) => existsSync(path));
+  if (pathMatch !== undefined && realpathSync(pathMatch) === command[0]) return "kvorum";
   return command.map(shellQuote).join(" ");
 }

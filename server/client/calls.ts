@@ -3,9 +3,9 @@ import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@b
 import { Metadata, type Client as Channel, type ClientDuplexStream } from "@grpc/grpc-js";
 import { Code, RpcError } from "../rpc/status.ts";
 import { pause } from "../timers/pause.ts";
-import { callResponses, toRpcError } from "./call-responses.ts";
+import { iterateResponses, toRpcError } from "./iterate-responses.ts";
 import { Endpoints } from "./endpoints.ts";
-import { isRead, mayRetry } from "./retry.ts";
+import { isReadMethod, mayRetry } from "./retry.ts";
 
 /** Options for a single gRPC call. */
 export interface CallOptions {
@@ -41,8 +41,8 @@ export interface DuplexStream<Request, Response> extends ResponseStream<Response
 }
 
 const DEFAULT_TIMEOUT_MS = 5000;
-const FIRST_PAUSE_MS = 20;
-const MAX_PAUSE_MS = 500;
+const FIRST_RETRY_DELAY_MS = 20;
+const MAX_RETRY_DELAY_MS = 500;
 /** How long to wait for a connection when there are other endpoints to try. */
 const CONNECT_TIMEOUT_MS = 1000;
 /** The minimum time that a read waits for one endpoint before it tries the next, however many endpoints there are. */
@@ -88,16 +88,16 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
     const channel = endpoints.current;
     try {
       if (endpoints.count > 1) await connect(channel, deadline);
-      const attemptDeadline = isRead(codec.path) ? nextAttemptDeadline(deadline, endpoints.count) : deadline;
+      const attemptDeadline = isReadMethod(codec.path) ? nextAttemptDeadline(deadline, endpoints.count) : deadline;
       return await callOnce(channel, codec, request, options, attemptDeadline);
     } catch (error) {
       if (!(error instanceof RpcError) || !mayRetry(codec.path, error, attempt >= endpoints.count)) throw error;
       endpoints.failOver(channel);
       // Each endpoint is tried once without delay.
       const rounds = Math.floor(attempt / endpoints.count);
-      const pauseMs = rounds === 0 ? 0 : Math.min(FIRST_PAUSE_MS * 2 ** (rounds - 1), MAX_PAUSE_MS);
-      if (Date.now() + pauseMs >= deadline || options.signal?.aborted === true) throw error;
-      await pause(pauseMs);
+      const delayMs = rounds === 0 ? 0 : Math.min(FIRST_RETRY_DELAY_MS * 2 ** (rounds - 1), MAX_RETRY_DELAY_MS);
+      if (Date.now() + delayMs >= deadline || options.signal?.aborted === true) throw error;
+      await pause(delayMs);
       // The timer may fire late. Another attempt would report only a timeout and hide the real error.
       if (Date.now() >= deadline) throw error;
     }
@@ -159,7 +159,7 @@ export function callServerStream<I extends DescMessage, O extends DescMessage>(
   );
   return {
     cancel: () => call.cancel(),
-    [Symbol.asyncIterator]: () => callResponses(call, () => endpoints.failOver(channel)),
+    [Symbol.asyncIterator]: () => iterateResponses(call, () => endpoints.failOver(channel)),
   };
 }
 
@@ -183,7 +183,7 @@ export function callDuplexStream<I extends DescMessage, O extends DescMessage>(
     send: (request) => new Promise((resolve) => call.write(request, () => resolve())),
     end: () => call.end(),
     cancel: () => call.cancel(),
-    [Symbol.asyncIterator]: () => callResponses(call, () => endpoints.failOver(channel)),
+    [Symbol.asyncIterator]: () => iterateResponses(call, () => endpoints.failOver(channel)),
   };
 }
 

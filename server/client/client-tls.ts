@@ -41,14 +41,14 @@ export function channelCredentials(tls: ClientTls | ClientTlsFiles, name: string
     checkServerIdentity: (_requestedName: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
       checkServerIdentity(name, certificate),
   };
-  if ("caFile" in tls) return reloadedCredentials(tls, verification);
+  if ("caFile" in tls) return reloadingCredentials(tls, verification);
   const { ca, cert, key } = tls;
-  return credentials.createSsl(pem(ca), pem(key), pem(cert), verification);
+  return credentials.createSsl(toPemBuffer(ca), toPemBuffer(key), toPemBuffer(cert), verification);
 }
 
 type Verification = NonNullable<Parameters<typeof credentials.createSsl>[3]>;
 
-function reloadedCredentials(files: ClientTlsFiles, verification: Verification): ChannelCredentials {
+function reloadingCredentials(files: ClientTlsFiles, verification: Verification): ChannelCredentials {
   const { caFile, certFile, keyFile, refreshMs = REFRESH_MS } = files;
   const hasIdentity = certFile !== undefined && keyFile !== undefined;
   if (hasIdentity !== (certFile !== undefined || keyFile !== undefined)) {
@@ -63,6 +63,6 @@ function reloadedCredentials(files: ClientTlsFiles, verification: Verification):
   return experimental.createCertificateProviderChannelCredentials(provider, identity, verification);
 }
 
-function pem(bytes: Uint8Array | undefined): Buffer | null {
+function toPemBuffer(bytes: Uint8Array | undefined): Buffer | null {
   return bytes === undefined ? null : Buffer.from(bytes);
 }

@@ -103,7 +103,7 @@ export class Client {
       this.moveOn();
       if (attempts >= this.#endpoints.count) throw new RpcError(Code.UNAVAILABLE, "no endpoint can be reached");
     }
-    await this.#login.ready();
+    await this.#login.ensureLoggedIn();
   }
 
   /**
@@ -119,7 +119,7 @@ export class Client {
    * reports that the token was rejected.
    */
   forgetLogin(): void {
-    this.#login.forget();
+    this.#login.discardToken();
   }
 
   /** Closes all connections. Calls in progress fail. */
@@ -174,7 +174,7 @@ function withTokenInvalidation<S extends ResponseStream<unknown>>(login: Login, 
     try {
       yield* stream;
     } catch (error) {
-      if (isTokenRejection(error)) login.forget();
+      if (isTokenRejection(error)) login.discardToken();
       throw error;
     }
   };

@@ -8,8 +8,11 @@ export class CompactedError extends Error {
   readonly compactRevision: number | undefined;
 
   constructor(compactRevision?: number, options?: ErrorOptions) {
-    const before = compactRevision === undefined ? "" : ` before revision ${String(compactRevision)}`;
-    super(`the history${before} has been compacted: read the current state and watch from its revision`, options);
+    const revisionClause = compactRevision === undefined ? "" : ` before revision ${String(compactRevision)}`;
+    super(
+      `the history${revisionClause} has been compacted: read the current state and watch from its revision`,
+      options,
+    );
     this.compactRevision = compactRevision;
   }
 }

@@ -40,7 +40,7 @@ const CHANNEL_OPTIONS = {
  * A placeholder SNI name for endpoints that are IP addresses. Node does not accept an IP address as the server name
  * (RFC 6066).
  */
-const NO_SERVER_NAME = "address.invalid";
+const PLACEHOLDER_SERVER_NAME = "address.invalid";
 
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;
 
@@ -51,7 +51,7 @@ export class Endpoints {
 
   constructor({ endpoints, tls, keepalive = DEFAULT_KEEPALIVE }: EndpointsOptions) {
     if (endpoints.length === 0) throw new TypeError("a client needs at least one endpoint");
-    const common = {
+    const commonOptions = {
       ...CHANNEL_OPTIONS,
       "grpc.keepalive_time_ms": keepalive.timeMs,
       "grpc.keepalive_timeout_ms": keepalive.timeoutMs,
@@ -60,10 +60,12 @@ export class Endpoints {
       const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !/^(http|unix):/.test(endpoint));
       const target = grpcTarget(endpoint);
       // grpc-js would send even loopback connections through $https_proxy. Go clients never do.
-      const channelOptions = LOOPBACK.test(parseHost(target)) ? { ...common, "grpc.enable_http_proxy": 0 } : common;
+      const channelOptions = LOOPBACK.test(parseHost(target))
+        ? { ...commonOptions, "grpc.enable_http_proxy": 0 }
+        : commonOptions;
       if (!isSecure) return new Channel(target, credentials.createInsecure(), channelOptions);
       const name = tls?.serverName ?? parseHost(target);
-      const sniName = isIP(name) === 0 ? name : NO_SERVER_NAME;
+      const sniName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
       const options = { ...channelOptions, "grpc.ssl_target_name_override": sniName };
       return new Channel(target, channelCredentials(tls ?? {}, name), options);
     });
@@ -118,6 +120,6 @@ function grpcTarget(endpoint: string): string {
 
 /** Returns the host of `host:port` or `[address]:port`. Any other target is returned unchanged. */
 function parseHost(target: string): string {
-  const [, bracketed, plain] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
-  return bracketed ?? plain ?? target;
+  const [, bracketed, unbracketed] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
+  return bracketed ?? unbracketed ?? target;
 }

@@ -47,14 +47,14 @@ export class KeptLease {
   readonly #timing: Timing;
   readonly #lostController = new AbortController();
   /** The monotonic time before which the lease cannot expire. */
-  #aliveUntilMs: number;
+  #earliestExpiryMs: number;
 
   private constructor(client: LeaseClient, timing: Timing, grant: LeaseGrantResponse, sentAtMs: number) {
     this.#client = client;
     this.#timing = timing;
     this.id = grant.ID;
     this.ttlSeconds = Number(grant.TTL);
-    this.#aliveUntilMs = sentAtMs + this.ttlSeconds * 1000;
+    this.#earliestExpiryMs = sentAtMs + this.ttlSeconds * 1000;
     void this.#keepAlive();
     void this.#watchDeadline();
   }
@@ -104,15 +104,15 @@ export class KeptLease {
 
   async #watchDeadline(): Promise<void> {
     while (!this.lost.aborted) {
-      const remainingMs = this.#aliveUntilMs - this.#timing.nowMs();
+      const remainingMs = this.#earliestExpiryMs - this.#timing.nowMs();
       if (remainingMs <= 0) return this.#markLost("the lease has expired: no server responded to a renewal in time");
       await this.#timing.sleep(remainingMs, this.lost);
     }
   }
 
   async #keepAlive(): Promise<void> {
-    const backoff = new Backoff(50, this.#periodMs);
-    await this.#timing.sleep(this.#periodMs, this.lost);
+    const backoff = new Backoff(50, this.#renewalPeriodMs);
+    await this.#timing.sleep(this.#renewalPeriodMs, this.lost);
     while (!this.lost.aborted) {
       try {
         await this.#client.connect();
@@ -124,7 +124,7 @@ export class KeptLease {
     }
   }
 
-  get #periodMs(): number {
+  get #renewalPeriodMs(): number {
     return renewalPeriodMs(this.ttlSeconds);
   }
 
@@ -141,9 +141,9 @@ export class KeptLease {
         const response = await this.#nextResponse(responses, stream);
         if (response === undefined) return;
         if (response.TTL <= 0n) return this.#markLost("the lease has expired or was revoked");
-        this.#aliveUntilMs = sentAtMs + Number(response.TTL) * 1000;
+        this.#earliestExpiryMs = sentAtMs + Number(response.TTL) * 1000;
         onRenewed();
-        await this.#timing.sleep(this.#periodMs, this.lost);
+        await this.#timing.sleep(this.#renewalPeriodMs, this.lost);
       }
     } finally {
       this.lost.removeEventListener("abort", cancel);
@@ -160,7 +160,7 @@ export class KeptLease {
     stream: { cancel(): void },
   ): Promise<LeaseKeepAliveResponse | undefined> {
     const timeoutController = new AbortController();
-    void this.#timing.sleep(this.#periodMs, timeoutController.signal).then(() => {
+    void this.#timing.sleep(this.#renewalPeriodMs, timeoutController.signal).then(() => {
       if (timeoutController.signal.aborted) return;
       this.#client.moveOn();
       stream.cancel();

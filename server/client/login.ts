@@ -39,7 +39,7 @@ export class Login {
   }
 
   /** Logs in if there is no token yet. Concurrent callers share one login. */
-  async ready(): Promise<CallMetadata> {
+  async ensureLoggedIn(): Promise<CallMetadata> {
     if (this.#authenticate === undefined) return NO_METADATA;
     const pendingToken = (this.#token ??= this.#authenticate());
     try {
@@ -47,7 +47,7 @@ export class Login {
       if (pendingToken === this.#token) this.#metadata = metadata;
       return metadata;
     } catch (error) {
-      if (pendingToken === this.#token) this.forget();
+      if (pendingToken === this.#token) this.discardToken();
       // Continue without a token. The next call tries again, because authentication may be enabled at any time.
       if (hasMessage(error, AUTH_NOT_ENABLED)) return NO_METADATA;
       throw error;
@@ -55,7 +55,7 @@ export class Login {
   }
 
   /** Discards the token, so that the next call logs in again. */
-  forget(): void {
+  discardToken(): void {
     this.#token = undefined;
     this.#metadata = NO_METADATA;
   }
@@ -65,7 +65,7 @@ export class Login {
    * new token.
    */
   async call<T>(send: (metadata: CallMetadata) => Promise<T>): Promise<T> {
-    const metadata = await this.ready();
+    const metadata = await this.ensureLoggedIn();
     try {
       return await send(metadata);
     } catch (error) {
@@ -74,8 +74,8 @@ export class Login {
       const isRejected = isTokenRejection(error) || (metadata === NO_METADATA && hasMessage(error, USER_NAME_EMPTY));
       if (this.#authenticate === undefined || !isRejected) throw error;
       // Keep the token if another call has already renewed it.
-      if (this.#metadata === metadata || this.#metadata["token"] === metadata["token"]) this.forget();
-      return send(await this.ready());
+      if (this.#metadata === metadata || this.#metadata["token"] === metadata["token"]) this.discardToken();
+      return send(await this.ensureLoggedIn());
     }
   }
 }

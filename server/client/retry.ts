@@ -17,7 +17,7 @@ const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to
 const REFUSED_BY_LEARNER = "rpc not supported for learner";
 
 /** Checks whether a method is read-only. Such a call may move on from an unresponsive member before its deadline. */
-export function isRead(path: string): boolean {
+export function isReadMethod(path: string): boolean {
   return READ_METHODS.has(path);
 }
 

@@ -20,19 +20,19 @@ export const FROM_NOW_ON = 0n;
  *   A watch that starts at a future revision keeps its start revision.
  * - A canceled or compacted response does not advance it, because the remaining events were never delivered.
  */
-export function nextRevisionAfter(response: WatchProgress, next: bigint): bigint {
-  const delivered = deliveredUpTo(response, next);
-  return delivered !== undefined && delivered >= next ? delivered + 1n : next;
+export function nextRevisionAfter(response: WatchProgress, nextRevision: bigint): bigint {
+  const deliveredRevision = lastDeliveredRevision(response, nextRevision);
+  return deliveredRevision !== undefined && deliveredRevision >= nextRevision ? deliveredRevision + 1n : nextRevision;
 }
 
 /** Returns the last revision that the response completes, or undefined if it does not show one. */
-function deliveredUpTo(
+function lastDeliveredRevision(
   { header, events, created, fragment, ...rest }: WatchProgress,
-  next: bigint,
+  nextRevision: bigint,
 ): bigint | undefined {
   if (fragment) return undefined;
   const last = events.at(-1)?.kv?.modRevision;
   if (last !== undefined) return last;
   if (rest.canceled || rest.compactRevision !== 0n) return undefined;
-  return created && next !== FROM_NOW_ON ? undefined : header?.revision;
+  return created && nextRevision !== FROM_NOW_ON ? undefined : header?.revision;
 }

@@ -41,11 +41,11 @@ export function planConfChange(
   maxLearners: number,
 ): readonly MemberStep[] {
   const context = parseContext(change.context);
-  const singles = isConfChangeV2(change) ? change.changes : [change];
-  const leaving = singles.filter(({ type }) => type === ConfChangeType.RemoveNode).map(({ nodeId }) => nodeId);
+  const singleChanges = isConfChangeV2(change) ? change.changes : [change];
+  const leaving = singleChanges.filter(({ type }) => type === ConfChangeType.RemoveNode).map(({ nodeId }) => nodeId);
   if (context?.among && !isSameSet(context.among, votersOf(current))) throw new DomainError("members-changed");
-  const plan = new Planner(current, context, leaving, maxLearners, isConfChangeV2(change));
-  const steps = singles.map((single) => plan.step(single));
+  const planner = new Planner(current, context, leaving, maxLearners, isConfChangeV2(change));
+  const steps = singleChanges.map((singleChange) => planner.step(singleChange));
   if (removesAllVoters(current, steps)) throw new DomainError("not-enough-started");
   return steps;
 }
@@ -91,10 +91,10 @@ class Planner {
     this.#isV2 = isV2;
   }
 
-  step(single: ConfChangeSingle): MemberStep {
-    const id = single.nodeId;
+  step(singleChange: ConfChangeSingle): MemberStep {
+    const id = singleChange.nodeId;
     if (this.#current.isRemoved(id)) throw new DomainError("member-not-found");
-    switch (single.type) {
+    switch (singleChange.type) {
       case ConfChangeType.AddNode:
         return this.#isPromotion(id) ? this.#promote(id) : this.#add(id, false);
       case ConfChangeType.AddLearnerNode:
@@ -105,7 +105,7 @@ class Planner {
       case ConfChangeType.UpdateNode:
         return this.#update(id);
       default:
-        return unreachable(single.type);
+        return unreachable(singleChange.type);
     }
   }
 
@@ -160,9 +160,9 @@ class Planner {
    */
   #requireFreeUrls(urls: readonly string[], id: NodeId, replaces: NodeId | undefined): void {
     for (const other of this.#current.members) {
-      const isException = other.id === id || other.id === replaces || this.#leaving.includes(other.id);
+      const isExempt = other.id === id || other.id === replaces || this.#leaving.includes(other.id);
       // A voter may be updated while the learner that will replace it has the same URLs.
-      if (isException || other.replaces === id) continue;
+      if (isExempt || other.replaces === id) continue;
       if (other.peerUrls.some((url) => urls.includes(url))) throw new DomainError("peer-url-exist");
     }
   }

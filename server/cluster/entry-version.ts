@@ -1,4 +1,4 @@
-import { isBefore, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVersion } from "../base/minor-version.ts";
+import { isOlderVersion, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVersion } from "../base/minor-version.ts";
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 
@@ -26,7 +26,7 @@ export function versionNeeded({ type, data }: Entry): MinorVersion | undefined {
 
 /** Returns the newer of two versions, either of which may be undefined. */
 export function newerOf(a: MinorVersion | undefined, b: MinorVersion | undefined): MinorVersion | undefined {
-  return a === undefined || (b !== undefined && isBefore(a, b)) ? b : a;
+  return a === undefined || (b !== undefined && isOlderVersion(a, b)) ? b : a;
 }
 
 function hasTag(data: Uint8Array): boolean {

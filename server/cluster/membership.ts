@@ -11,14 +11,14 @@ import { isConfChangeV2, planConfChange } from "./conf-change-plan.ts";
 import type { CurrentMembers, MemberStep } from "./conf-change-plan.ts";
 import { downgradeJson, memberJson, parseDowngrade, parseMemberContext } from "./member-json.ts";
 import type { DowngradeInfo, Member } from "./member.ts";
-import type { MembershipFact } from "./membership-fact.ts";
+import type { MembershipEvent } from "./membership-event.ts";
 
 /** The result of applying a configuration change. `effective` must be passed to Raft. */
 export interface AppliedConfChange<Change extends ConfChange | ConfChangeV2> {
   /** The change itself, or a copy with its node IDs zeroed if it was rejected. */
   readonly effective: Change;
   readonly fault: Fault | undefined;
-  readonly facts: readonly MembershipFact[];
+  readonly applyEvents: readonly MembershipEvent[];
 }
 
 /** The cluster's members and version, as of the last applied entry. */
@@ -85,24 +85,24 @@ export class Membership implements CurrentMembers {
    */
   apply<Change extends ConfChange | ConfChangeV2>(change: Change): AppliedConfChange<Change> {
     if (isConfChangeV2(change) && change.changes.length === 0) {
-      return { effective: change, fault: undefined, facts: this.#leaveJoint() };
+      return { effective: change, fault: undefined, applyEvents: this.#leaveJoint() };
     }
     try {
       const steps = planConfChange(this, change, this.#maxLearners);
       const isJoint = entersJoint(change);
-      const facts = steps.flatMap((step) => {
+      const applyEvents = steps.flatMap((step) => {
         if (isJoint && step.kind === "remove" && !this.member(step.id)?.isLearner) return this.#startLeaving(step.id);
         return [this.#applyStep(step)];
       });
-      return { effective: change, fault: undefined, facts };
+      return { effective: change, fault: undefined, applyEvents };
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
-      return { effective: withZeroedNodeIds(change), fault: error.fault, facts: [] };
+      return { effective: withZeroedNodeIds(change), fault: error.fault, applyEvents: [] };
     }
   }
 
   /** Records the name and client URLs that a member has published. Does nothing if the member does not exist. */
-  setAttributes(id: NodeId, name: string, clientUrls: readonly string[]): readonly MembershipFact[] {
+  setAttributes(id: NodeId, name: string, clientUrls: readonly string[]): readonly MembershipEvent[] {
     const existing = this.#members.get(id);
     if (!existing) return [];
     const member = { ...existing, name, clientUrls };
@@ -110,20 +110,20 @@ export class Membership implements CurrentMembers {
     return [{ kind: "member-attributes-changed", member }];
   }
 
-  setClusterVersion(version: string): readonly MembershipFact[] {
+  setClusterVersion(version: string): readonly MembershipEvent[] {
     const previous = this.#clusterVersion;
     this.#clusterVersion = version;
     this.#buffer.put("cluster", CLUSTER.clusterVersion, encode(version));
     return [{ kind: "cluster-version-changed", version, previous }];
   }
 
-  setDowngrade(downgrade: DowngradeInfo): readonly MembershipFact[] {
+  setDowngrade(downgrade: DowngradeInfo): readonly MembershipEvent[] {
     this.#downgrade = downgrade;
     this.#buffer.put("cluster", CLUSTER.downgrade, encode(downgradeJson(downgrade)));
     return [{ kind: "downgrade-changed", downgrade }];
   }
 
-  #applyStep(step: MemberStep): MembershipFact {
+  #applyStep(step: MemberStep): MembershipEvent {
     switch (step.kind) {
       case "add":
         this.#put(step.member);
@@ -143,12 +143,12 @@ export class Membership implements CurrentMembers {
     }
   }
 
-  #startLeaving(id: NodeId): readonly MembershipFact[] {
+  #startLeaving(id: NodeId): readonly MembershipEvent[] {
     this.#put({ ...must(this.#members.get(id)), isLeaving: true });
     return [];
   }
 
-  #leaveJoint(): readonly MembershipFact[] {
+  #leaveJoint(): readonly MembershipEvent[] {
     return this.members.filter((member) => member.isLeaving).map((member) => this.#remove(member.id));
   }
 
@@ -157,7 +157,7 @@ export class Membership implements CurrentMembers {
     this.#members.set(member.id, member);
   }
 
-  #remove(id: NodeId): MembershipFact {
+  #remove(id: NodeId): MembershipEvent {
     const member = must(this.#members.get(id));
     this.#members.delete(id);
     this.#removed.add(id);

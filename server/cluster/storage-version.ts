@@ -1,5 +1,5 @@
 import {
-  isBefore,
+  isOlderVersion,
   validateMigrationPlan,
   parseStoredVersion,
   storageVersionRow,
@@ -34,7 +34,7 @@ export class StorageVersion {
   readonly #buffer: WriteBuffer;
   readonly #term: () => Term;
   readonly #release: MinorVersion;
-  #row: string | undefined;
+  #storedVersion: string | undefined;
 
   /** `term` returns the term of the last applied entry. */
   constructor(buffer: WriteBuffer, term: () => Term, release: MinorVersion) {
@@ -44,15 +44,15 @@ export class StorageVersion {
   }
 
   load(row: string): void {
-    this.#row = parseStoredVersion(row) && row;
+    this.#storedVersion = parseStoredVersion(row) && row;
   }
 
   /**
    * The stored version, such as "3.6.0", which is also the version that a snapshot reports. Undefined for 3.5, which
    * has no such row.
    */
-  get row(): string | undefined {
-    return this.#row;
+  get storedVersion(): string | undefined {
+    return this.#storedVersion;
   }
 
   /** The detected storage version, or undefined while it cannot be determined. */
@@ -62,7 +62,7 @@ export class StorageVersion {
   }
 
   /** The reason why this release cannot use the stored data, in etcd's wording. Undefined if it can. */
-  get refusal(): string | undefined {
+  get incompatibilityReason(): string | undefined {
     const current = this.#current;
     return current && validateMigrationPlan(current, this.#release, this.#release);
   }
@@ -74,7 +74,7 @@ export class StorageVersion {
   isDowngradeTo(clusterVersion: string | undefined): boolean {
     const target = clusterVersion === undefined ? undefined : parseStoredVersion(clusterVersion);
     const current = this.#current;
-    return target !== undefined && current !== undefined && isBefore(target, current);
+    return target !== undefined && current !== undefined && isOlderVersion(target, current);
   }
 
   /**
@@ -83,7 +83,7 @@ export class StorageVersion {
    */
   updateToClusterVersion(
     clusterVersion: string | undefined,
-    neededByLog: () => MinorVersion | undefined,
+    minVersionForLog: () => MinorVersion | undefined,
   ): StorageVersionStep {
     const target = clusterVersion === undefined ? undefined : parseStoredVersion(clusterVersion);
     if (target === undefined || clusterVersion === UNDECIDED_CLUSTER_VERSION) return { kind: "same" };
@@ -94,16 +94,16 @@ export class StorageVersion {
     }
     const from = formatStoredVersion(current);
     if (current.major === target.major && current.minor === target.minor) return { kind: "same" };
-    const reason = validateStorageUpdate(current, target, this.#release, neededByLog);
+    const reason = validateStorageUpdate(current, target, this.#release, minVersionForLog);
     if (reason !== undefined) return { kind: "refused", from, reason };
-    this.#row = storageVersionRow(target);
-    if (this.#row === undefined) this.#buffer.delete("meta", META.storageVersion);
-    else this.#buffer.put("meta", META.storageVersion, new TextEncoder().encode(this.#row));
+    this.#storedVersion = storageVersionRow(target);
+    if (this.#storedVersion === undefined) this.#buffer.delete("meta", META.storageVersion);
+    else this.#buffer.put("meta", META.storageVersion, new TextEncoder().encode(this.#storedVersion));
     return { kind: "updated", from, to: formatStoredVersion(target) };
   }
 
   get #current(): MinorVersion | undefined {
-    if (this.#row !== undefined) return parseStoredVersion(this.#row);
+    if (this.#storedVersion !== undefined) return parseStoredVersion(this.#storedVersion);
     return this.#term() > 0 ? IMPLICIT_STORAGE_VERSION : undefined;
   }
 }

@@ -125,5 +125,5 @@ export interface TracingConfig {
   readonly serviceName: string;
   readonly instanceId: string;
   /** The fraction of calls to trace, from 0 to 1. */
-  readonly sampledShare: number;
+  readonly samplingRatio: number;
 }

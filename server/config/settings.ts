@@ -22,12 +22,12 @@ export type SettingValue<Name extends OptionName> = ValueOfKind[Extract<
  * default.
  */
 export class Settings {
-  readonly #texts: ReadonlyMap<OptionName, string>;
-  readonly #writtenAs: ReadonlyMap<OptionName, string>;
+  readonly #rawValues: ReadonlyMap<OptionName, string>;
+  readonly #aliasNames: ReadonlyMap<OptionName, string>;
 
-  constructor(texts: ReadonlyMap<OptionName, string>, writtenAs: ReadonlyMap<OptionName, string>) {
-    this.#texts = texts;
-    this.#writtenAs = writtenAs;
+  constructor(rawValues: ReadonlyMap<OptionName, string>, aliasNames: ReadonlyMap<OptionName, string>) {
+    this.#rawValues = rawValues;
+    this.#aliasNames = aliasNames;
   }
 
   get compatibility(): Compatibility {
@@ -48,17 +48,17 @@ export class Settings {
 
   /** Returns the option's unparsed value. */
   rawValue(name: OptionName): string {
-    return this.#texts.get(name) ?? getOption(name).default;
+    return this.#rawValues.get(name) ?? getOption(name).default;
   }
 
   /** Checks whether the user set the option, even if to its default. */
   isSet(name: OptionName): boolean {
-    return this.#texts.has(name);
+    return this.#rawValues.has(name);
   }
 
   /** Returns the name under which the user set the option, which may be an alias. */
-  writtenAs(name: OptionName): string {
-    return this.#writtenAs.get(name) ?? name;
+  nameAsWritten(name: OptionName): string {
+    return this.#aliasNames.get(name) ?? name;
   }
 }
 
@@ -72,31 +72,32 @@ export type ResolvedSettings =
  * 3.7 uses the current name.
  */
 export function resolveSettings(rawSettings: RawSettings): ResolvedSettings {
-  const texts = new Map<OptionName, string>();
-  const writtenAs = new Map<OptionName, string>();
+  const rawValues = new Map<OptionName, string>();
+  const aliasNames = new Map<OptionName, string>();
   for (const { name } of OPTIONS) {
     const text = rawSettings.get(name);
-    if (text !== undefined) texts.set(name, text);
+    if (text !== undefined) rawValues.set(name, text);
   }
-  const { refusesBothNames } = compatibilityNamed(rawSettings.get("compatibility"));
+  const { rejectsFlagWithAlias } = compatibilityNamed(rawSettings.get("compatibility"));
   const warnings = [...deprecationWarnings(rawSettings)];
   for (const alias of ALIASES) {
     const text = rawSettings.get(alias.name);
     if (text === undefined) continue;
-    const conflict = refusesBothNames ? checkAliasConflict(alias, text, rawSettings) : undefined;
+    const conflict = rejectsFlagWithAlias ? checkAliasConflict(alias, text, rawSettings) : undefined;
     if (conflict) return conflict;
     if (isReplacementSet(alias, rawSettings)) {
       warnings.push(warning(`--${alias.name} is ignored, because ${aliasReplacement(alias, "…")} is set too`));
       continue;
     }
     warnings.push(warning(aliasDeprecationMessage(alias, text)));
-    if ("gate" in alias) texts.set("feature-gates", `${texts.get("feature-gates") ?? ""},${alias.gate}=${text}`);
+    if ("gate" in alias)
+      rawValues.set("feature-gates", `${rawValues.get("feature-gates") ?? ""},${alias.gate}=${text}`);
     else {
-      texts.set(alias.flag, text);
-      writtenAs.set(alias.flag, alias.name);
+      rawValues.set(alias.flag, text);
+      aliasNames.set(alias.flag, alias.name);
     }
   }
-  return { kind: "settings", settings: new Settings(texts, writtenAs), warnings };
+  return { kind: "settings", settings: new Settings(rawValues, aliasNames), warnings };
 }
 
 type KnownAlias = (typeof ALIASES)[number];

@@ -35,13 +35,13 @@ import type { LogRetention } from "./log-retention.ts";
 import { makeBacklog } from "./make-backlog.ts";
 import { makeRaft } from "./make-raft.ts";
 import { peerHandlers } from "./peer-messages.ts";
-import { entriesAfter, logInMemory } from "./raft-storage.ts";
+import { entriesAfter, buildInMemoryLog } from "./raft-storage.ts";
 import { ReadyLoop } from "./ready-loop.ts";
 import { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import { RemovalReports } from "./safeguards/removal-reports.ts";
 import { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
-import { StuckDisk } from "./stuck-disk.ts";
+import { DiskStallDetector } from "./disk-stall-detector.ts";
 
 export interface ConsensusOptions extends LogStart {
   readonly wal: Wal;
@@ -72,7 +72,7 @@ export class Consensus implements Log {
   readonly #olderCopyGuard: OlderCopyGuard;
   readonly #network: Network;
   readonly #leavingLeader: LeavingLeader;
-  readonly #stuckDisk: StuckDisk;
+  readonly #diskStallDetector: DiskStallDetector;
   readonly #compactor: LogCompactor;
   readonly #retention: LogRetention;
   readonly #loop: ReadyLoop;
@@ -85,7 +85,7 @@ export class Consensus implements Log {
   constructor(options: ConsensusOptions) {
     this.#options = options;
     const { recovered, clock, logger, members, removedIds, initialPeers } = options;
-    this.#log = logInMemory(recovered);
+    this.#log = buildInMemoryLog(recovered);
     const { backlog, retention } = makeBacklog({
       ...options.backlogSpace,
       clock,
@@ -104,10 +104,10 @@ export class Consensus implements Log {
       removed: removedIds,
       initialPeers: initialPeers.map(({ id }) => id),
     });
-    const ids = new IdGenerator(options.selfId, clock.unixMs());
+    const idGenerator = new IdGenerator(options.selfId, clock.unixMs());
     this.#quorumCheck = new QuorumCheck({
       clock,
-      nextId: () => ids.next(),
+      nextId: () => idGenerator.next(),
       timeoutMs: options.requestTimeoutMs,
       requestReadIndex: (context) => {
         this.readIndex(context);
@@ -115,9 +115,9 @@ export class Consensus implements Log {
     });
     this.#pauseDetector = this.#makePauseDetector();
     this.#leavingLeader = new LeavingLeader(this.#raft);
-    this.#stuckDisk = new StuckDisk({
+    this.#diskStallDetector = new DiskStallDetector({
       electionTicks: options.electionTicks,
-      onStuck: () => {
+      onStall: () => {
         if (this.#leavingLeader.resign())
           logger.warn("WAL write stalled for an election timeout; transferring leadership");
       },
@@ -147,7 +147,7 @@ export class Consensus implements Log {
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
     this.#ticker = clock.every(options.tickMs, this.#tick);
-    this.#firstElection.advance();
+    this.#firstElection.fastForwardTicks();
   }
 
   get status(): LogStatus {
@@ -195,7 +195,7 @@ export class Consensus implements Log {
         isSeenSincePause: this.#network.isSeenSincePause(id),
       });
     }
-    return { isCurrent: this.#pauseDetector.isCurrent, members };
+    return { isLeaderConfirmed: this.#pauseDetector.isLeaderConfirmed, members };
   }
 
   addMember(member: PeerAddress): void {
@@ -244,7 +244,7 @@ export class Consensus implements Log {
     this.#pauseDetector.check();
     this.#electionHold.tick();
     this.#olderCopyGuard.tick();
-    this.#stuckDisk.tick();
+    this.#diskStallDetector.tick();
     this.#retention.tick();
     // A leader ticks even if it may not campaign: it needs no election, and a removed one may still be transferring
     // leadership.
@@ -271,10 +271,10 @@ export class Consensus implements Log {
   }
 
   #makeFirstElection(): FirstElection {
-    const { selfId, initialPeers, isFresh, recovered, preVote, electionTicks, peerDialWindowMs, tickMs } =
+    const { selfId, initialPeers, isFirstStart, recovered, preVote, electionTicks, peerDialWindowMs, tickMs } =
       this.#options;
     return new FirstElection(
-      { selfId, peers: initialPeers, isFresh, log: recovered },
+      { selfId, peers: initialPeers, isFirstStart, log: recovered },
       this.#raft,
       { preVote, electionTicks, peerDialWindowTicks: Math.ceil(peerDialWindowMs / tickMs) },
       this.#olderCopyGuard,
@@ -291,7 +291,7 @@ export class Consensus implements Log {
         this.#raft.resumeAfterPause();
         this.#network.afterPause();
       },
-      onCurrent: () => {
+      onLeaderConfirmed: () => {
         this.#loop.schedule();
       },
     });
@@ -336,7 +336,7 @@ export class Consensus implements Log {
         logger,
         client,
         raft: this.#raft,
-        mayBeSuperseded: this.#options.isFresh || this.#options.pastRemoval !== undefined,
+        mayBeSuperseded: this.#options.isFirstStart || this.#options.pastRemoval !== undefined,
         onSuperseded: (reporters) => {
           this.#electionHold.holdUntilExit();
           client.onSuperseded(reporters);
@@ -358,7 +358,7 @@ export class Consensus implements Log {
 
   #makeLoop(): ReadyLoop {
     const { selfId, clock, wal, client, tickMs, stats, onFailure } = this.#options;
-    const snapshotSender = new SnapshotDispatcher({
+    const snapshotDispatcher = new SnapshotDispatcher({
       client,
       raft: this.#raft,
       log: this.#log,
@@ -380,8 +380,8 @@ export class Consensus implements Log {
       heartbeats: new HeartbeatMonitor(tickMs, () => {
         stats.lateHeartbeats++;
       }),
-      stuckDisk: this.#stuckDisk,
-      isCurrent: () => this.#pauseDetector.isCurrent,
+      diskStallDetector: this.#diskStallDetector,
+      isLeaderConfirmed: () => this.#pauseDetector.isLeaderConfirmed,
       onReadState: (context, index) => {
         if (!this.#quorumCheck.onReadState(context, index)) client.onReadState(context, index);
       },
@@ -392,7 +392,7 @@ export class Consensus implements Log {
         this.#leavingLeader.transferIfLeaving();
       },
       onSendSnapshot: (message) => {
-        snapshotSender.send(message).catch(onFailure);
+        snapshotDispatcher.send(message).catch(onFailure);
       },
     });
   }

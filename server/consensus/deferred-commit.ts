@@ -35,8 +35,8 @@ export class DeferredCommit {
   }
 
   /** Checks whether the commit index that follows `previous` can be deferred. If so, it schedules the write. */
-  tryDefer(previous: Index): boolean {
-    if (previous < this.#lastConfChangeIndex) return false;
+  tryDefer(previousCommit: Index): boolean {
+    if (previousCommit < this.#lastConfChangeIndex) return false;
     this.#timer ??= this.#options.clock.after(DEFER_MS, () => this.flush());
     return true;
   }

@@ -28,22 +28,27 @@ export interface StartupState {
   readonly selfId: NodeId;
   readonly peers: readonly { readonly id: NodeId }[];
   /** Whether this is the member's first start. */
-  readonly isFresh: boolean;
+  readonly isFirstStart: boolean;
   readonly log: { readonly hardState: { readonly term: Term; readonly vote: NodeId } };
 }
 
 /** Decides how soon a member campaigns after it starts. */
 export class FirstElection {
-  readonly #start: StartupState;
+  readonly #startupState: StartupState;
   readonly #raft: RawNode;
   readonly #timing: StartupTiming;
-  readonly #guard: Pick<OlderCopyGuard, "hasAllLogEnds">;
+  readonly #olderCopyGuard: Pick<OlderCopyGuard, "hasAllLogEnds">;
   #ticks = 0;
   #restartCampaigns = 0;
 
-  constructor(start: StartupState, raft: RawNode, timing: StartupTiming, guard: Pick<OlderCopyGuard, "hasAllLogEnds">) {
-    this.#guard = guard;
-    this.#start = start;
+  constructor(
+    startupState: StartupState,
+    raft: RawNode,
+    timing: StartupTiming,
+    guard: Pick<OlderCopyGuard, "hasAllLogEnds">,
+  ) {
+    this.#olderCopyGuard = guard;
+    this.#startupState = startupState;
     this.#raft = raft;
     this.#timing = timing;
   }
@@ -53,22 +58,22 @@ export class FirstElection {
    * for a leader that cannot exist yet. This is etcd's initial-election-tick-advance. Pre-vote keeps a restarted member
    * from disrupting an existing leader.
    */
-  advance(): void {
-    if (this.#start.log.hardState.term === 0) return;
+  fastForwardTicks(): void {
+    if (this.#startupState.log.hardState.term === 0) return;
     for (let tick = 2; tick < this.#timing.electionTicks; tick++) this.#raft.tick();
   }
 
   /** Advances Raft by one tick, unless the member must first wait for its peers. */
   tick(): void {
     this.#ticks++;
-    if (this.#start.isFresh) this.#campaignAtBootstrap();
+    if (this.#startupState.isFirstStart) this.#campaignAtBootstrap();
     else if (this.#tickAsSoleVoter() || this.#tickAsFormerLeader()) return;
     this.#raft.tick();
   }
 
   /** Called when a peer has connected. */
   onPeerConnected(): void {
-    if (this.#start.isFresh) this.#campaignAtBootstrap();
+    if (this.#startupState.isFirstStart) this.#campaignAtBootstrap();
   }
 
   /**
@@ -93,14 +98,14 @@ export class FirstElection {
   #tickAsFormerLeader(): boolean {
     const { peerDialWindowTicks, preVote } = this.#timing;
     if (this.#ticks > peerDialWindowTicks + MAX_RESTART_CAMPAIGNS || !this.#mayBeFormerLeader()) return false;
-    if (!this.#guard.hasAllLogEnds) return this.#ticks <= peerDialWindowTicks;
+    if (!this.#olderCopyGuard.hasAllLogEnds) return this.#ticks <= peerDialWindowTicks;
     if (preVote && this.#restartCampaigns++ < MAX_RESTART_CAMPAIGNS) this.#raft.campaign();
     return false;
   }
 
   /** Checks whether this member may have been the leader before this start, and knows of no successor. */
   #mayBeFormerLeader(): boolean {
-    const { selfId, log } = this.#start;
+    const { selfId, log } = this.#startupState;
     const { leader, term } = this.#raft.basicStatus();
     return log.hardState.vote === selfId && leader === NO_NODE && term === log.hardState.term;
   }
@@ -111,7 +116,7 @@ export class FirstElection {
    * are not running yet does no harm.
    */
   #campaignAtBootstrap(): void {
-    const { peers, selfId, log } = this.#start;
+    const { peers, selfId, log } = this.#startupState;
     if (log.hardState.term === 0 || this.#ticks > FAST_BOOTSTRAP_TICKS) return;
     const { leader, term } = this.#raft.basicStatus();
     if (leader === NO_NODE && term <= 1 && peers.every((peer) => peer.id >= selfId)) this.#raft.campaign();
@@ -121,6 +126,6 @@ export class FirstElection {
   #isLeaderlessSoleVoter(): boolean {
     const { leader, configuration } = this.#raft.status();
     const voters = jointVoters(configuration);
-    return leader === NO_NODE && voters.size === 1 && voters.has(this.#start.selfId);
+    return leader === NO_NODE && voters.size === 1 && voters.has(this.#startupState.selfId);
   }
 }

@@ -8,7 +8,7 @@ const RETRY_MS = 10;
 /**
  * The limit of the queue. The proposal that exceeds it is the last one accepted. Later ones are dropped, as in etcd.
  */
-const MAX_WAITING_BYTES = 128 * 1024 * 1024;
+const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
 
 export interface ForwardedProposalsOptions {
   readonly clock: Clock;
@@ -22,7 +22,7 @@ export interface ForwardedProposalsOptions {
    * Checks whether this member was paused long enough for another leader to be elected, and no quorum has confirmed the
    * leader since.
    */
-  readonly mayBeReplaced: () => boolean;
+  readonly mayHaveStaleLeader: () => boolean;
   /**
    * The longest time that a proposal stays queued. It is longer than a leadership transfer takes to complete or abort.
    */
@@ -46,16 +46,16 @@ interface QueuedProposal {
  */
 export class ForwardedProposals {
   readonly #options: ForwardedProposalsOptions;
-  #waiting: QueuedProposal[] = [];
-  #waitingBytes = 0;
-  #willRetry = false;
+  #queue: QueuedProposal[] = [];
+  #queuedBytes = 0;
+  #isRetryScheduled = false;
 
   constructor(options: ForwardedProposalsOptions) {
     this.#options = options;
   }
 
   submit(message: Message): void {
-    if (!this.#offer(message)) this.#enqueue(message, undefined);
+    if (!this.#trySubmit(message)) this.#enqueue(message, undefined);
   }
 
   /**
@@ -72,37 +72,37 @@ export class ForwardedProposals {
   }
 
   #enqueue(message: Message, requiredTerm: Term | undefined): void {
-    if (this.#waitingBytes >= MAX_WAITING_BYTES) return;
+    if (this.#queuedBytes >= MAX_QUEUED_BYTES) return;
     const deadlineMs = this.#options.clock.monotonicMs() + this.#options.maxWaitMs;
     const sizeBytes = sizeOf(message.entries);
-    this.#waiting.push({ message, sizeBytes, deadlineMs, requiredTerm });
-    this.#waitingBytes += sizeBytes;
+    this.#queue.push({ message, sizeBytes, deadlineMs, requiredTerm });
+    this.#queuedBytes += sizeBytes;
     this.#scheduleRetry();
   }
 
   #scheduleRetry(): void {
-    if (this.#willRetry) return;
-    this.#willRetry = true;
+    if (this.#isRetryScheduled) return;
+    this.#isRetryScheduled = true;
     this.#options.clock.after(RETRY_MS, () => {
-      this.#willRetry = false;
-      const { clock, leaderTerm, mayBeReplaced } = this.#options;
+      this.#isRetryScheduled = false;
+      const { clock, leaderTerm, mayHaveStaleLeader } = this.#options;
       const nowMs = clock.monotonicMs();
       const term = leaderTerm();
       // Drop older proposals, because their clients may have abandoned them.
-      const isWanted = ({ deadlineMs, requiredTerm }: QueuedProposal): boolean =>
-        deadlineMs > nowMs && (requiredTerm === undefined ? !mayBeReplaced() : requiredTerm === term);
-      this.#retain((waiting) => isWanted(waiting) && !this.#offer(waiting.message));
-      if (this.#waiting.length > 0) this.#scheduleRetry();
+      const isStillValid = ({ deadlineMs, requiredTerm }: QueuedProposal): boolean =>
+        deadlineMs > nowMs && (requiredTerm === undefined ? !mayHaveStaleLeader() : requiredTerm === term);
+      this.#retain((proposal) => isStillValid(proposal) && !this.#trySubmit(proposal.message));
+      if (this.#queue.length > 0) this.#scheduleRetry();
     });
   }
 
-  #retain(shouldKeep: (waiting: QueuedProposal) => boolean): void {
-    if (this.#waiting.length === 0) return;
-    this.#waiting = this.#waiting.filter(shouldKeep);
-    this.#waitingBytes = this.#waiting.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  #retain(shouldKeep: (proposal: QueuedProposal) => boolean): void {
+    if (this.#queue.length === 0) return;
+    this.#queue = this.#queue.filter(shouldKeep);
+    this.#queuedBytes = this.#queue.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
-  #offer(message: Message): boolean {
+  #trySubmit(message: Message): boolean {
     const { canPropose, step } = this.#options;
     return canPropose(message.entries) && step(message) !== "dropped";
   }

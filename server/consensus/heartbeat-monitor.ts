@@ -6,7 +6,7 @@ import { MessageType, type Message } from "../proto/raft-message.ts";
 export class HeartbeatMonitor {
   readonly #limitMs: number;
   readonly #onLate: () => void;
-  readonly #sentMs = new Map<NodeId, number>();
+  readonly #lastSentMsByPeer = new Map<NodeId, number>();
 
   /** A heartbeat is late if the previous one was sent more than two ticks ago, as in etcd's timeout detector. */
   constructor(tickMs: number, onLate: () => void) {
@@ -17,13 +17,13 @@ export class HeartbeatMonitor {
   onSending(message: Message, clock: Pick<Clock, "monotonicMs">): void {
     if (message.type !== MessageType.Heartbeat) return;
     const sentMs = clock.monotonicMs();
-    const previousMs = this.#sentMs.get(message.to);
-    this.#sentMs.set(message.to, sentMs);
+    const previousMs = this.#lastSentMsByPeer.get(message.to);
+    this.#lastSentMsByPeer.set(message.to, sentMs);
     if (previousMs !== undefined && sentMs - previousMs > this.#limitMs) this.#onLate();
   }
 
   /** Clears the send times. After a change of role or leader, no heartbeat is due. */
   reset(): void {
-    this.#sentMs.clear();
+    this.#lastSentMsByPeer.clear();
   }
 }

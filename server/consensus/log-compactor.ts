@@ -10,13 +10,13 @@ import type { LogRetention } from "./log-retention.ts";
  * Entries that cannot be written to the backlog may use this multiple of `catchUpBytes` in memory, up to
  * `MAX_HELD_BYTES`.
  */
-const HELD_BYTES_FACTOR = 2;
-const MAX_HELD_BYTES = 128 * 1024 * 1024;
+const RETAINED_BYTES_FACTOR = 2;
+const MAX_RETAINED_BYTES = 128 * 1024 * 1024;
 
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
   readonly log: MemoryStorage;
-  readonly retention: Pick<LogRetention, "needs" | "retainUpTo">;
+  readonly retention: Pick<LogRetention, "needsEntriesUpTo" | "retainUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The most entries, and bytes, that are kept in memory for slow followers. */
@@ -49,17 +49,17 @@ export class LogCompactor {
     logger.info("saved snapshot", { "snapshot-index": index });
     const compactIndex = this.#lastCompactableIndex(index);
     if (compactIndex <= log.firstIndex() - 1) return;
-    const canHold = (): boolean => this.#canHold(compactIndex);
-    if (retention.needs(compactIndex) && !(await retention.retainUpTo(compactIndex, canHold))) return;
+    const fitsInMemory = (): boolean => this.#fitsInMemory(compactIndex);
+    if (retention.needsEntriesUpTo(compactIndex) && !(await retention.retainUpTo(compactIndex, fitsInMemory))) return;
     log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
   }
 
-  #canHold(last: Index): boolean {
+  #fitsInMemory(last: Index): boolean {
     const { log, catchUpBytes } = this.#options;
     let bytes = 0;
     for (let entryIndex = log.firstIndex(); entryIndex <= last; entryIndex++) bytes += log.dataBytes(entryIndex);
-    return bytes <= Math.min(MAX_HELD_BYTES, HELD_BYTES_FACTOR * catchUpBytes);
+    return bytes <= Math.min(MAX_RETAINED_BYTES, RETAINED_BYTES_FACTOR * catchUpBytes);
   }
 
   /** Returns the newest entry up to `index` that is not kept for slow followers. */

@@ -8,7 +8,7 @@ import type { LogBacklog } from "./log-backlog.ts";
 /** How long a hold outlasts a follower that has caught up or fallen silent (etcd's releaseDelayAfterSnapshot). */
 const RELEASE_DELAY_MS = 30_000;
 /** The backlog may reach this size, or that of the snapshot if it is larger. Beyond that, a new snapshot is cheaper. */
-const BACKLOG_BYTES = 1024 * 1024 * 1024;
+const MAX_BACKLOG_BYTES = 1024 * 1024 * 1024;
 
 export interface LogRetentionOptions {
   readonly log: Pick<MemoryStorage, "firstIndex">;
@@ -29,7 +29,7 @@ export interface HeldTransfer {
 interface Hold extends HeldTransfer {
   /** The follower needs the entries after this index. */
   after: Index;
-  neededAtMs: number;
+  lastNeededAtMs: number;
 }
 
 /**
@@ -56,7 +56,7 @@ export class LogRetention {
       isSending: true,
       sizeBytes: 0,
       after: log.firstIndex() - 1,
-      neededAtMs: clock.monotonicMs(),
+      lastNeededAtMs: clock.monotonicMs(),
     };
     this.#holds.set(id, hold);
     return hold;
@@ -70,15 +70,15 @@ export class LogRetention {
     for (const [id, hold] of this.#holds) {
       const match = matchIndex(id);
       hold.after = Math.max(hold.after, match ?? 0);
-      if (hold.isSending || (match !== undefined && match + 1 < log.firstIndex())) hold.neededAtMs = nowMs;
-      else if (nowMs - hold.neededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
+      if (hold.isSending || (match !== undefined && match + 1 < log.firstIndex())) hold.lastNeededAtMs = nowMs;
+      else if (nowMs - hold.lastNeededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
     }
-    this.#options.backlog.dropUpTo(this.#neededAfter);
+    this.#options.backlog.dropUpTo(this.#lastUnneededIndex);
   }
 
   /** Whether a follower needs any entry up to `index`. */
-  needs(index: Index): boolean {
-    return this.#neededAfter < index;
+  needsEntriesUpTo(index: Index): boolean {
+    return this.#lastUnneededIndex < index;
   }
 
   /**
@@ -87,7 +87,7 @@ export class LogRetention {
    */
   async retainUpTo(index: Index, fitsInMemory: () => boolean): Promise<boolean> {
     const { backlog } = this.#options;
-    const maxBytes = Math.max(BACKLOG_BYTES, ...Array.from(this.#holds.values(), ({ sizeBytes }) => sizeBytes));
+    const maxBytes = Math.max(MAX_BACKLOG_BYTES, ...Array.from(this.#holds.values(), ({ sizeBytes }) => sizeBytes));
     if (backlog.bytes >= maxBytes) this.#dropAllHolds(`the backlog has reached ${String(maxBytes)} bytes`);
     else {
       try {
@@ -97,11 +97,11 @@ export class LogRetention {
         this.#dropAllHolds(messageOf(error));
       }
     }
-    backlog.dropUpTo(this.#neededAfter);
+    backlog.dropUpTo(this.#lastUnneededIndex);
     return true;
   }
 
-  get #neededAfter(): Index {
+  get #lastUnneededIndex(): Index {
     return Math.min(...Array.from(this.#holds.values(), ({ after }) => after));
   }
 

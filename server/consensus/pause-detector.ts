@@ -16,7 +16,7 @@ export interface PauseDetectorOptions {
   /**
    * Called when a quorum has confirmed the leader again. `sinceMs` is the monotonic time from which it was unconfirmed.
    */
-  readonly onCurrent: (sinceMs: number) => void;
+  readonly onLeaderConfirmed: (sinceMs: number) => void;
 }
 
 /**
@@ -33,7 +33,7 @@ export class PauseDetector {
   #suspendedMs: number;
   /** The time since which the leader has been unconfirmed, or undefined if this member is current. */
   #unconfirmedSinceMs: number | undefined;
-  #pauseMs = 0;
+  #longestPauseMs = 0;
   /**
    * Counts the calls of `requireConfirmation`, so that a confirmation that started before the latest call does not
    * count.
@@ -49,7 +49,7 @@ export class PauseDetector {
   }
 
   /** Whether this member may act on deadlines. */
-  get isCurrent(): boolean {
+  get isLeaderConfirmed(): boolean {
     this.check();
     return this.#unconfirmedSinceMs === undefined;
   }
@@ -65,7 +65,7 @@ export class PauseDetector {
     this.#lastCheckMs = nowMs;
     this.#lastCheckUnixMs = unixMs;
     if (elapsedMs <= thresholdMs) return;
-    this.#pauseMs = Math.max(this.#pauseMs, elapsedMs);
+    this.#longestPauseMs = Math.max(this.#longestPauseMs, elapsedMs);
     this.requireConfirmation(previousMs);
     onPause(nowMs - previousMs);
   }
@@ -83,7 +83,7 @@ export class PauseDetector {
 
   /** The length of the longest pause since a quorum last confirmed the leader, or 0 if there was none. */
   get pauseMs(): number {
-    return this.isCurrent ? 0 : this.#pauseMs;
+    return this.isLeaderConfirmed ? 0 : this.#longestPauseMs;
   }
 
   /** Marks this member as not current from `sinceMs` on, until a quorum confirms the leader. */
@@ -99,7 +99,7 @@ export class PauseDetector {
   }
 
   async #confirm(): Promise<void> {
-    const { clock, confirmLeader, onCurrent } = this.#options;
+    const { clock, confirmLeader, onLeaderConfirmed } = this.#options;
     while (!this.#isStopped) {
       const generation = this.#generation;
       const isConfirmed = await confirmLeader().then(
@@ -111,7 +111,7 @@ export class PauseDetector {
     }
     const sinceMs = this.#unconfirmedSinceMs;
     this.#unconfirmedSinceMs = undefined;
-    this.#pauseMs = 0;
-    if (!this.#isStopped && sinceMs !== undefined) onCurrent(sinceMs);
+    this.#longestPauseMs = 0;
+    if (!this.#isStopped && sinceMs !== undefined) onLeaderConfirmed(sinceMs);
   }
 }

@@ -65,7 +65,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       const { role, term } = raft.basicStatus();
       return role === "leader" ? term : undefined;
     },
-    mayBeReplaced: () => pauseDetector.pauseMs >= options.electionTimeoutMs,
+    mayHaveStaleLeader: () => pauseDetector.pauseMs >= options.electionTimeoutMs,
     maxWaitMs: 1.5 * options.electionTimeoutMs,
   });
   return {
@@ -86,7 +86,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       else if (message.type !== MessageType.TransferLeader || !isTransferringLeadership(raft)) step(options, message);
     },
     onSnapshot: (message, body, onProgress) => receiveSnapshot(options, message, body, onProgress),
-    isSnapshotStillUseful: (incoming, offered) => isStillUseful(raft, incoming, offered),
+    isSnapshotStillUseful: (incoming, offered) => isSnapshotStillUseful(raft, incoming, offered),
     onUnreachable(id) {
       raft.reportUnreachable(id);
       onStepped();
@@ -173,7 +173,7 @@ function step({ raft, onStepped, onFailure }: PeerMessagesOptions, message: Mess
  * is sufficient if the leader that offers a newer one has the entries that follow it. An etcd leader does not report
  * where its log begins.
  */
-function isStillUseful(raft: RawNode, incoming: Message, offered: Message): boolean {
+function isSnapshotStillUseful(raft: RawNode, incoming: Message, offered: Message): boolean {
   // A member never sends two snapshots at once, so its first transfer has stopped, even if that was not noticed here.
   if (incoming.from === offered.from || !raft.canAcceptSnapshot(incoming)) return false;
   const isFromEarlierLeader = offered.term < raft.basicStatus().term;

@@ -23,7 +23,7 @@ export class QuorumCheck {
   }) {
     this.#barrier = new ReadBarrier({
       ...options,
-      applied: { value: Infinity, atLeast: () => Promise.resolve() },
+      applied: { value: Infinity, waitFor: () => Promise.resolve() },
       requestReadIndex: (id) => {
         options.requestReadIndex(Uint8Array.of(CONTEXT_PREFIX, ...id));
       },

@@ -6,7 +6,7 @@ import type { Storage } from "../raft/storage.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
 /** Builds the in-memory log from the recovered state. */
-export function logInMemory({ snapshot, entries, hardState, appliedIndex }: RecoveredLog): MemoryStorage {
+export function buildInMemoryLog({ snapshot, entries, hardState, appliedIndex }: RecoveredLog): MemoryStorage {
   const log = new MemoryStorage();
   if (snapshot) log.applySnapshot({ data: undefined, metadata: snapshot });
   log.append(entries);

@@ -25,7 +25,7 @@ interface Reader {
 export interface AppliedPosition {
   readonly value: Index;
   /** Resolves once everything up to `index` is applied. */
-  atLeast(index: Index): Promise<void>;
+  waitFor(index: Index): Promise<void>;
 }
 
 /** Requests a read index from Raft. The result arrives through `onReadState`. */
@@ -47,8 +47,8 @@ export class ReadBarrier {
   /** The number of readers that have their read index, and are waiting for the state machine or to be released. */
   #confirmedReaders = 0;
   /** The request IDs of the batch in flight. A response to an earlier attempt is still valid. */
-  #ids = new Set<bigint>();
-  #retry: Timer | undefined;
+  #requestIds = new Set<bigint>();
+  #retryTimer: Timer | undefined;
   #startedMs = 0;
   #isScheduled = false;
 
@@ -82,12 +82,12 @@ export class ReadBarrier {
   onReadState(context: Uint8Array, index: Index): void {
     if (!this.#inFlight || context.length !== 8) return;
     const id = new DataView(context.buffer, context.byteOffset, 8).getBigUint64(0);
-    if (!this.#ids.has(id)) return;
-    const batch = this.#finish();
+    if (!this.#requestIds.has(id)) return;
+    const batch = this.#takeInFlightBatch();
     this.#confirmedReaders += batch.length;
     if (this.#applied.value >= index) this.#release(batch, 0);
     else {
-      this.#applied.atLeast(index).then(
+      this.#applied.waitFor(index).then(
         () => this.#release(batch, 0),
         (error: unknown) => {
           this.#confirmedReaders -= batch.length;
@@ -138,10 +138,10 @@ export class ReadBarrier {
 
   #sendRequest(): void {
     const id = this.#nextId();
-    this.#ids.add(id);
+    this.#requestIds.add(id);
     const context = new Uint8Array(8);
     new DataView(context.buffer).setBigUint64(0, id);
-    this.#retry = this.#clock.after(RETRY_MS, () => {
+    this.#retryTimer = this.#clock.after(RETRY_MS, () => {
       if (this.#clock.monotonicMs() - this.#startedMs >= this.#timeoutMs) {
         this.#stats.slowReads++;
         this.#failBatch("timeout");
@@ -150,17 +150,17 @@ export class ReadBarrier {
     this.#requestReadIndex(context);
   }
 
-  #finish(): readonly Reader[] {
+  #takeInFlightBatch(): readonly Reader[] {
     const batch = this.#inFlight ?? [];
     this.#inFlight = undefined;
-    this.#ids = new Set();
-    this.#retry?.cancel();
-    this.#retry = undefined;
+    this.#requestIds = new Set();
+    this.#retryTimer?.cancel();
+    this.#retryTimer = undefined;
     return batch;
   }
 
   #failBatch(fault: Fault): void {
-    for (const reader of this.#finish()) reader.reject(new DomainError(fault));
+    for (const reader of this.#takeInFlightBatch()) reader.reject(new DomainError(fault));
     if (this.#waiting.length > 0) this.#schedule();
   }
 }

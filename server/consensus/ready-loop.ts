@@ -12,10 +12,10 @@ import type { Wal } from "../wal/wal.ts";
 import { DeferredCommit } from "./deferred-commit.ts";
 import type { HeartbeatMonitor } from "./heartbeat-monitor.ts";
 import { mergeMessages } from "./merge-messages.ts";
-import type { StuckDisk } from "./stuck-disk.ts";
+import type { DiskStallDetector } from "./disk-stall-detector.ts";
 
 /** The most batches of proposals that are submitted in one event-loop iteration. */
-const MAX_BATCHES = 4;
+const MAX_BATCHES_PER_ITERATION = 4;
 
 export interface ReadyLoopOptions {
   readonly selfId: NodeId;
@@ -27,9 +27,9 @@ export interface ReadyLoopOptions {
   readonly network: Network;
   readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
   readonly heartbeats?: HeartbeatMonitor | undefined;
-  readonly stuckDisk?: StuckDisk | undefined;
+  readonly diskStallDetector?: DiskStallDetector | undefined;
   /** Whether a quorum has confirmed the leader since this member last paused or became leader (`pause-detector`). */
-  readonly isCurrent: () => boolean;
+  readonly isLeaderConfirmed: () => boolean;
   readonly onReadState: (context: Uint8Array, index: Index) => void;
   readonly onSoftState: (leader: NodeId, isLeader: boolean) => void;
   /** Called after entries are applied, just before Raft is notified. */
@@ -53,14 +53,14 @@ const RETRY_MS = 10;
  */
 export class ReadyLoop {
   readonly #options: ReadyLoopOptions;
-  readonly #commit: DeferredCommit;
+  readonly #deferredCommit: DeferredCommit;
   #isScheduled = false;
   #isStopped = false;
   /** The most recent append. Appends complete in order, even across the installation of a snapshot. */
   #lastAppend: Promise<void> = Promise.resolve();
   #installing: Promise<void> | undefined;
   #hardState: HardState;
-  #retry: Timer | undefined;
+  #retryTimer: Timer | undefined;
   /** The appends whose completion has not been reported to Raft yet. */
   readonly #appends = new Fifo<{ readonly message: Message; isWritten: boolean }>();
   /** The leader that was last reported to `onSoftState`. */
@@ -72,7 +72,7 @@ export class ReadyLoop {
   constructor(options: ReadyLoopOptions) {
     this.#options = options;
     this.#hardState = options.log.initialState().hardState;
-    this.#commit = new DeferredCommit(options, options.log.lastIndex());
+    this.#deferredCommit = new DeferredCommit(options, options.log.lastIndex());
   }
 
   /** Runs the loop at the end of this event-loop iteration. Call it after giving Raft input or queueing a proposal. */
@@ -101,9 +101,9 @@ export class ReadyLoop {
   /** Stops the loop. Resolves once everything that was passed to the WAL is written. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#retry?.cancel();
+    this.#retryTimer?.cancel();
     await this.#lastAppend;
-    this.#commit.flush();
+    this.#deferredCommit.flush();
   }
 
   /**
@@ -114,7 +114,7 @@ export class ReadyLoop {
     const { selfId, raft, network } = this.#options;
     const { leader } = raft.basicStatus();
     // A leader that has been deposed without knowing it would lose the proposal.
-    if (leader === selfId) return this.#options.isCurrent();
+    if (leader === selfId) return this.#options.isLeaderConfirmed();
     return leader !== NO_NODE && network.canSendNow(leader);
   }
 
@@ -138,7 +138,7 @@ export class ReadyLoop {
   #propose(): void {
     const { raft, client, clock } = this.#options;
     const { proposals } = client;
-    for (let batches = 0; batches < MAX_BATCHES && proposals.hasQueued; batches++) {
+    for (let batches = 0; batches < MAX_BATCHES_PER_ITERATION && proposals.hasQueued; batches++) {
       const batch = proposals.nextBatch();
       const result = batch && (this.canPropose() ? raft.propose(batch.data) : "dropped");
       if (result) batch.settle(result);
@@ -147,8 +147,8 @@ export class ReadyLoop {
     // No event signals that there is a leader, space in its log or a connection to it, so poll. Usually something else
     // wakes the loop first.
     if (!proposals.hasQueued) return;
-    this.#retry ??= clock.after(RETRY_MS, () => {
-      this.#retry = undefined;
+    this.#retryTimer ??= clock.after(RETRY_MS, () => {
+      this.#retryTimer = undefined;
       this.schedule();
     });
   }
@@ -210,13 +210,13 @@ export class ReadyLoop {
   #completeAppends(): void {
     for (let first = this.#appends.peek(); first?.isWritten && !this.#isStopped; first = this.#appends.peek()) {
       this.#appends.take();
-      this.#appended(first.message);
+      this.#onAppended(first.message);
     }
   }
 
   #startInstall(snapshot: Snapshot, message: Message): Promise<void> {
-    const before = this.#installing ?? this.#lastAppend;
-    const installing = before
+    const previousAppend = this.#installing ?? this.#lastAppend;
+    const installing = previousAppend
       .then(() => this.#options.client.installSnapshot(snapshot))
       .then(() => this.#write(message))
       .then(() => {
@@ -229,24 +229,24 @@ export class ReadyLoop {
   /** Appends one batch to the WAL. If it has entries, a snapshot, or a new term or vote, resolves after the fsync. */
   #write(message: Message): Promise<void> {
     const { entries, snapshot } = message;
-    const hardState = hardStateOf(message);
+    const hardState = extractHardState(message);
     const changesVote =
       hardState !== undefined && (hardState.term !== this.#hardState.term || hardState.vote !== this.#hardState.vote);
     const sync = entries.length > 0 || changesVote || snapshot !== undefined;
-    this.#commit.onAppend(entries);
-    const isDeferred = !sync && (!hardState || this.#commit.tryDefer(this.#hardState.commit));
+    this.#deferredCommit.onAppend(entries);
+    const isDeferred = !sync && (!hardState || this.#deferredCommit.tryDefer(this.#hardState.commit));
     if (hardState) this.#hardState = hardState;
     const written = this.#options.wal.append({ entries, hardState, snapshot: snapshot?.metadata, sync, isDeferred });
-    return this.#options.stuckDisk?.watch(written) ?? written;
+    return this.#options.diskStallDetector?.watch(written) ?? written;
   }
 
   /** Completes an append: Raft can now read the entries back, and the responses that waited for the disk are sent. */
-  #appended(message: Message): void {
+  #onAppended(message: Message): void {
     const { log } = this.#options;
     if (message.snapshot) log.applySnapshot(message.snapshot);
     log.append(message.entries);
     log.setHardState(this.#hardState);
-    this.#deliver(message);
+    this.#deliverResponses(message);
   }
 
   #apply(message: Message): void {
@@ -256,16 +256,16 @@ export class ReadyLoop {
         if (this.#isStopped) return;
         this.#options.log.pack(message.entries.at(-1)?.index ?? 0);
         this.#options.onApplied();
-        this.#deliver(message);
+        this.#deliverResponses(message);
       },
     });
   }
 
-  #deliver(done: Message): void {
+  #deliverResponses(storageMessage: Message): void {
     const { selfId, raft } = this.#options;
-    for (const response of done.responses) {
+    for (const response of storageMessage.responses) {
       if (response.to === selfId) raft.step(response);
-      else if (this.#isRedundant(response, done)) continue;
+      else if (this.#isRedundant(response, storageMessage)) continue;
       else {
         if (response.type === MessageType.AppResp) this.#lastAcknowledgement = response;
         this.#outgoing.push(response);
@@ -279,16 +279,16 @@ export class ReadyLoop {
    * acknowledgement that led to that commit. If the leader does need it, the leader sends another append after the next
    * heartbeat. The commit index is not new then, so that append is acknowledged.
    */
-  #isRedundant({ type, to, term, index, reject }: Message, written: Message): boolean {
+  #isRedundant({ type, to, term, index, reject }: Message, storageMessage: Message): boolean {
     const last = this.#lastAcknowledgement;
-    const isCommitOnly = written.commit > 0 && written.entries.length === 0 && !written.snapshot;
+    const isCommitOnly = storageMessage.commit > 0 && storageMessage.entries.length === 0 && !storageMessage.snapshot;
     if (!isCommitOnly || type !== MessageType.AppResp || reject || !last || last.reject) return false;
     return last.to === to && last.term === term && last.index === index;
   }
 }
 
 /** Returns the hard state in a storage message, or undefined if it is unchanged. Raft signals that with all zeros. */
-function hardStateOf(message: Message): HardState | undefined {
+function extractHardState(message: Message): HardState | undefined {
   const { term, vote, commit } = message;
   return term === 0 && vote === 0n && commit === 0 ? undefined : { term, vote, commit };
 }

@@ -36,27 +36,27 @@ export class SnapshotDispatcher {
     if (this.#inFlight.has(to)) return;
     this.#inFlight.add(to);
     const transfer = retention.hold(to);
-    const done = (): void => {
+    const finishTransfer = (): void => {
       this.#inFlight.delete(to);
       transfer.isSending = false;
     };
-    const offered = await client.offerSnapshot(() => !this.#hasCaughtUp(to));
-    if (!offered) {
-      done();
+    const snapshot = await client.offerSnapshot(() => !this.#hasCaughtUp(to));
+    if (!snapshot) {
+      finishTransfer();
       // If the follower still needs a snapshot, Raft requests another one when the follower next responds.
       raft.reportSnapshot(to, false);
       onStepped();
       return;
     }
-    const { data, metadata, sizeBytes } = offered;
+    const { data, metadata, sizeBytes } = snapshot;
     transfer.sizeBytes = sizeBytes;
     const release = async (): Promise<void> => {
-      done();
-      await offered.release();
+      finishTransfer();
+      await snapshot.release();
     };
     network.sendSnapshot(
       { ...message, index: log.firstIndex() - 1, snapshot: { data, metadata } },
-      { sizeBytes, read: () => offered.read(), release },
+      { sizeBytes, read: () => snapshot.read(), release },
     );
   }
 

@@ -61,10 +61,10 @@ export async function syncDirectoryEntries(disk: Disk, folder: DataFolder): Prom
 }
 
 /** Removes stores that a newer one has replaced, and incomplete files from a crash. */
-export async function removeLeftovers(disk: Disk, folder: DataFolder, keep: string): Promise<void> {
+export async function removeLeftovers(disk: Disk, folder: DataFolder, currentStorePath: string): Promise<void> {
   for (const name of await disk.list(folder.member)) {
     const path = join(folder.member, name);
-    if (name.startsWith("store-") && path !== keep) await disk.remove(path);
+    if (name.startsWith("store-") && path !== currentStorePath) await disk.remove(path);
   }
   for (const name of await disk.list(folder.snapshots)) {
     // Leave other files alone. --wal-dir may have put the WAL here.

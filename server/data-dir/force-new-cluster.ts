@@ -91,19 +91,19 @@ interface EffectiveMembers {
 
 function membersAfter(
   confState: ConfState | undefined,
-  stored: readonly PeerAddress[],
-  pending: readonly Entry[],
+  storedMembers: readonly PeerAddress[],
+  unappliedEntries: readonly Entry[],
 ): EffectiveMembers {
   const { voters = [], votersOutgoing = [], learners = [], learnersNext = [] } = confState ?? {};
   const ids = new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext]);
-  const voting = new Set(voters);
-  const addresses = new Map(stored.map((member) => [member.id, member]));
+  const voterIds = new Set(voters);
+  const addresses = new Map(storedMembers.map((member) => [member.id, member]));
   let isJoint = votersOutgoing.length > 0;
-  for (const entry of pending) {
+  for (const entry of unappliedEntries) {
     const decoded = confChangeOfEntry(entry);
     if (decoded === undefined) continue;
     const change = asConfChangeV2(decoded);
-    if (hasNoEffect(change, voting)) continue;
+    if (hasNoEffect(change, voterIds)) continue;
     if (isLeaveJoint(change)) isJoint = false;
     else if (jointTransitionOf(change) !== "none") isJoint = true;
     const { member } = parseChangeContext(change);
@@ -111,12 +111,12 @@ function membersAfter(
     for (const { type, nodeId } of change.changes) {
       if (type === ConfChangeType.RemoveNode) addresses.delete(nodeId);
       ids.add(nodeId);
-      if (type === ConfChangeType.AddNode) voting.add(nodeId);
-      else if (type !== ConfChangeType.UpdateNode) voting.delete(nodeId);
+      if (type === ConfChangeType.AddNode) voterIds.add(nodeId);
+      else if (type !== ConfChangeType.UpdateNode) voterIds.delete(nodeId);
     }
   }
   ids.delete(0n);
-  return { addresses, ids, voters: voting, isJoint };
+  return { addresses, ids, voters: voterIds, isJoint };
 }
 
 /**

@@ -70,10 +70,10 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     // The WAL has its own lock, because two data directories may use the same --wal-dir, or one may be a copy of the
     // other.
     if (folder.wal !== folder.root) locks.push(await acquireLock(folder.wal));
-    const found = await inspectData(disk, folder);
+    const verdict = await inspectData(disk, folder);
     await prepareDataFolder(disk, folder);
     const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
-    const resumed = found.kind === "resume" ? await restart(options, found) : undefined;
+    const resumed = verdict.kind === "resume" ? await restart(options, verdict) : undefined;
     const member = resumed ?? (await firstStart(options));
     // Earlier removal reports do not apply to a new member, and --force-new-cluster overrides them.
     if (member.isFresh || options.forcesNewCluster) await removalMarker.clear();
@@ -91,28 +91,28 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
  * Restarts a member from its WAL and store. Returns undefined if its first start was interrupted before the WAL held
  * anything, so that it must bootstrap again.
  */
-async function restart(options: RecoverOptions, found: Resumable): Promise<RecoveredMember | undefined> {
+async function restart(options: RecoverOptions, verdict: Resumable): Promise<RecoveredMember | undefined> {
   const { disk, folder } = options;
-  const { selfId, clusterId, hasBegun } = found.log.contents;
+  const { selfId, clusterId, hasTerm } = verdict.log.contents;
   await syncDirectoryEntries(disk, folder);
-  const logIdentity = found.log.identity ?? newLogIdentity(found.log.contents, options.random);
-  const storeInfo = found.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
-  const store = found.store
+  const logIdentity = verdict.log.identity ?? newLogIdentity(verdict.log.contents, options.random);
+  const storeInfo = verdict.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
+  const store = verdict.store
     ? await options.openStore(storeInfo.folder)
     : await makeStore(options, storeInfo.folder, logIdentity);
   try {
     const machine = new StateMachine({ ...options.machine, memberId: selfId });
     const state = await loadStore(store, machine);
-    if (!hasBegun && state.index === 0) {
+    if (!hasTerm && state.index === 0) {
       await store.close();
       return undefined;
     }
-    checkState(machine, folder);
+    checkStateUsable(machine, folder);
     warnOfUnreadableNames(machine, options.logger);
-    const position = checkLogPositions(found.log, storeInfo, state);
+    const position = checkLogPositions(verdict.log, storeInfo, state);
     if (position.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${position.reason}`);
     if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
-    const opened = await openLog(options, found.log, position, state);
+    const opened = await openLog(options, verdict.log, position, state);
     const log = options.forcesNewCluster
       ? await forceNewCluster({
           ...opened,
@@ -123,7 +123,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
         })
       : opened.log;
     await removeLeftovers(disk, folder, storeInfo.folder);
-    await updateMarkerFiles(disk, folder, logIdentity, { log: found.log, store: storeInfo });
+    await updateMarkerFiles(disk, folder, logIdentity, { log: verdict.log, store: storeInfo });
     const confState = state.confState ?? EMPTY_CONF_STATE;
     const replica: Replica = { machine, store, storeFolder: storeInfo.folder, confState };
     return { selfId, clusterId, logIdentity, replica, wal: opened.wal, log, peers: [], isFresh: false };
@@ -135,7 +135,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
 
 type Resumable = Extract<DataVerdict, { kind: "resume" }>;
 
-function checkState({ storageVersion, failedEntries }: StateMachine, folder: DataFolder): void {
+function checkStateUsable({ storageVersion, failedEntries }: StateMachine, folder: DataFolder): void {
   if (failedEntries.divergedAt !== undefined) {
     throw new DataFolderError(
       `data directory ${folder.root}: this member applied entry ${String(failedEntries.divergedAt)}, which ` +
@@ -143,10 +143,10 @@ function checkState({ storageVersion, failedEntries }: StateMachine, folder: Dat
         "it again with an empty data directory",
     );
   }
-  const { refusal } = storageVersion;
-  if (refusal === undefined) return;
+  const { incompatibilityReason } = storageVersion;
+  if (incompatibilityReason === undefined) return;
   throw new DataFolderError(
-    `data directory ${folder.root}: its store cannot be used: ${refusal}. Start the release that wrote ` +
+    `data directory ${folder.root}: its store cannot be used: ${incompatibilityReason}. Start the release that wrote ` +
       'it, with the same --compatibility, and use "etcdctl downgrade" to downgrade. If "etcdutl migrate" ' +
       "changed the store, use it to migrate back to 3.6",
   );
@@ -185,7 +185,7 @@ async function openLog(
   });
   const log =
     kind === "installed"
-      ? await finishInstall(wal, hardState, state)
+      ? await finishSnapshotInstall(wal, hardState, state)
       : {
           snapshot: marker.index > 0 ? snapshotMetadata(marker) : undefined,
           entries,
@@ -219,7 +219,7 @@ async function updateMarkerFiles(
  * Completes a snapshot install that a crash interrupted after the store was in place, by recording the snapshot in the
  * WAL. Every entry in the WAL is older than that store, or was never committed.
  */
-async function finishInstall(
+async function finishSnapshotInstall(
   wal: Wal,
   hardState: RecoveredLog["hardState"],
   state: RecoveredState,
@@ -227,9 +227,9 @@ async function finishInstall(
   const confState = must(state.confState, "a store from a snapshot has a Raft configuration");
   const snapshot = { index: state.index, term: state.term, confState };
   const term = Math.max(hardState.term, state.term);
-  const caughtUp = { term, vote: term === hardState.term ? hardState.vote : 0n, commit: state.index };
-  await wal.append({ entries: [], hardState: caughtUp, snapshot, sync: true });
-  return { snapshot, entries: [], hardState: caughtUp, appliedIndex: state.index, confState };
+  const updatedHardState = { term, vote: term === hardState.term ? hardState.vote : 0n, commit: state.index };
+  await wal.append({ entries: [], hardState: updatedHardState, snapshot, sync: true });
+  return { snapshot, entries: [], hardState: updatedHardState, appliedIndex: state.index, confState };
 }
 
 function snapshotMetadata({ index, term, confState }: WalSnapshot): SnapshotMetadata {

@@ -31,7 +31,7 @@ export interface RecoverOptions {
   /** Compares the peer URLs of a joining member. By default, they are compared as strings. */
   readonly sameUrls?: SameUrls | undefined;
   /** Waits for running members to connect to this member during startup, and returns their peer URLs. */
-  readonly earlyPeers?: FindEarlyPeers | undefined;
+  readonly findEarlyPeers?: FindEarlyPeers | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lock: (folder: string) => Promise<DiskLock>;

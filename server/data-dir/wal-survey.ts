@@ -46,7 +46,7 @@ export interface WalSurvey extends WalIdentity {
    * Whether the WAL holds a term, so that the member may have voted or acknowledged entries. If not, its first start
    * was interrupted before the first entries were written.
    */
-  readonly hasBegun: boolean;
+  readonly hasTerm: boolean;
   /** The first index of the oldest segment. Earlier entries have been released. */
   readonly firstIndex: Index;
   readonly lastIndex: Index;
@@ -56,7 +56,7 @@ export interface WalSurvey extends WalIdentity {
 
 /** Reads a WAL and returns its owner and its extent. */
 export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> {
-  const [first] = await existingSegments(disk, folder);
+  const [firstSegment] = await existingSegments(disk, folder);
   const markers: WalSnapshot[] = [];
   const terms = new TermRuns();
   let metadata: Uint8Array | undefined;
@@ -75,21 +75,21 @@ export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> 
   return {
     ...decodeWalMetadata(metadata),
     markers: markers.filter((marker) => marker.index <= commit),
-    hasBegun: term > 0,
-    firstIndex: first?.firstIndex ?? 0,
+    hasTerm: term > 0,
+    firstIndex: firstSegment?.firstIndex ?? 0,
     lastIndex: terms.lastIndex,
     termAt: (index) => terms.at(index),
   };
 }
 
 /** Returns the `hasBegun` of `surveyWal`, but reads only as far as necessary. */
-export async function hasLogBegun(disk: Disk, folder: string): Promise<boolean> {
-  let hasBegun = false;
+export async function walHasTerm(disk: Disk, folder: string): Promise<boolean> {
+  let hasTerm = false;
   await readWal(disk, folder, (item) => {
-    hasBegun = item.kind === "hard-state" && item.hardState.term > 0;
-    return hasBegun ? "enough" : "more";
+    hasTerm = item.kind === "hard-state" && item.hardState.term > 0;
+    return hasTerm ? "enough" : "more";
   });
-  return hasBegun;
+  return hasTerm;
 }
 
 /** The terms of a log's entries, stored as one element per change of term. */

@@ -33,7 +33,7 @@ export function registryKeys(token: string, memberId: bigint): RegistryKeys {
 }
 
 /** Parses the expected number of members. Returns undefined if the text is not a positive integer. */
-export function parseSize(text: string): number | undefined {
+export function parseClusterSize(text: string): number | undefined {
   const size = /^\+?\d+$/.test(text) ? Number(text) : 0;
   return size > 0 && Number.isSafeInteger(size) ? size : undefined;
 }
@@ -51,7 +51,7 @@ export function sortByRegistration(entries: readonly RegisteredMember[]): readon
  * Checks whether other members have already taken all places in the cluster. `members` must be in order of
  * registration.
  */
-export function isFull(members: readonly { readonly key: string }[], self: string, size: number): boolean {
+export function isClusterFull(members: readonly { readonly key: string }[], self: string, size: number): boolean {
   const position = members.findIndex(({ key }) => key === self);
   return (position < 0 ? members.length : position) >= size;
 }

@@ -3,7 +3,7 @@ import { pause } from "../ports/pause.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
-import { initialClusterText, sortByRegistration, isFull, parseSize } from "./discovery-registry.ts";
+import { initialClusterText, sortByRegistration, isClusterFull, parseClusterSize } from "./discovery-registry.ts";
 import type { RegisteredMember, RegistryKeys } from "./discovery-registry.ts";
 
 /** The delay before the first retry, and how many times it doubles (etcd's maxExponentialRetries). */
@@ -12,8 +12,8 @@ const MAX_DOUBLINGS = 7;
 
 /** The operations of a discovery service. Any call may fail, and is then retried. */
 export interface Registry {
-  value(key: string): Promise<string | undefined>;
-  membersUnder(prefix: string): Promise<{ readonly members: readonly RegisteredMember[]; readonly revision: bigint }>;
+  readValue(key: string): Promise<string | undefined>;
+  listMembers(prefix: string): Promise<{ readonly members: readonly RegisteredMember[]; readonly revision: bigint }>;
   write(key: string, value: string): Promise<void>;
   /** Resolves once a key under the prefix is written at or after `fromRevision`. */
   waitForChange(prefix: string, fromRevision: bigint): Promise<void>;
@@ -60,13 +60,13 @@ interface ClusterStatus {
 }
 
 async function readClusterStatus({ registry, keys }: JoiningMember): Promise<ClusterStatus> {
-  const text = await registry.value(keys.size);
+  const text = await registry.readValue(keys.size);
   if (text === undefined) throw discoveryFailure("discovery: size key not found");
-  const size = parseSize(text);
+  const size = parseClusterSize(text);
   if (size === undefined) throw discoveryFailure("discovery: size key is bad");
-  const { members: entries, revision } = await registry.membersUnder(keys.members);
+  const { members: entries, revision } = await registry.listMembers(keys.members);
   const members = sortByRegistration(entries);
-  if (isFull(members, keys.self, size)) throw discoveryFailure("discovery: cluster is full");
+  if (isClusterFull(members, keys.self, size)) throw discoveryFailure("discovery: cluster is full");
   return { size, members, revision };
 }
 

@@ -5,7 +5,7 @@ import { pause } from "../ports/pause.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
-import { isFull, parseSize } from "./discovery-registry.ts";
+import { isClusterFull, parseClusterSize } from "./discovery-registry.ts";
 import { NoV2KeysError, UnavailableError, V2_NODE_EXISTS, V2KeysError, type V2Keys, type V2Node } from "./v2-keys.ts";
 
 /**
@@ -36,7 +36,7 @@ export interface JoiningMember {
  * member is already registered, or a request times out.
  */
 export async function joinV2Discovery(member: JoiningMember): Promise<string> {
-  const retries = new Retries(member);
+  const retries = new RetryBackoff(member);
   // Check before registering, so that a member that finds the cluster full leaves no entry behind.
   await readStatusWithRetries(member, retries);
   await register(member);
@@ -55,7 +55,7 @@ interface ClusterStatus {
 }
 
 /** Reads the expected size and the registered members, and retries while the service is unavailable. */
-async function readStatusWithRetries(member: JoiningMember, retries: Retries): Promise<ClusterStatus> {
+async function readStatusWithRetries(member: JoiningMember, retries: RetryBackoff): Promise<ClusterStatus> {
   for (;;) {
     try {
       return await readClusterStatus(member);
@@ -72,7 +72,7 @@ async function readClusterStatus(member: JoiningMember): Promise<ClusterStatus> 
   const { node, index } = await keys.get(folder).catch(throwRetryableOrFatal);
   const children = node.nodes.map((child) => ({ ...child, key: posix.basename(child.key) }));
   const members = children.filter(({ key }) => key !== "_config").toSorted((a, b) => a.createdIndex - b.createdIndex);
-  if (isFull(members, selfName(member), size)) throw discoveryFailure("discovery: cluster is full");
+  if (isClusterFull(members, selfKey(member), size)) throw discoveryFailure("discovery: cluster is full");
   return { size, members: members.slice(0, size), index };
 }
 
@@ -87,7 +87,7 @@ async function readClusterSize(keys: V2Keys, path: string): Promise<number> {
     }
     return throwRetryableOrFatal(error);
   });
-  const size = /^\d+$/.test(node.value) ? parseSize(node.value) : undefined;
+  const size = /^\d+$/.test(node.value) ? parseClusterSize(node.value) : undefined;
   if (size === undefined) throw discoveryFailure("discovery: size key is bad");
   return size;
 }
@@ -98,7 +98,7 @@ async function readClusterSize(keys: V2Keys, path: string): Promise<number> {
  */
 async function register(member: JoiningMember): Promise<void> {
   const { keys, folder, peers } = member;
-  const path = posix.join("/", folder, selfName(member));
+  const path = posix.join("/", folder, selfKey(member));
   const { node } = await keys.create(path, peers).catch((error: unknown) => {
     if (error instanceof V2KeysError && error.code === V2_NODE_EXISTS) {
       const advice =
@@ -122,26 +122,26 @@ async function waitForMembers(
 ): Promise<readonly V2Node[] | UnavailableError> {
   const { keys, folder, logger } = member;
   for (const { key } of members) {
-    if (key === selfName(member)) logger.info("found self from discovery server", { self: key });
+    if (key === selfKey(member)) logger.info("found self from discovery server", { self: key });
     else logger.info("found peer from discovery server", { peer: key });
   }
-  const all = [...members];
+  const foundMembers = [...members];
   let lastIndex = index;
-  while (all.length < size) {
-    const counts = { "found-peers": all.length, "needed-peers": size - all.length };
+  while (foundMembers.length < size) {
+    const counts = { "found-peers": foundMembers.length, "needed-peers": size - foundMembers.length };
     logger.info("found peers from discovery server; waiting for more", counts);
     try {
       const { node } = await keys.waitForChange(lastIndex, folder, "folder");
       logger.info("found peer from discovery server", { peer: posix.basename(node.key) });
-      all.push(node);
+      foundMembers.push(node);
       lastIndex = node.modifiedIndex;
     } catch (error) {
       if (error instanceof UnavailableError) return error;
       throwRetryableOrFatal(error);
     }
   }
-  logger.info("found all needed peers from discovery server", { "found-peers": all.length });
-  return all;
+  logger.info("found all needed peers from discovery server", { "found-peers": foundMembers.length });
+  return foundMembers;
 }
 
 function initialClusterText(members: readonly V2Node[]): string {
@@ -155,7 +155,7 @@ function initialClusterText(members: readonly V2Node[]): string {
   );
 }
 
-function selfName({ memberId }: JoiningMember): string {
+function selfKey({ memberId }: JoiningMember): string {
   return memberId.toString(16);
 }
 
@@ -170,7 +170,7 @@ function throwFatal(error: unknown): never {
 }
 
 /** The backoff between attempts. It keeps growing across all steps of one start. */
-class Retries {
+class RetryBackoff {
   readonly #member: JoiningMember;
   #count = 0;
 

@@ -14,7 +14,7 @@ export class RegistryClient implements Registry {
 
   constructor(options: V3DiscoveryConfig) {
     const { endpoints, tls, keepaliveTimeMs: timeMs, keepaliveTimeoutMs: timeoutMs, user } = options;
-    const clientTls = tlsFor(endpoints, tls);
+    const clientTls = chooseTls(endpoints, tls);
     if (clientTls && !clientTls.ca) trustSystemCAs();
     this.#options = options;
     this.#client = new Client({
@@ -25,23 +25,23 @@ export class RegistryClient implements Registry {
     });
   }
 
-  async value(key: string): Promise<string | undefined> {
-    const { kvs } = await this.#client.kv.range({ key: bytes(key) }, this.#callOptions);
-    return kvs[0] && text(kvs[0].value);
+  async readValue(key: string): Promise<string | undefined> {
+    const { kvs } = await this.#client.kv.range({ key: encodeUtf8(key) }, this.#callOptions);
+    return kvs[0] && decodeUtf8(kvs[0].value);
   }
 
-  async membersUnder(prefix: string): Promise<{ members: readonly RegisteredMember[]; revision: bigint }> {
+  async listMembers(prefix: string): Promise<{ members: readonly RegisteredMember[]; revision: bigint }> {
     const { header, kvs } = await this.#client.kv.range(prefixRange(prefix), this.#callOptions);
     const members = kvs.map(({ key, value, createRevision }) => ({
-      key: text(key).trim(),
-      peers: text(value).trim(),
+      key: decodeUtf8(key).trim(),
+      peers: decodeUtf8(value).trim(),
       createRevision,
     }));
     return { members, revision: header?.revision ?? 0n };
   }
 
   async write(key: string, value: string): Promise<void> {
-    await this.#client.kv.put({ key: bytes(key), value: bytes(value) }, this.#callOptions);
+    await this.#client.kv.put({ key: encodeUtf8(key), value: encodeUtf8(value) }, this.#callOptions);
   }
 
   async waitForChange(prefix: string, fromRevision: bigint): Promise<void> {
@@ -72,7 +72,7 @@ export class RegistryClient implements Registry {
  * Chooses TLS by the first endpoint, as etcd's client does. An https endpoint always uses TLS, and an http endpoint
  * never does. An endpoint without a scheme uses TLS if it is configured.
  */
-function tlsFor([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined): ClientTls | undefined {
+function chooseTls([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined): ClientTls | undefined {
   if (first.startsWith("http://") || first.startsWith("unix://")) return undefined;
   if (tls === undefined) return undefined;
   const { certFile, keyFile, trustedCaFile, isVerified } = tls;
@@ -85,17 +85,17 @@ function tlsFor([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined
 }
 
 function prefixRange(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  const key = bytes(prefix);
+  const key = encodeUtf8(prefix);
   const rangeEnd = key.slice();
   // The prefix ends with a letter, so incrementing its last byte cannot overflow.
   rangeEnd[rangeEnd.length - 1] = (rangeEnd.at(-1) ?? 0) + 1;
   return { key, rangeEnd };
 }
 
-function bytes(value: string): Uint8Array {
+function encodeUtf8(value: string): Uint8Array {
   return new TextEncoder().encode(value);
 }
 
-function text(value: Uint8Array): string {
+function decodeUtf8(value: Uint8Array): string {
   return new TextDecoder().decode(value);
 }

@@ -70,7 +70,7 @@ export class V2KeysClient implements V2Keys {
     url.pathname = path;
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-      const reply = await exchange(url, this.#agents, call);
+      const reply = await sendRequest(url, this.#agents, call);
       const isRedirect = Math.floor(reply.status / 100) === 3;
       if (!isRedirect) return throwOnServerError(this.#url, reply);
       if (reply.location === undefined) throw new UnavailableError("location header not set");
@@ -93,7 +93,7 @@ interface Reply {
   readonly location: string | undefined;
 }
 
-async function exchange(url: URL, agents: Agents, { timeoutMs, body }: Call): Promise<Reply> {
+async function sendRequest(url: URL, agents: Agents, { timeoutMs, body }: Call): Promise<Reply> {
   const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
   try {
     return await new Promise((resolve, reject) => {

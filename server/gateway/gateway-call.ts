@@ -9,7 +9,15 @@ import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
 /** A method sees standard HTTP headers as metadata with this prefix, as in grpc-gateway. */
 const FORWARDED_PREFIX = "grpcgateway-";
-const FORWARDED = new Set(["accept", "authorization", "content-type", "host", "origin", "referer", "user-agent"]);
+const FORWARDED_HEADERS = new Set([
+  "accept",
+  "authorization",
+  "content-type",
+  "host",
+  "origin",
+  "referer",
+  "user-agent",
+]);
 /** Headers with this prefix are passed to the method as metadata. */
 const METADATA_PREFIX = "grpc-metadata-";
 
@@ -21,7 +29,7 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   readonly connection: object;
   readonly memory: CallAccount;
   /** Always false, because a connection carries one response at a time. */
-  readonly isBehind = false;
+  readonly hasSendBacklog = false;
   /** The JSON string and its bytes. The records and the encoded message are reserved separately. */
   readonly copies = 2;
   readonly #headers: IncomingHttpHeaders;
@@ -33,7 +41,7 @@ export class GatewayCall implements CallContext, ResponseConsumer {
 
   constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount, disconnect: () => void) {
     this.memory = memory;
-    memory.keep(STREAM_BYTES);
+    memory.charge(STREAM_BYTES);
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
     this.remote = formatRemoteAddress(socket);
@@ -70,7 +78,7 @@ export class GatewayCall implements CallContext, ResponseConsumer {
     if (key === "authorization") return this.#header(key);
     if (key.startsWith(FORWARDED_PREFIX)) {
       const name = key.slice(FORWARDED_PREFIX.length);
-      return FORWARDED.has(name) ? this.#header(name) : undefined;
+      return FORWARDED_HEADERS.has(name) ? this.#header(name) : undefined;
     }
     return this.#header(`${METADATA_PREFIX}${key}`);
   }

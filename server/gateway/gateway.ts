@@ -38,7 +38,7 @@ export class Gateway {
   }
 
   /** Checks whether a path belongs to the gateway, which handles everything under `/v3/`. */
-  static owns(path: string): boolean {
+  static handlesPath(path: string): boolean {
     return path.startsWith("/v3/");
   }
 
@@ -49,7 +49,7 @@ export class Gateway {
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
     const memory = this.#openAccount(request);
     const call = new GatewayCall(request.headers, request.socket, memory, () => void response.destroy());
-    const discardBody = (): void => this.#discardRest(request);
+    const discardBody = (): void => this.#discardRemainingBody(request);
     response.once("close", () => {
       if (!response.writableFinished) call.cancel();
       call.end();
@@ -58,7 +58,7 @@ export class Gateway {
     request.setEncoding("utf8");
     const exchange: JsonExchange = {
       call,
-      requests: this.#requests(readBody(request, discardBody), request.socket, call),
+      requests: this.#splitRequests(readBody(request, discardBody), request.socket, call),
       send: (line) => {
         if (!response.headersSent) response.writeHead(200, RESPONSE_HEADERS);
         return response.write(line);
@@ -99,12 +99,12 @@ export class Gateway {
    */
   #openAccount(request: IncomingMessage): CallAccount {
     const memory = this.#options.accounts.openCall(request.socket);
-    memory.keep(estimateHeaderBytes(request));
+    memory.charge(estimateHeaderBytes(request));
     return memory;
   }
 
   /** Splits a body into requests. As the body is read, its bytes move from the socket's account to the call's. */
-  #requests(body: AsyncIterable<string>, socket: Socket, call: GatewayCall): AsyncIterable<string> {
+  #splitRequests(body: AsyncIterable<string>, socket: Socket, call: GatewayCall): AsyncIterable<string> {
     const { accounts, maxReceiveBytes } = this.#options;
     async function* pieces(): AsyncGenerator<string> {
       for await (const piece of body) {
@@ -119,7 +119,7 @@ export class Gateway {
    * Reads and discards the rest of a body. Node does this only for bodies that were never read. Without it, the server
    * would see neither the connection's next request nor the client's disconnect.
    */
-  #discardRest(request: IncomingMessage): void {
+  #discardRemainingBody(request: IncomingMessage): void {
     if (request.readableEnded || request.listenerCount("data") > 0) return;
     const { socket } = request;
     // A leftover `readable` listener would keep the stream from flowing.
@@ -174,7 +174,7 @@ export class Gateway {
     });
     const exchange: JsonExchange = {
       call,
-      requests: this.#requests(connection.texts, socket, call),
+      requests: this.#splitRequests(connection.texts, socket, call),
       send: (line) => connection.send(line.trimEnd()),
       drained: () => connection.drained(),
     };

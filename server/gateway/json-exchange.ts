@@ -19,7 +19,7 @@ import { statusJson } from "./status-json.ts";
  */
 const MAX_LENGTH_PER_ITERATION = 16 * 1024;
 /** The fixed cost of a request, in characters, in addition to its length. */
-const REQUEST_COST = 256;
+const REQUEST_OVERHEAD_LENGTH = 256;
 
 /** The input and output of a JSON call, independent of whether HTTP or a WebSocket carries it. */
 export interface JsonExchange {
@@ -50,17 +50,17 @@ type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 /** Runs a unary call and returns its response as JSON. Rejects with an RpcError. */
 export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<string> {
   const record = new CallRecord(exchange.call.remote);
-  return withStatus(method, exchange.call, record, options, async () => {
+  return runCall(method, exchange.call, record, options, async () => {
     const { call } = exchange;
     const { memory } = call;
     const text = await firstText(exchange.requests);
-    const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.keep(bytes));
+    const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.charge(bytes));
     [record.request, record.requestBytes] = [request, text.length];
     await memory.reserveForHandler(method);
     const response = await memory.runHandler(() => method.handle(request, call));
     // Do not yield if the budget has space. This response must be charged before the next one checks the budget.
-    const encodingBudget = memory.reserveForEncoding(method);
-    if (encodingBudget) await encodingBudget;
+    const encodingReservation = memory.reserveForEncoding(method);
+    if (encodingReservation) await encodingReservation;
     requireOpen(memory);
     const bytes = method.encode(response);
     [record.response, record.responseBytes] = [response, bytes.length];
@@ -72,7 +72,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
 
 /** Runs a streaming call, and sends `{"result": …}` for each response. Rejects with an RpcError. */
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
-  return withStatus(method, exchange.call, undefined, options, async () => {
+  return runCall(method, exchange.call, undefined, options, async () => {
     const { call } = exchange;
     const lines = new ResponseLines(method, exchange, call);
     const stream: StreamCall<unknown, unknown> = {
@@ -120,19 +120,19 @@ async function* decodeRequests(
 ): AsyncGenerator<unknown> {
   let largestBytes = 0;
   // The largest request stays charged, because a loop over the requests keeps the last one alive.
-  const count = (bytes: number): void => {
-    call.memory.keep(Math.max(0, bytes - largestBytes));
+  const chargeRequestMemory = (bytes: number): void => {
+    call.memory.charge(Math.max(0, bytes - largestBytes));
     largestBytes = Math.max(bytes, largestBytes);
   };
   if (method.kind === "server_streaming") {
-    yield await decodeRequest(method, await firstText(texts), maxReceiveBytes, call, count);
+    yield await decodeRequest(method, await firstText(texts), maxReceiveBytes, call, chargeRequestMemory);
     return;
   }
   let remainingLength = MAX_LENGTH_PER_ITERATION;
   try {
     for await (const text of texts) {
-      yield await decodeRequest(method, text, maxReceiveBytes, call, count);
-      remainingLength -= text.length + REQUEST_COST;
+      yield await decodeRequest(method, text, maxReceiveBytes, call, chargeRequestMemory);
+      remainingLength -= text.length + REQUEST_OVERHEAD_LENGTH;
       if (remainingLength > 0) continue;
       await nextIteration(clock);
       remainingLength = MAX_LENGTH_PER_ITERATION;
@@ -142,7 +142,7 @@ async function* decodeRequests(
   }
 }
 
-async function withStatus<T>(
+async function runCall<T>(
   method: BoundMethod,
   call: GatewayCall,
   record: CallRecord | undefined,

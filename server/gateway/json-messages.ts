@@ -13,7 +13,7 @@ const MAX_DEPTH = 1000;
  */
 export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array {
   if (text === "") return toBinary(type, create(type));
-  const json = parseExactly(text);
+  const json = parseWithExactIntegers(text);
   checkMessage(type, json);
   return toBinary(type, fromJson(type, json, { ignoreUnknownFields: true, recursionLimit: MAX_DEPTH }));
 }
@@ -28,17 +28,17 @@ export function protobufToJson(type: DescMessage, bytes: Uint8Array): string {
 }
 
 /** Parses JSON, keeping integers that a `number` would round as strings. A 64-bit field accepts either form. */
-function parseExactly(text: string): JsonValue {
+function parseWithExactIntegers(text: string): JsonValue {
   const json = JSON.parse(text) as JsonValue;
   // Check the nesting depth before the reviver runs, because the reviver is recursive.
   checkStructure(text);
   // Most texts have no large integers, and a reviver makes parsing ten times slower.
-  return /\d{16}/.test(text) ? (JSON.parse(text, exactIntegers as Reviver) as JsonValue) : json;
+  return /\d{16}/.test(text) ? (JSON.parse(text, keepLargeIntegersAsStrings as Reviver) as JsonValue) : json;
 }
 
 type Reviver = Parameters<typeof JSON.parse>[1];
 
-function exactIntegers(_key: string, value: unknown, { source }: { readonly source?: string }): unknown {
+function keepLargeIntegersAsStrings(_key: string, value: unknown, { source }: { readonly source?: string }): unknown {
   const isRounded = typeof value === "number" && Number.isInteger(value) && !Number.isSafeInteger(value);
   return isRounded && source !== undefined && /^-?\d+$/.test(source) ? source : value;
 }

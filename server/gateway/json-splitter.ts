@@ -1,7 +1,7 @@
 import { DomainError } from "../base/domain-error.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 
-const SPACES: ReadonlySet<string> = new Set(" \t\r\n");
+const WHITESPACE: ReadonlySet<string> = new Set(" \t\r\n");
 const QUOTE_OR_ESCAPE = /["\\]/g;
 /**
  * The most opening brackets and commas in one value. The parser creates an object for each before the message's own
@@ -47,14 +47,14 @@ export class JsonSplitter {
     for (let position = 0; position < piece.length; position++) {
       if (this.#isInString && !this.#isEscaped) position = findQuoteOrEscape(piece, position);
       const character = piece.charAt(position);
-      if (this.#length === 0 && start === position && SPACES.has(character)) {
+      if (this.#length === 0 && start === position && WHITESPACE.has(character)) {
         start++;
         continue;
       }
-      const end = this.#endAt(character, position);
+      const end = this.#consumeCharacter(character, position);
       if (end === undefined) continue;
       this.#append(piece.slice(start, end));
-      yield this.rest();
+      yield this.bufferedText();
       this.#parts = [];
       this.#length = 0;
       this.#depth = 0;
@@ -73,7 +73,7 @@ export class JsonSplitter {
    * Returns the buffered text. At the end of the input, this is either an unterminated value, such as a number, or a
    * truncated one.
    */
-  rest(): string {
+  bufferedText(): string {
     return this.#parts.join("").trim();
   }
 
@@ -81,7 +81,7 @@ export class JsonSplitter {
    * Consumes a character, and returns the end position if it completes a value. Objects and arrays end at their closing
    * bracket, strings at their closing quote, and other values before whitespace.
    */
-  #endAt(character: string, position: number): number | undefined {
+  #consumeCharacter(character: string, position: number): number | undefined {
     if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false;
       else if (character === "\\") this.#isEscaped = true;
@@ -93,7 +93,7 @@ export class JsonSplitter {
     else if (character === "{" || character === "[" || character === ",") this.#countDelimiter(character);
     else if (character === "}" || character === "]") {
       if (--this.#depth <= 0) return position + 1;
-    } else if (this.#depth === 0 && SPACES.has(character)) return position;
+    } else if (this.#depth === 0 && WHITESPACE.has(character)) return position;
     return undefined;
   }
 

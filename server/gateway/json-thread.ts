@@ -38,7 +38,7 @@ interface QueuedJob {
 const DELAY_PER_BYTE_MS = 1 / 1000;
 
 /** The jobs of canceled calls are removed each time this many bytes have been queued. */
-const SWEEP_BYTES = 16 * 1024 * 1024;
+const SWEEP_INTERVAL_BYTES = 16 * 1024 * 1024;
 
 /**
  * Converts large messages to and from JSON in a worker thread, one at a time, because 8 MB of JSON can take seconds.
@@ -47,33 +47,33 @@ const SWEEP_BYTES = 16 * 1024 * 1024;
  */
 export class JsonThread {
   #worker: Worker | undefined;
-  readonly #waiting = new Heap<QueuedJob>((a, b) => a.dueMs < b.dueMs);
+  readonly #queue = new Heap<QueuedJob>((a, b) => a.dueMs < b.dueMs);
   #current: QueuedJob | undefined;
-  #unsweptBytes = 0;
+  #bytesSinceSweep = 0;
 
   /** Queues a conversion. It may reject with the fault `canceled` if the call is canceled while the job is queued. */
   convert(job: JsonJob, context?: JsonJobContext): Promise<JsonResult> {
     const completion = Promise.withResolvers<JsonResult>();
-    this.#waiting.push({ job, context, completion, dueMs: performance.now() + job.content.length * DELAY_PER_BYTE_MS });
-    this.#unsweptBytes += job.content.length;
-    if (this.#unsweptBytes >= SWEEP_BYTES) this.#sweep();
+    this.#queue.push({ job, context, completion, dueMs: performance.now() + job.content.length * DELAY_PER_BYTE_MS });
+    this.#bytesSinceSweep += job.content.length;
+    if (this.#bytesSinceSweep >= SWEEP_INTERVAL_BYTES) this.#removeCanceledJobs();
     this.#runNext();
     return completion.promise;
   }
 
-  #sweep(): void {
-    this.#unsweptBytes = 0;
+  #removeCanceledJobs(): void {
+    this.#bytesSinceSweep = 0;
     const remaining: QueuedJob[] = [];
-    for (let next = this.#waiting.pop(); next; next = this.#waiting.pop()) {
+    for (let next = this.#queue.pop(); next; next = this.#queue.pop()) {
       if (next.context?.isCancelled === true) next.completion.reject(new DomainError("canceled"));
       else remaining.push(next);
     }
-    for (const waiting of remaining) this.#waiting.push(waiting);
+    for (const queuedJob of remaining) this.#queue.push(queuedJob);
   }
 
   #runNext(): void {
     if (this.#current) return;
-    this.#current = this.#waiting.pop();
+    this.#current = this.#queue.pop();
     if (!this.#current) return;
     this.#worker ??= this.#start();
     const { content } = this.#current.job;

@@ -46,6 +46,6 @@ function cleanPath(path: string): string {
     if (part === "..") parts.pop();
     else if (part !== "" && part !== ".") parts.push(part);
   }
-  const isFolder = parts.length > 0 && path.endsWith("/");
-  return `/${parts.join("/")}${isFolder ? "/" : ""}`;
+  const hasTrailingSlash = parts.length > 0 && path.endsWith("/");
+  return `/${parts.join("/")}${hasTrailingSlash ? "/" : ""}`;
 }

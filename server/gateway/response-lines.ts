@@ -46,8 +46,8 @@ export class ResponseLines {
     await this.#sink.drained();
   }
 
-  async #sendAfter(before: Promise<void> | undefined, json: string | Promise<string>): Promise<void> {
-    const [text] = await Promise.all([json, before]);
+  async #sendAfter(previousSend: Promise<void> | undefined, json: string | Promise<string>): Promise<void> {
+    const [text] = await Promise.all([json, previousSend]);
     this.#sink.send(resultLine(text));
   }
 }

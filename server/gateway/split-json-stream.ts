@@ -6,7 +6,7 @@ import { JsonSplitter } from "./json-splitter.ts";
  * JSON can be up to this many times larger than the protobuf message, because of base64, field names and numbers as
  * text.
  */
-const JSON_OVERHEAD = 4;
+const JSON_EXPANSION_FACTOR = 4;
 /**
  * Pieces of at least this length wait for a time slice, because hundreds of connections may each deliver megabytes at
  * once.
@@ -26,20 +26,21 @@ export async function* splitJsonStream(
   maxMessageBytes: number,
   memory: CallMemory,
 ): AsyncGenerator<string> {
-  const splitter = new JsonSplitter(JSON_OVERHEAD * maxMessageBytes);
+  const splitter = new JsonSplitter(JSON_EXPANSION_FACTOR * maxMessageBytes);
   let chargedBytes = 0;
-  let characterBytes = 1;
+  let bytesPerCharacter = 1;
   for await (const piece of pieces) {
     // A single non-ASCII character can make V8 store the whole string with two bytes per character.
-    if (characterBytes === 1 && Buffer.byteLength(piece) > piece.length) characterBytes = 2;
-    const heldBytes = (splitter.length + piece.length) * characterBytes + splitter.partCount * STRING_OVERHEAD_BYTES;
-    memory.keep(Math.max(0, heldBytes - chargedBytes));
-    chargedBytes = Math.max(heldBytes, chargedBytes);
+    if (bytesPerCharacter === 1 && Buffer.byteLength(piece) > piece.length) bytesPerCharacter = 2;
+    const bufferedBytes =
+      (splitter.length + piece.length) * bytesPerCharacter + splitter.partCount * STRING_OVERHEAD_BYTES;
+    memory.charge(Math.max(0, bufferedBytes - chargedBytes));
+    chargedBytes = Math.max(bufferedBytes, chargedBytes);
     for (let offset = 0; offset < piece.length; offset += SLICE_LENGTH) {
       if (piece.length >= MIN_QUEUED_LENGTH) await requestWork.next();
       yield* splitter.push(piece.slice(offset, offset + SLICE_LENGTH));
     }
   }
-  const rest = splitter.rest();
+  const rest = splitter.bufferedText();
   if (rest !== "") yield rest;
 }

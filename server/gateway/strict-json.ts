@@ -17,7 +17,7 @@ const BIG_INTEGERS: ReadonlySet<ScalarType> = new Set([ScalarType.INT64, ScalarT
  * mapping in Go) rejects both cases.
  */
 export function checkStructure(text: string): void {
-  const open: (Set<string> | undefined)[] = [];
+  const openContainers: (Set<string> | undefined)[] = [];
   let [start, end] = [0, 0];
   for (let index = 0; index < text.length; index++) {
     const character = text[index];
@@ -25,9 +25,10 @@ export function checkStructure(text: string): void {
       [start, end] = [index, stringEnd(text, index)];
       index = end - 1;
     } else if (character === "{" || character === "[") {
-      if (open.push(character === "{" ? new Set() : undefined) > MAX_NESTING) throw new Error("exceeded max depth");
-    } else if (character === "}" || character === "]") open.pop();
-    else if (character === ":") addName(open.at(-1), text.slice(start, end));
+      if (openContainers.push(character === "{" ? new Set() : undefined) > MAX_NESTING)
+        throw new Error("exceeded max depth");
+    } else if (character === "}" || character === "]") openContainers.pop();
+    else if (character === ":") addName(openContainers.at(-1), text.slice(start, end));
   }
 }
 

@@ -41,7 +41,7 @@ export class FrameReader {
   }
 
   /** The buffered bytes that do not form a complete message yet. */
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     return this.#length + (this.#fragments ? this.#fragmentBytes : 0);
   }
 

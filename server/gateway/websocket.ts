@@ -69,14 +69,14 @@ class Connection implements WebSocketConnection {
   readonly #onOverhead: WebSocketOptions["onOverhead"];
   #isClosed = false;
   /** Whether the method has fallen behind in reading the received messages. */
-  #isFull = false;
+  #isQueueFull = false;
 
   constructor(socket: Duplex, head: Buffer, { maxMessageBytes, onOverhead }: WebSocketOptions) {
     this.#onOverhead = onOverhead;
     this.#socket = socket;
     this.#frames = new FrameReader(maxMessageBytes);
     const resumeReading = (): void => {
-      this.#isFull = false;
+      this.#isQueueFull = false;
       this.#updateBackpressure();
     };
     this.texts = new Readable({ objectMode: true, read: resumeReading });
@@ -135,7 +135,7 @@ class Connection implements WebSocketConnection {
 
   /** Pauses the socket while the method is behind or the client is not reading its output, such as pongs. */
   #updateBackpressure(): void {
-    if (this.#isFull || this.#socket.writableNeedDrain) this.#socket.pause();
+    if (this.#isQueueFull || this.#socket.writableNeedDrain) this.#socket.pause();
     else this.#socket.resume();
   }
 
@@ -147,13 +147,13 @@ class Connection implements WebSocketConnection {
   }
 
   #handleMessages(bytes: Buffer): void {
-    let overhead = this.#frames.heldBytes + bytes.length;
+    let overhead = this.#frames.bufferedBytes + bytes.length;
     for (const message of this.#frames.push(bytes)) {
       switch (message.kind) {
         case "text":
           if (this.texts.destroyed) break;
           overhead -= message.text.length;
-          if (!this.texts.push(`${message.text}\n`)) this.#isFull = true;
+          if (!this.texts.push(`${message.text}\n`)) this.#isQueueFull = true;
           break;
         case "ping":
           if (!this.#isClosed) this.#socket.write(encodeFrame(Opcode.Pong, message.payload));
@@ -166,6 +166,6 @@ class Connection implements WebSocketConnection {
           return;
       }
     }
-    this.#onOverhead(overhead - this.#frames.heldBytes);
+    this.#onOverhead(overhead - this.#frames.bufferedBytes);
   }
 }

@@ -7,7 +7,7 @@ export class ConnectionLimiter {
   readonly #onFull: () => void;
   /** The connections that are not trusted yet, oldest first. Set only with `prefersTrusted`. */
   readonly #untrusted: Set<Socket> | undefined;
-  #open = 0;
+  #openCount = 0;
   #isFull = false;
 
   /**
@@ -22,17 +22,17 @@ export class ConnectionLimiter {
 
   /** Reserves a slot for a connection until it closes. Returns false if no slot is available. */
   admit(socket: Socket): boolean {
-    if (this.#open >= this.max) {
+    if (this.#openCount >= this.max) {
       if (!this.#isFull) this.#onFull();
       this.#isFull = true;
       if (!this.#evictOldestUntrusted()) return false;
     }
-    this.#open++;
+    this.#openCount++;
     this.#untrusted?.add(socket);
     socket.once("close", () => {
       this.#untrusted?.delete(socket);
-      this.#open--;
-      if (this.#open < this.max / 2) this.#isFull = false;
+      this.#openCount--;
+      if (this.#openCount < this.max / 2) this.#isFull = false;
     });
     return true;
   }

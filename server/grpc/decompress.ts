@@ -19,7 +19,7 @@ export async function decompress(
   signal: AbortSignal,
 ): Promise<Uint8Array | undefined> {
   if (signal.aborted) return undefined;
-  if (!slots.tryAcquire() && !(await slots.acquireUnless(signal))) return undefined;
+  if (!slots.tryAcquire() && !(await slots.acquireUnlessAborted(signal))) return undefined;
   try {
     return plainBytes(await unzip(message, { maxOutputLength: maxBytes }));
   } finally {

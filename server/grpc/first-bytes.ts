@@ -24,10 +24,10 @@ export const TLS_CLOSED_MESSAGE =
  */
 export function peekFirstBytes(
   socket: Socket,
-  isEnough: (first: Buffer) => boolean = () => true,
+  isEnough: (firstBytes: Buffer) => boolean = () => true,
 ): Promise<Buffer | undefined> {
   return new Promise((resolve, reject) => {
-    let first = Buffer.alloc(0);
+    let firstBytes = Buffer.alloc(0);
     const timer = after(FIRST_BYTES_TIMEOUT_MS, () => {
       resolve(undefined);
       socket.destroy();
@@ -35,14 +35,14 @@ export function peekFirstBytes(
     const onReadable = (): void => {
       const next = socket.read() as Buffer | null;
       if (next === null) return;
-      first = Buffer.concat([first, next, bufferedInput(socket)]);
-      if (!isEnough(first)) return;
+      firstBytes = Buffer.concat([firstBytes, next, bufferedInput(socket)]);
+      if (!isEnough(firstBytes)) return;
       timer.cancel();
       socket.off("readable", onReadable);
       socket.off("error", onError);
       socket.off("close", onClose);
-      socket.unshift(first);
-      resolve(first);
+      socket.unshift(firstBytes);
+      resolve(firstBytes);
     };
     const onError = (error: Error): void => {
       timer.cancel();

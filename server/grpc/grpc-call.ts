@@ -18,7 +18,7 @@ import type { HandledStream } from "./request-handler.ts";
 const CLIENT_VERSION_KEY = "client-api-version";
 
 /** Once a connection has more unsent bytes than this, even its small responses are charged to the memory budget. */
-const MAX_UNCOUNTED_BYTES = 256 * 1024;
+const MAX_BACKLOG_BYTES = 256 * 1024;
 
 const DEADLINE_EXCEEDED_STATUS: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
 
@@ -57,8 +57,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   protected abstract readonly method: BoundMethod;
 
   /** `ownBytes` is the fixed memory cost of an open call of this kind. */
-  constructor({ caller, stream, headers, timeoutMs }: IncomingCall, ownBytes: number) {
-    this.memory = caller.session.openCall(ownBytes + headers.size);
+  constructor({ caller, stream, headers, timeoutMs }: IncomingCall, overheadBytes: number) {
+    this.memory = caller.session.openCall(overheadBytes + headers.size);
     this.caller = caller;
     this.stream = stream;
     this.#headers = headers;
@@ -92,8 +92,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   }
 
   /** Whether the connection has a large backlog of unsent responses. */
-  get isBehind(): boolean {
-    return this.caller.session.waitingBytes > MAX_UNCOUNTED_BYTES;
+  get hasSendBacklog(): boolean {
+    return this.caller.session.queuedBytes > MAX_BACKLOG_BYTES;
   }
 
   onFinished(run: () => void): void {
@@ -132,7 +132,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.#isFinished = true;
     this.dropInput();
     // An aborted call stays in memory until its last responses have been sent.
-    if (this.stream.waitingBytes === 0) this.memory.close();
+    if (this.stream.queuedBytes === 0) this.memory.close();
     const callbacks = this.#onFinished ?? [];
     this.#onFinished = undefined;
     for (const run of callbacks) run();
@@ -155,8 +155,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     const reason = isInvalidUtf8
       ? "string field contains invalid UTF-8"
       : (this.caller.options.unreadableText ?? messageOf(error));
-    const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${reason}` };
-    this.cancelWithStatus(statusOf(error) ?? unreadable);
+    const decodeErrorStatus = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${reason}` };
+    this.cancelWithStatus(statusOf(error) ?? decodeErrorStatus);
   }
 
   /** Runs the handler under the client guard, so that a bug in it or in its asynchronous work ends only this call. */

@@ -28,7 +28,7 @@ export class GrpcServer {
   /** Runs while there are connections. */
   #tickTimer: RunningTimer | undefined;
   #isStopping = false;
-  #onEmpty: () => void = () => undefined;
+  #onAllClosed: () => void = () => undefined;
 
   constructor(methods: readonly BoundMethod[], options: GrpcServerOptions) {
     this.#options = options;
@@ -62,7 +62,7 @@ export class GrpcServer {
       if (this.#connections.size > 0) return;
       this.#tickTimer?.cancel();
       this.#tickTimer = undefined;
-      this.#onEmpty();
+      this.#onAllClosed();
     });
   }
 
@@ -73,7 +73,7 @@ export class GrpcServer {
     if (this.#connections.size > 0) {
       await new Promise<void>((resolve) => {
         const timer = after(graceMs, resolve);
-        this.#onEmpty = () => {
+        this.#onAllClosed = () => {
           timer.cancel();
           resolve();
         };

@@ -59,7 +59,7 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
   http1.prependListener("connection", paceInput);
   // Without a `data` listener, Node's parser bypasses the stream, and therefore the pacing.
   http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
-  if (accounts) countBuffers(http1, accounts);
+  if (accounts) trackRequestMemory(http1, accounts);
   const http2 = new GrpcServer([], {
     guard,
     accounts,
@@ -88,13 +88,13 @@ function withHalfClose(handler: RequestListener): SerialRequestHandler {
 }
 
 /** Charges input to the client's memory account from when it is read until its response is complete. */
-function countBuffers(server: HttpServer, accounts: SocketAccounts): void {
-  server.on("connection", (socket: Socket) => accounts.pollHttp1(socket));
+function trackRequestMemory(server: HttpServer, accounts: SocketAccounts): void {
+  server.on("connection", (socket: Socket) => accounts.trackHttp1Buffers(socket));
   server.on("request", (request, response) => {
     const { socket } = request;
     // The headers need their own account, because the end of the previous request clears the socket's count.
     const headerAccount = accounts.openCall(socket);
-    headerAccount.keep(estimateHeaderBytes(request) + UNARY_CALL_BYTES);
+    headerAccount.charge(estimateHeaderBytes(request) + UNARY_CALL_BYTES);
     response.once("close", () => {
       headerAccount.close();
       accounts.onParsed(socket, Infinity);

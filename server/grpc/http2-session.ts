@@ -7,7 +7,7 @@ import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
-import { InputScheduler, type InputOwner } from "../scheduling/input-scheduler.ts";
+import { InputScheduler, type ScheduledConnection } from "../scheduling/input-scheduler.ts";
 import { CONNECTION_INPUT_MS } from "../scheduling/limits.ts";
 import { after } from "../timers/after.ts";
 import { eventLoop } from "../timers/event-loop.ts";
@@ -43,7 +43,7 @@ export interface Http2SessionOptions<Owner> {
  * Connects an HTTP/2 connection's protocol state to its socket. The output of all its requests in one event-loop
  * iteration is sent in one write. A full socket applies backpressure to the handlers, and eventually to the client.
  */
-export class Http2Session<Owner> implements InputOwner {
+export class Http2Session<Owner> implements ScheduledConnection {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
   /**
@@ -59,7 +59,7 @@ export class Http2Session<Owner> implements InputOwner {
   /** Whether input remains that `advance` has not processed. */
   #hasPendingInput = false;
   /** Whether the connection is queued behind other connections to process its input. */
-  #isWaiting = false;
+  #isQueuedForInput = false;
   #isEnding = false;
 
   readonly #guarded: (task: () => void) => void;
@@ -70,8 +70,8 @@ export class Http2Session<Owner> implements InputOwner {
     this.#connection = new Connection(limits, events);
     this.streams = this.#connection.streams;
     this.#memory = accounts.memory;
-    this.#account = accounts.of(socket);
-    this.streams.sender.maxCountedBytes = accounts.memory.maxCountedBytes;
+    this.#account = accounts.forSocket(socket);
+    this.streams.sender.maxCountedBytes = accounts.memory.maxBytesCountedPerResponse;
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     // Deferred, because a client that reads quickly would otherwise keep this event-loop iteration from ending.
     socket.on("drain", () => this.flushSoon());
@@ -82,20 +82,20 @@ export class Http2Session<Owner> implements InputOwner {
   }
 
   /** The response bytes that are waiting to be sent to the client. */
-  get waitingBytes(): number {
-    return this.streams.sender.waitingBytes;
+  get queuedBytes(): number {
+    return this.streams.sender.queuedBytes;
   }
 
   /** Opens the memory account of a request, with an initial charge of `bytes`. */
   openCall(bytes: number): CallAccount {
     const account = new CallAccount(this.#memory, this.#account);
-    account.keep(bytes);
+    account.charge(bytes);
     return account;
   }
 
   /** Call this after writing to `streams`. The output is sent at the end of this event-loop iteration. */
   flushSoon(): void {
-    if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#updateAccount();
+    if (this.streams.sender.queueMemoryBytes > this.#account.unsentBytes) this.#updateAccount();
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
     setImmediate(flush, this);
@@ -128,31 +128,31 @@ export class Http2Session<Owner> implements InputOwner {
 
   /** Processes the pending input. The input scheduler calls this when the connection reaches the front of its queue. */
   readNow(): void {
-    this.#isWaiting = false;
+    this.#isQueuedForInput = false;
     if (!this.socket.destroyed && !this.#isEnding) this.#guarded(() => this.#advance(true));
   }
 
   #advance(isScheduled = false): void {
     const nowMs = performance.now();
-    if (!this.#isWaiting && !isScheduled && !scheduler.hasTime(nowMs)) {
-      this.#isWaiting = true;
+    if (!this.#isQueuedForInput && !isScheduled && !scheduler.hasTime(nowMs)) {
+      this.#isQueuedForInput = true;
       scheduler.wait(this);
     }
-    const isStopped = this.#isWaiting;
-    const hasPendingInput = isStopped || this.#readShare(nowMs);
+    const isQueued = this.#isQueuedForInput;
+    const hasPendingInput = isQueued || this.#processInput(nowMs);
     this.#updateAccount();
     if (hasPendingInput !== this.#hasPendingInput) {
       this.#hasPendingInput = hasPendingInput;
       if (hasPendingInput) this.socket.pause();
       else this.socket.resume();
     }
-    if ((hasPendingInput && !isStopped) || this.#connection.isFinished) this.flushSoon();
-    else if (this.#connection.canOutputWait) this.#flushLater();
+    if ((hasPendingInput && !isQueued) || this.#connection.isFinished) this.flushSoon();
+    else if (this.#connection.canDelayOutput) this.#flushLater();
     else if (this.#connection.hasOutput) this.flushSoon();
   }
 
   /** Processes this connection's share of input for one event-loop iteration. Returns true if input remains. */
-  #readShare(startMs: number): boolean {
+  #processInput(startMs: number): boolean {
     this.isExpensive = false;
     for (let events = 0; events < MAX_EVENTS_PER_ITERATION && !this.isExpensive; events++) {
       if (!this.#connection.advance(startMs, 1)) return false;
@@ -196,17 +196,22 @@ export class Http2Session<Owner> implements InputOwner {
    */
   #updateAccount(): void {
     const { socket } = this;
-    const inSocket = socket.writableNeedDrain ? Math.max(this.#account.unsentBytes, socket.writableLength) : 0;
-    this.#account.setBuffered(Math.max(inSocket, this.streams.sender.heldBytes), this.#connection.unparsedBytes);
+    const socketBufferedBytes = socket.writableNeedDrain
+      ? Math.max(this.#account.unsentBytes, socket.writableLength)
+      : 0;
+    this.#account.setBuffered(
+      Math.max(socketBufferedBytes, this.streams.sender.queueMemoryBytes),
+      this.#connection.unparsedBytes,
+    );
   }
 
   #write(): void {
     const parts = this.#connection.takeOutput();
     const pooledBuffers = this.streams.sender.takeSentPooledBuffers();
     if (parts.length > 1) this.socket.cork();
-    let left = parts.length;
+    let remainingParts = parts.length;
     for (const part of parts)
-      this.socket.write(part, --left === 0 && pooledBuffers ? releaseAfterWrite(pooledBuffers) : undefined);
+      this.socket.write(part, --remainingParts === 0 && pooledBuffers ? releaseAfterWrite(pooledBuffers) : undefined);
     if (parts.length > 1) this.socket.uncork();
   }
 

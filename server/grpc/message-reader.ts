@@ -14,7 +14,7 @@ const MAX_COPY_BUFFER_BYTES = 64 * 1024;
 export class MessageReader {
   readonly #maxBytes: number;
   readonly #parts: Uint8Array[] = [];
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   /** The free bytes in the buffer after the last part. */
   #spareBytes = 0;
 
@@ -24,7 +24,7 @@ export class MessageReader {
 
   /** Whether an incomplete message is buffered. */
   get hasPartialMessage(): boolean {
-    return this.#heldBytes > 0;
+    return this.#bufferedBytes > 0;
   }
 
   /**
@@ -33,13 +33,13 @@ export class MessageReader {
    */
   read(data: Uint8Array, onMessage: (message: Uint8Array, isCompressed: boolean) => void): void {
     let bytes = data;
-    if (this.#heldBytes > 0) {
-      this.#hold(data);
+    if (this.#bufferedBytes > 0) {
+      this.#bufferPart(data);
       const needed = this.#neededBytes();
-      if (this.#heldBytes < needed) return;
+      if (this.#bufferedBytes < needed) return;
       bytes = concatBytes(this.#parts);
       this.#parts.length = 0;
-      this.#heldBytes = 0;
+      this.#bufferedBytes = 0;
       this.#spareBytes = 0;
     }
     let offset = 0;
@@ -50,16 +50,16 @@ export class MessageReader {
       offset = end;
     }
     if (offset === bytes.length) return;
-    this.#hold(bytes.subarray(offset));
+    this.#bufferPart(bytes.subarray(offset));
   }
 
-  #hold(part: Uint8Array): void {
+  #bufferPart(part: Uint8Array): void {
     if (part.length < MIN_VIEW_BYTES) this.#appendCopy(part);
     else {
       this.#parts.push(part);
       this.#spareBytes = 0;
     }
-    this.#heldBytes += part.length;
+    this.#bufferedBytes += part.length;
   }
 
   /**
@@ -69,16 +69,16 @@ export class MessageReader {
   #appendCopy(part: Uint8Array): void {
     const last = this.#parts.at(-1);
     if (last && part.length <= this.#spareBytes) {
-      const longer = new Uint8Array(last.buffer, last.byteOffset, last.length + part.length);
-      longer.set(part, last.length);
-      this.#parts[this.#parts.length - 1] = longer;
+      const extended = new Uint8Array(last.buffer, last.byteOffset, last.length + part.length);
+      extended.set(part, last.length);
+      this.#parts[this.#parts.length - 1] = extended;
       this.#spareBytes -= part.length;
       return;
     }
-    const memory = new Uint8Array(Math.max(part.length, Math.min(this.#heldBytes, MAX_COPY_BUFFER_BYTES)));
-    memory.set(part);
-    this.#parts.push(memory.subarray(0, part.length));
-    this.#spareBytes = memory.length - part.length;
+    const buffer = new Uint8Array(Math.max(part.length, Math.min(this.#bufferedBytes, MAX_COPY_BUFFER_BYTES)));
+    buffer.set(part);
+    this.#parts.push(buffer.subarray(0, part.length));
+    this.#spareBytes = buffer.length - part.length;
   }
 
   /**
@@ -88,7 +88,7 @@ export class MessageReader {
   #neededBytes(): number {
     const [first] = this.#parts;
     if (first && first.length >= PREFIX_BYTES) return PREFIX_BYTES + this.#lengthAt(first, 0);
-    if (this.#heldBytes < PREFIX_BYTES) return PREFIX_BYTES;
+    if (this.#bufferedBytes < PREFIX_BYTES) return PREFIX_BYTES;
     const whole = concatBytes(this.#parts);
     this.#parts.splice(0, this.#parts.length, whole);
     this.#spareBytes = 0;

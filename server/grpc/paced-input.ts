@@ -26,16 +26,16 @@ export function paceInput(socket: Readable): void {
   // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
   const read = socket._read.bind(socket);
   /** Null is the end of the input. */
-  const waiting = new Fifo<{ rest: Uint8Array | null }>();
+  const delayedChunks = new Fifo<{ rest: Uint8Array | null }>();
   let isScheduled = false;
 
   const deliverSlice = (): void => {
     isScheduled = false;
-    const first = waiting.peek();
+    const first = delayedChunks.peek();
     if (!first || socket.destroyed) return;
     const { rest } = first;
     if (rest && rest.length > SLICE_BYTES) first.rest = rest.subarray(SLICE_BYTES);
-    else waiting.take();
+    else delayedChunks.take();
     push(rest && rest.subarray(0, SLICE_BYTES));
   };
   const scheduleSlice = (): void => {
@@ -44,13 +44,13 @@ export function paceInput(socket: Readable): void {
   };
   Object.assign(socket, {
     push(chunk: Uint8Array | null): boolean {
-      if (waiting.length === 0 && (chunk === null || tryChargeBudget(socket, chunk.length))) return push(chunk);
-      if (waiting.length === 0) scheduleSlice();
-      waiting.push({ rest: chunk });
+      if (delayedChunks.length === 0 && (chunk === null || tryChargeBudget(socket, chunk.length))) return push(chunk);
+      if (delayedChunks.length === 0) scheduleSlice();
+      delayedChunks.push({ rest: chunk });
       return false;
     },
     _read(size: number): void {
-      if (waiting.length > 0) scheduleSlice();
+      if (delayedChunks.length > 0) scheduleSlice();
       else read(size);
     },
   });

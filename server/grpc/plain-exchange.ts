@@ -9,7 +9,7 @@ import type { CallAccount } from "../memory/call-account.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** The unsent response bytes at which backpressure is applied to the writer. */
-const MAX_WAITING_BYTES = 64 * 1024;
+const MAX_QUEUED_BYTES = 64 * 1024;
 /** Connection-specific HTTP/1.1 headers, which do not apply to HTTP/2 (RFC 9113, section 8.2.2). */
 const CONNECTION_HEADERS = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
 
@@ -28,7 +28,7 @@ export class PlainExchange implements RequestHandler {
     this.#request = new PlainRequest(session, stream, headers, this.#memory);
     this.#response = new PlainResponse(session, stream, this.#request.method === "HEAD");
     this.#response.once("close", () => {
-      if (stream.waitingBytes === 0) this.#memory.close();
+      if (stream.queuedBytes === 0) this.#memory.close();
     });
     // The casts are safe, because these objects implement everything that the handlers use.
     const response = this.#response as unknown as ServerResponse & { req: IncomingMessage };
@@ -78,7 +78,7 @@ class PlainRequest extends Readable {
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
     this.#unreadBytes += bytes.length;
-    this.#memory.keep(bytes.length);
+    this.#memory.charge(bytes.length);
     if (bytes.length > 0) this.push(bytes);
     if (isEnd) this.push(null);
   }
@@ -88,7 +88,7 @@ class PlainRequest extends Readable {
     if (this.#unreadBytes === 0) return;
     this.#session.streams.markConsumed(this.#stream, this.#unreadBytes);
     this.#session.flushSoon();
-    this.#memory.keep(-this.#unreadBytes);
+    this.#memory.charge(-this.#unreadBytes);
     this.#unreadBytes = 0;
   }
 }
@@ -101,8 +101,8 @@ function toHttp1Headers({ fields }: RequestHeaders): IncomingHttpHeaders {
   for (const { name, value } of fields) {
     if (name === ":authority") headers["host"] = value;
     else if (!name.startsWith(":") && !(name === "host" && "host" in headers)) {
-      const before = headers[name];
-      headers[name] = before === undefined ? value : `${before}${name === "cookie" ? "; " : ", "}${value}`;
+      const previous = headers[name];
+      headers[name] = previous === undefined ? value : `${previous}${name === "cookie" ? "; " : ", "}${value}`;
     }
   }
   return headers;
@@ -156,7 +156,7 @@ class PlainResponse extends Writable {
     this.#sendHeaders();
     if (!this.#hasNoBody) this.#session.streams.send(this.#stream, chunk);
     this.#session.flushSoon();
-    if (this.#stream.waitingBytes < MAX_WAITING_BYTES) done();
+    if (this.#stream.queuedBytes < MAX_QUEUED_BYTES) done();
     else this.#pendingWriteCallback = done;
   }
 

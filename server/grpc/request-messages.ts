@@ -8,7 +8,7 @@ import { decompress } from "./decompress.ts";
 /** The receiver of a call's request messages. */
 export interface MessageEvents {
   /** The account that the body is charged to until its messages are delivered. */
-  readonly memory: Pick<CallMemory, "keep">;
+  readonly memory: Pick<CallMemory, "charge">;
   readonly onMessage: (message: Uint8Array) => void;
   /** Called after the last message. `error` is set if the body ended because of an invalid message. */
   readonly onEnd: (error?: RpcError) => void;
@@ -39,7 +39,7 @@ export class RequestMessages {
   #pendingSteps: Promise<void> | undefined;
   #sliceBytes = 0;
   #hasEnded = false;
-  #stopWaiting: (() => void) | undefined;
+  #cancelWait: (() => void) | undefined;
   /** After an error, the rest of the body cannot be split into messages. */
   #hasFramingError = false;
 
@@ -57,7 +57,7 @@ export class RequestMessages {
    */
   push(bytes: Uint8Array, isEnd: boolean, onDelivered: () => void): void {
     if (this.#hasFramingError) return;
-    this.#events.memory.keep(bytes.length);
+    this.#events.memory.charge(bytes.length);
     try {
       this.#reader.read(bytes, this.#onMessage);
     } catch (error) {
@@ -75,19 +75,19 @@ export class RequestMessages {
   /** Drops the queued messages when the call finishes, because no account covers their memory after that. */
   close(): void {
     this.#hasEnded = true;
-    this.#stopWaiting?.();
+    this.#cancelWait?.();
   }
 
   #waitForTimeSlice(): Promise<void> {
     this.#sliceBytes = 0;
     return new Promise((resolve) => {
-      this.#stopWaiting = resolve;
+      this.#cancelWait = resolve;
       void requestWork.next().then(resolve);
     });
   }
 
   readonly #onMessage = (message: Uint8Array, isCompressed: boolean): void => {
-    this.#events.memory.keep(MESSAGE_OVERHEAD_BYTES);
+    this.#events.memory.charge(MESSAGE_OVERHEAD_BYTES);
     if (!this.#pendingSteps && !isCompressed && message.length < LARGE_MESSAGE_BYTES) {
       this.#deliver(message, message.length);
       return;
@@ -106,7 +106,7 @@ export class RequestMessages {
   };
 
   #deliver(message: Uint8Array, wireBytes: number): void {
-    this.#events.memory.keep(-(PREFIX_BYTES + wireBytes + MESSAGE_OVERHEAD_BYTES));
+    this.#events.memory.charge(-(PREFIX_BYTES + wireBytes + MESSAGE_OVERHEAD_BYTES));
     this.#events.onMessage(message);
   }
 
@@ -121,7 +121,7 @@ export class RequestMessages {
     }
     if (this.#hasEnded) return undefined;
     const abortController = new AbortController();
-    this.#stopWaiting = () => abortController.abort();
+    this.#cancelWait = () => abortController.abort();
     try {
       return await decompress(message, this.#maxBytes, abortController.signal);
     } catch (error) {
@@ -142,9 +142,9 @@ export class RequestMessages {
   }
 
   #enqueueStep(step: () => void | Promise<void>): void {
-    this.#events.memory.keep(STEP_OVERHEAD_BYTES);
+    this.#events.memory.charge(STEP_OVERHEAD_BYTES);
     const steps = (this.#pendingSteps ?? Promise.resolve()).then(async () => {
-      this.#events.memory.keep(-STEP_OVERHEAD_BYTES);
+      this.#events.memory.charge(-STEP_OVERHEAD_BYTES);
       await step();
       if (this.#pendingSteps === steps) this.#pendingSteps = undefined;
     });

@@ -2,11 +2,11 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { Fifo } from "../base/fifo.ts";
 
 /** The number of queued requests at which backpressure is applied to the client. */
-const MAX_WAITING = 64;
+const MAX_QUEUED_REQUESTS = 64;
 /**
  * The most requests that a handler receives in one event-loop iteration. One frame may hold thousands of small ones.
  */
-const MAX_PER_ITERATION = 64;
+const MAX_REQUESTS_PER_ITERATION = 64;
 
 /** A source of requests that supports backpressure. */
 export interface Pausable {
@@ -19,54 +19,54 @@ export interface Pausable {
 /** Turns a stream of pushed requests into an async iterable. It pauses the source when the reader is slow. */
 export class RequestQueue<T extends object> implements AsyncIterable<T> {
   readonly #source: Pausable;
-  readonly #waiting = new Fifo<T>();
-  #ended = false;
-  #wake: (() => void) | undefined;
+  readonly #queue = new Fifo<T>();
+  #hasEnded = false;
+  #wakeReader: (() => void) | undefined;
 
   constructor(source: Pausable) {
     this.#source = source;
   }
 
   push(request: T): void {
-    this.#waiting.push(request);
-    if (this.#waiting.length >= MAX_WAITING) this.#source.pause();
+    this.#queue.push(request);
+    if (this.#queue.length >= MAX_QUEUED_REQUESTS) this.#source.pause();
     this.#notify();
   }
 
   end(): void {
-    this.#ended = true;
+    this.#hasEnded = true;
     this.#notify();
   }
 
   /** Ends the queue and discards the queued requests. */
   abandon(): void {
-    this.#waiting.clear();
+    this.#queue.clear();
     this.end();
   }
 
   async *[Symbol.asyncIterator](): AsyncIterator<T> {
-    let left = MAX_PER_ITERATION;
+    let remaining = MAX_REQUESTS_PER_ITERATION;
     for (;;) {
-      const next = this.#waiting.take();
+      const next = this.#queue.take();
       if (next !== undefined) {
-        if (this.#waiting.length === MAX_WAITING - 1) this.#source.resume();
+        if (this.#queue.length === MAX_QUEUED_REQUESTS - 1) this.#source.resume();
         yield next;
         this.#source.onRead?.();
-        if (--left > 0) continue;
+        if (--remaining > 0) continue;
         await nextIteration();
       } else {
-        if (this.#ended) return;
+        if (this.#hasEnded) return;
         await new Promise<void>((resolve) => {
-          this.#wake = resolve;
+          this.#wakeReader = resolve;
         });
       }
-      left = MAX_PER_ITERATION;
+      remaining = MAX_REQUESTS_PER_ITERATION;
     }
   }
 
   #notify(): void {
-    const wake = this.#wake;
-    this.#wake = undefined;
+    const wake = this.#wakeReader;
+    this.#wakeReader = undefined;
     wake?.();
   }
 }

@@ -5,7 +5,7 @@ import { after, type RunningTimer } from "../timers/after.ts";
 import { sentBytes } from "./sent-bytes.ts";
 
 /** When this many requests are queued on a connection, the server stops reading from it. */
-const MAX_WAITING = 64;
+const MAX_QUEUED_REQUESTS = 64;
 /**
  * A paused connection is closed if it sends nothing for this long. While it is paused, a disconnect cannot be detected,
  * and a queue behind a watch never advances.
@@ -40,7 +40,7 @@ export function serializeRequests(handler: SerialRequestHandler): RequestListene
 /** The queue of pipelined requests on one connection. */
 class PipelineQueue {
   readonly #socket: Socket;
-  readonly #waiting = new Fifo<(next: () => void) => void>();
+  readonly #queue = new Fifo<(next: () => void) => void>();
   #isBusy = false;
   #isPaused = false;
   #stallTimer: RunningTimer | undefined;
@@ -50,7 +50,7 @@ class PipelineQueue {
     socket.once("close", () => this.#stallTimer?.cancel());
   }
 
-  readonly hasNext = (): boolean => this.#waiting.length > 0;
+  readonly hasNext = (): boolean => this.#queue.length > 0;
 
   enqueue(begin: (next: () => void) => void): void {
     if (!this.#isBusy) {
@@ -58,27 +58,27 @@ class PipelineQueue {
       begin(this.#onResponseClosed);
       return;
     }
-    this.#waiting.push(begin);
-    if (this.#waiting.length === 1) this.#restartStallTimer();
-    if (this.#waiting.length === MAX_WAITING) this.#pause();
+    this.#queue.push(begin);
+    if (this.#queue.length === 1) this.#restartStallTimer();
+    if (this.#queue.length === MAX_QUEUED_REQUESTS) this.#pause();
   }
 
   readonly #onResponseClosed = (): void => {
-    if (this.#waiting.length > 0) setImmediate(this.#next);
+    if (this.#queue.length > 0) setImmediate(this.#startNext);
     else this.#isBusy = false;
   };
 
-  readonly #next = (): void => {
+  readonly #startNext = (): void => {
     if (this.#socket.destroyed) return;
-    const begin = this.#waiting.take();
+    const begin = this.#queue.take();
     this.#restartStallTimer();
     begin?.(this.#onResponseClosed);
-    if (this.#isPaused && this.#waiting.length === 0) this.#resume();
+    if (this.#isPaused && this.#queue.length === 0) this.#resume();
   };
 
   #restartStallTimer(): void {
     this.#stallTimer?.cancel();
-    if (this.#waiting.length === 0) return;
+    if (this.#queue.length === 0) return;
     const sentBefore = sentBytes(this.#socket);
     const checkStalled = (): void => {
       if (this.#socket.isPaused() && sentBytes(this.#socket) === sentBefore) this.#socket.destroy();

@@ -15,7 +15,7 @@ import { underlyingSocket } from "./underlying-socket.ts";
 const BACKLOG = 4096;
 const HTTP2_PREFACE_START = "PRI";
 /** The first byte of a TLS connection. */
-const TLS_HANDSHAKE = 0x16;
+const TLS_HANDSHAKE_RECORD = 0x16;
 /** The measured number of copies of each byte of an unfinished handshake, in our buffers and in OpenSSL's. */
 const HANDSHAKE_COPIES = 4;
 
@@ -25,7 +25,11 @@ export interface ListenerTls {
    * Starts a handshake. Each later chunk of handshake input waits for `waitForTimeSlice`, which receives its size. The
    * returned socket emits "secure" when the handshake is complete.
    */
-  accept(plain: Socket, protocols: readonly string[], waitForTimeSlice: (bytes: number) => Promise<void>): TLSSocket;
+  accept(
+    rawSocket: Socket,
+    protocols: readonly string[],
+    waitForTimeSlice: (bytes: number) => Promise<void>,
+  ): TLSSocket;
   /**
    * Checks the peer's certificate after the handshake. Resolves to the reason for rejecting it, or to undefined if it
    * is accepted.
@@ -52,25 +56,25 @@ export interface Protocols {
 
 export interface ListenerOptions {
   /** Whether a TLS listener also accepts plaintext connections. The first byte distinguishes them. */
-  readonly alsoPlain?: boolean;
+  readonly acceptsPlaintext?: boolean;
 }
 
 /** Serves gRPC and plain HTTP on one port, as etcd does. The HTTP/2 preface distinguishes them. */
 export class SharedListener {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();
-  readonly #handshakes = new WorkQueue(eventLoop, HANDSHAKES);
+  readonly #handshakeQueue = new WorkQueue(eventLoop, HANDSHAKES);
   /** New connections do not wait in `requestWork`, so that a flood of requests cannot keep peers or clients from connecting. */
-  readonly #arrivals = new WorkQueue(eventLoop, SHORT_WORK);
+  readonly #newConnectionQueue = new WorkQueue(eventLoop, SHORT_WORK);
   #isStopped = false;
 
-  constructor(protocols: Protocols, tls: ListenerTls | undefined, { alsoPlain = false }: ListenerOptions = {}) {
+  constructor(protocols: Protocols, tls: ListenerTls | undefined, { acceptsPlaintext = false }: ListenerOptions = {}) {
     this.#server = createServer({ noDelay: true }, (socket) => {
       if (protocols.limiter?.admit(socket) === false) return void socket.destroy();
       this.#track(socket);
-      protocols.accounts?.countOpen(socket);
+      protocols.accounts?.chargeSocketOverhead(socket);
       if (!tls) guardSocket(protocols.guard, socket, () => this.#serve(socket, protocols, tls));
-      else guardSocket(protocols.guard, socket, () => this.#serveTls(socket, protocols, tls, alsoPlain));
+      else guardSocket(protocols.guard, socket, () => this.#serveTls(socket, protocols, tls, acceptsPlaintext));
     });
   }
 
@@ -106,26 +110,26 @@ export class SharedListener {
    * Performs the TLS handshake and then serves the connection. With `alsoPlain`, a plaintext connection is served
    * directly.
    */
-  async #serveTls(plain: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
-    const first = await peekFirstBytes(plain).catch(() => undefined);
-    if (first === undefined) return void plain.destroy();
-    if (alsoPlain && first[0] !== TLS_HANDSHAKE) return this.#serve(plain, protocols, tls);
-    const remote = formatRemoteAddress(plain);
-    const account = protocols.accounts?.of(plain);
+  async #serveTls(rawSocket: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
+    const first = await peekFirstBytes(rawSocket).catch(() => undefined);
+    if (first === undefined) return void rawSocket.destroy();
+    if (alsoPlain && first[0] !== TLS_HANDSHAKE_RECORD) return this.#serve(rawSocket, protocols, tls);
+    const remote = formatRemoteAddress(rawSocket);
+    const account = protocols.accounts?.forSocket(rawSocket);
     const connection = {
       get isCancelled(): boolean {
-        return plain.destroyed;
+        return rawSocket.destroyed;
       },
     };
     const waitForTimeSlice = (bytes: number): Promise<void> => {
       account?.add(HANDSHAKE_COPIES * bytes, 0);
-      return this.#handshakes.next(connection, plain.remoteAddress);
+      return this.#handshakeQueue.next(connection, rawSocket.remoteAddress);
     };
     await waitForTimeSlice(first.length);
     // Node has continued to read during the wait.
-    account?.add(TLS_BYTES + HANDSHAKE_COPIES * (plain.readableLength - first.length), 0);
-    if (plain.destroyed) return;
-    const socket = tls.accept(plain, ["h2", "http/1.1"], waitForTimeSlice);
+    account?.add(TLS_BYTES + HANDSHAKE_COPIES * (rawSocket.readableLength - first.length), 0);
+    if (rawSocket.destroyed) return;
+    const socket = tls.accept(rawSocket, ["h2", "http/1.1"], waitForTimeSlice);
     this.#track(socket);
     const onClose = (): void => onError(new Error(TLS_CLOSED_MESSAGE));
     const onError = (error: NodeJS.ErrnoException): void => {
@@ -161,7 +165,7 @@ export class SharedListener {
       socket.destroy();
       return;
     }
-    await this.#arrivals.next();
+    await this.#newConnectionQueue.next();
     protocols.accounts?.release(underlyingSocket(socket));
     if (protocol !== undefined && !socket.destroyed) protocols[protocol](socket);
   }

@@ -20,13 +20,13 @@ export class SocketAccounts {
     this.memory = memory;
   }
 
-  of(socket: Socket): ConnectionAccount {
+  forSocket(socket: Socket): ConnectionAccount {
     return this.#accounts.get(socket) ?? this.#open(socket);
   }
 
   /** Counts the fixed cost of an open connection. */
-  countOpen(socket: Socket): void {
-    this.of(socket).add(SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0), 0);
+  chargeSocketOverhead(socket: Socket): void {
+    this.forSocket(socket).add(SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0), 0);
   }
 
   /** Releases everything that is counted for a socket. */
@@ -36,24 +36,24 @@ export class SocketAccounts {
   }
 
   openCall(socket: Socket): CallAccount {
-    return new CallAccount(this.memory, this.of(socket));
+    return new CallAccount(this.memory, this.forSocket(socket));
   }
 
   /** Node's HTTP server does not report what it buffers, so the socket's counters are read after each chunk and at each poll. */
-  pollHttp1(socket: Socket): void {
-    if (this.of(socket).isClosed) return;
+  trackHttp1Buffers(socket: Socket): void {
+    if (this.forSocket(socket).isClosed) return;
     this.#parsedBytes.set(socket, 0);
     socket.on("data", () => this.onParsed(socket, 0));
   }
 
   /** Records that up to `bytes` more of an HTTP/1.1 socket's input have been processed, or are counted by a call. */
   onParsed(socket: Socket, bytes: number): void {
-    const before = this.#parsedBytes.get(socket);
-    if (before === undefined) return;
-    const parsedBytes = Math.min(socket.bytesRead, before + bytes);
+    const previousBytes = this.#parsedBytes.get(socket);
+    if (previousBytes === undefined) return;
+    const parsedBytes = Math.min(socket.bytesRead, previousBytes + bytes);
     this.#parsedBytes.set(socket, parsedBytes);
-    const unsentBytes = Math.min(socket.writableLength, this.memory.maxCountedBytes);
-    this.of(socket).setBuffered(unsentBytes, socket.bytesRead - parsedBytes);
+    const unsentBytes = Math.min(socket.writableLength, this.memory.maxBytesCountedPerResponse);
+    this.forSocket(socket).setBuffered(unsentBytes, socket.bytesRead - parsedBytes);
   }
 
   #open(socket: Socket): ConnectionAccount {

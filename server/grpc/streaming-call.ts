@@ -10,7 +10,7 @@ import { RequestQueue } from "./request-queue.ts";
 type StreamingMethod = Exclude<BoundMethod, { readonly kind: "unary" }>;
 
 /** The unsent response bytes at which backpressure is applied to the handler. */
-const MAX_WAITING_BYTES = 64 * 1024;
+const MAX_QUEUED_BYTES = 64 * 1024;
 
 /** A call with a stream of responses. A bidirectional method also receives a stream of requests. */
 export class StreamingCall extends GrpcCall implements StreamCall<unknown, unknown>, RequestHandler {
@@ -18,12 +18,12 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   protected readonly method: StreamingMethod;
   readonly #messages: RequestMessages;
   /** The memory cost of each queued request. */
-  readonly #costs = new Fifo<{ readonly bytes: number }>();
+  readonly #requestSizes = new Fifo<{ readonly bytes: number }>();
   /**
    * The largest request stays charged. A loop over the requests keeps the last one alive, and that one may be a view of
    * an earlier request's buffer.
    */
-  #largestCost = 0;
+  #largestRequestBytes = 0;
   /** Flow-control credit that is withheld from the client until the handler catches up with the queued requests. */
   #unacknowledgedBytes = 0;
   #isPaused = false;
@@ -35,9 +35,9 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     this.method = method;
     this.requests = new RequestQueue({
       onRead: () => {
-        const bytes = this.#costs.take()?.bytes ?? 0;
-        this.memory.keep(0 - Math.min(bytes, this.#largestCost));
-        this.#largestCost = Math.max(bytes, this.#largestCost);
+        const bytes = this.#requestSizes.take()?.bytes ?? 0;
+        this.memory.charge(0 - Math.min(bytes, this.#largestRequestBytes));
+        this.#largestRequestBytes = Math.max(bytes, this.#largestRequestBytes);
       },
       pause: () => {
         this.#isPaused = true;
@@ -92,11 +92,11 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
 
   send(message: unknown): boolean {
     this.sendResponse(message);
-    return this.stream.waitingBytes < MAX_WAITING_BYTES;
+    return this.stream.queuedBytes < MAX_QUEUED_BYTES;
   }
 
   async drained(): Promise<void> {
-    if (this.isCancelled || this.stream.waitingBytes === 0) return;
+    if (this.isCancelled || this.stream.queuedBytes === 0) return;
     await new Promise<void>((resolve) => this.#drainWaiters.push(resolve));
   }
 
@@ -105,9 +105,9 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     if (request === undefined) return;
     const isClientStreaming = this.method.kind === "bidi_streaming";
     if (!isClientStreaming && this.#hasStarted) return;
-    const cost = requestBytes(this.method, bytes) + MESSAGE_OVERHEAD_BYTES;
-    this.#costs.push({ bytes: cost });
-    this.memory.keep(cost);
+    const sizeBytes = requestBytes(this.method, bytes) + MESSAGE_OVERHEAD_BYTES;
+    this.#requestSizes.push({ bytes: sizeBytes });
+    this.memory.charge(sizeBytes);
     this.requests.push(request);
     if (isClientStreaming) return;
     this.requests.end();

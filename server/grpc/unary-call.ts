@@ -32,14 +32,14 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   onData(bytes: Uint8Array, isEnd: boolean): void {
     const message = this.#messages ? undefined : extractSingleMessage(bytes, this.caller.options.maxReceiveBytes);
     if (message) this.#handle(message);
-    else if (!this.#hasRequest) this.#read(bytes, isEnd);
+    else if (!this.#hasRequest) this.#reassembleRequest(bytes, isEnd);
   }
 
   protected override dropInput(): void {
     this.#messages?.close();
   }
 
-  #read(bytes: Uint8Array, isEnd: boolean): void {
+  #reassembleRequest(bytes: Uint8Array, isEnd: boolean): void {
     this.#messages ??= new RequestMessages(this.metadata("grpc-encoding"), this.caller.options.maxReceiveBytes, {
       memory: this.memory,
       onMessage: (message) => this.#handle(message),
@@ -62,8 +62,8 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     const request = this.decode(bytes);
     if (request === undefined) return;
     const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
-    if (size > SMALL_REQUEST_BYTES) this.memory.keep(size);
-    this.#begin(request, bytes.length);
+    if (size > SMALL_REQUEST_BYTES) this.memory.charge(size);
+    this.#startHandler(request, bytes.length);
   }
 
   /** Decodes a large request in time slices. Its decoded size is charged to the client before the first yield. */
@@ -72,7 +72,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     let step: IteratorResult<undefined, unknown> | undefined;
     try {
       const { decodedBytes, slices } = decode(bytes);
-      this.memory.keep(decodedBytes);
+      this.memory.charge(decodedBytes);
       while (step?.done !== true) {
         await requestWork.next();
         if (this.isCancelled) return;
@@ -81,10 +81,10 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     } catch (error) {
       return this.failDecoding(error);
     }
-    this.#begin(step.value, bytes.length);
+    this.#startHandler(step.value, bytes.length);
   }
 
-  #begin(request: unknown, wireBytes: number): void {
+  #startHandler(request: unknown, wireBytes: number): void {
     this.record = new CallRecord(this.caller.remote);
     this.record.request = request;
     this.record.requestBytes = wireBytes;
@@ -93,14 +93,14 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
 
   async #runHandler(request: unknown): Promise<void> {
     try {
-      const handlingBudget = this.memory.reserveForHandler(this.method);
-      if (handlingBudget) await handlingBudget;
+      const handlerReservation = this.memory.reserveForHandler(this.method);
+      if (handlerReservation) await handlerReservation;
       this.memory.beginHandling();
-      const handled = this.method.handle(request, this);
-      const response: unknown = handled instanceof Promise ? await handled : handled;
+      const result = this.method.handle(request, this);
+      const response: unknown = result instanceof Promise ? await result : result;
       this.memory.endHandling();
-      const encodingBudget = this.memory.reserveForEncoding(this.method);
-      if (encodingBudget) await encodingBudget;
+      const encodingReservation = this.memory.reserveForEncoding(this.method);
+      if (encodingReservation) await encodingReservation;
       this.sendResponse(response);
       this.end(OK);
     } catch (error) {

@@ -52,12 +52,12 @@ const HEADER_BYTES_PER_EVENT = 1024;
  * The fraction of an event that a frame without request data costs. It is not free, because its stream ID may have been
  * chosen to be slow to look up.
  */
-const OVERHEAD_FRAME_EVENTS = 1 / 4;
+const EVENTS_PER_OVERHEAD_FRAME = 1 / 4;
 /**
  * A change of the initial window size updates every open stream, so it is charged as one extra frame for this many
  * streams.
  */
-const STREAMS_PER_FRAME = 100;
+const STREAMS_PER_EXTRA_FRAME = 100;
 /** The most requests of a closed connection that are canceled in one event-loop iteration. */
 const MAX_CANCELS_PER_ITERATION = 64;
 /** How many seconds a client has to send its preface and settings (grpc-go's connectionTimeout). */
@@ -90,14 +90,14 @@ export class Connection<Owner> {
   readonly #frameLimiter = new FrameRateLimiter();
   readonly #pingEnforcer: PingEnforcer;
   readonly #keepalive: Keepalive;
-  #prefaceRead = 0;
-  #hasSettings = false;
+  #prefaceBytesRead = 0;
+  #hasReceivedSettings = false;
   #handshakeTicks = 0;
-  #block: HeaderBlock | undefined;
+  #headerBlock: HeaderBlock | undefined;
   #receiveWindow = CONNECTION_WINDOW_BYTES;
-  #drainTicks: number | undefined;
-  #hasPingAck = false;
-  #isRefusing = false;
+  #remainingDrainTicks: number | undefined;
+  #hasUnsentPingAck = false;
+  #isRefusingNewStreams = false;
   #isClosed = false;
   /** The events handled by the current `advance` call. Large headers count as several. */
   #eventCount = 0;
@@ -118,12 +118,12 @@ export class Connection<Owner> {
    * socket.
    */
   get isFinished(): boolean {
-    return this.#isClosed || (this.#isRefusing && this.streams.size === 0);
+    return this.#isClosed || (this.#isRefusingNewStreams && this.streams.size === 0);
   }
 
   /** The size of the incomplete header block, if there is one. */
   get unparsedBytes(): number {
-    return this.#block?.length ?? 0;
+    return this.#headerBlock?.length ?? 0;
   }
 
   /** Accepts a chunk of input. Call this only after `advance` has reported that the previous chunk is consumed. */
@@ -163,9 +163,11 @@ export class Connection<Owner> {
   }
 
   /** Whether the only output is one ping ACK, which could be sent together with the response to an open request. */
-  get canOutputWait(): boolean {
+  get canDelayOutput(): boolean {
     const { streams } = this;
-    return this.#hasPingAck && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady;
+    return (
+      this.#hasUnsentPingAck && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady
+    );
   }
 
   /**
@@ -174,7 +176,7 @@ export class Connection<Owner> {
    */
   takeOutput(): readonly Uint8Array[] {
     this.streams.sender.pump();
-    this.#hasPingAck = false;
+    this.#hasUnsentPingAck = false;
     return this.#output.take();
   }
 
@@ -182,8 +184,8 @@ export class Connection<Owner> {
    * Starts a graceful shutdown. Requests that the client has started are completed, and `isFinished` then becomes true.
    */
   drain(): void {
-    if (this.#drainTicks !== undefined || this.isFinished) return;
-    this.#drainTicks = DRAIN_TICKS;
+    if (this.#remainingDrainTicks !== undefined || this.isFinished) return;
+    this.#remainingDrainTicks = DRAIN_TICKS;
     // Requests may still be in transit. The client's ACK of this ping arrives after all of them.
     this.#output.goAway(MAX_WINDOW_BYTES, ErrorCode.NO_ERROR, "");
     this.#output.frame(FrameType.PING, 0, 0, DRAIN_PING_DATA);
@@ -192,8 +194,8 @@ export class Connection<Owner> {
   /** Advances the timeouts. Call this once a second. */
   tick(): void {
     if (this.isFinished) return;
-    if (!this.#hasSettings && ++this.#handshakeTicks > MAX_HANDSHAKE_TICKS) this.close();
-    if (this.#drainTicks !== undefined && --this.#drainTicks === 0) this.#refuseNewStreams();
+    if (!this.#hasReceivedSettings && ++this.#handshakeTicks > MAX_HANDSHAKE_TICKS) this.close();
+    if (this.#remainingDrainTicks !== undefined && --this.#remainingDrainTicks === 0) this.#refuseNewStreams();
     const action = this.#keepalive.tick();
     if (action === "ping") this.#output.frame(FrameType.PING, 0, 0, KEEPALIVE_PING_DATA);
     else if (action === "timed-out") this.close();
@@ -229,10 +231,10 @@ export class Connection<Owner> {
 
   /** Consumes the client preface and returns the rest of the chunk. Returns undefined if the preface is invalid. */
   #readPreface(chunk: Uint8Array): Uint8Array | undefined {
-    if (this.#prefaceRead === PREFACE.length) return chunk;
+    if (this.#prefaceBytesRead === PREFACE.length) return chunk;
     let offset = 0;
-    for (; offset < chunk.length && this.#prefaceRead < PREFACE.length; offset++) {
-      if (chunk[offset] === PREFACE.charCodeAt(this.#prefaceRead++)) continue;
+    for (; offset < chunk.length && this.#prefaceBytesRead < PREFACE.length; offset++) {
+      if (chunk[offset] === PREFACE.charCodeAt(this.#prefaceBytesRead++)) continue;
       this.#output.goAway(0, ErrorCode.PROTOCOL_ERROR, "invalid HTTP/2 connection preface");
       this.close();
       return undefined;
@@ -243,8 +245,9 @@ export class Connection<Owner> {
   /** Handles one frame. Returns false if the frame did not advance a request. */
   #onFrame(): boolean {
     const { type, streamId } = this.#reader;
-    if (!this.#hasSettings && type !== FrameType.SETTINGS) throw protocolError("the first frame is not SETTINGS");
-    if (this.#block && (type !== FrameType.CONTINUATION || streamId !== this.#block.streamId))
+    if (!this.#hasReceivedSettings && type !== FrameType.SETTINGS)
+      throw protocolError("the first frame is not SETTINGS");
+    if (this.#headerBlock && (type !== FrameType.CONTINUATION || streamId !== this.#headerBlock.streamId))
       throw protocolError("frame inside an unfinished header block");
     if (type === FrameType.DATA) return this.#onData();
     if (type === FrameType.HEADERS) return this.#onHeaders();
@@ -253,7 +256,7 @@ export class Connection<Owner> {
     else if (type === FrameType.WINDOW_UPDATE) this.#onWindowUpdate();
     else if (type === FrameType.SETTINGS) this.#onSettings();
     else if (type === FrameType.PING) this.#onPing();
-    else if (type === FrameType.PRIORITY) this.#requireStream(5);
+    else if (type === FrameType.PRIORITY) this.#requireStreamAndLength(5);
     else if (type === FrameType.PUSH_PROMISE) throw protocolError("PUSH_PROMISE from a client");
     // GOAWAY needs no action: the client starts no new requests, and its open ones are completed. Unknown frame types
     // are ignored.
@@ -267,7 +270,7 @@ export class Connection<Owner> {
     const start = isPadded ? from + 1 : from;
     const end = isPadded ? to - (bytes[from] ?? 0) : to;
     if (start > end) throw protocolError("padding exceeds the DATA payload");
-    this.#receiveOnConnection(to - from);
+    this.#consumeReceiveWindow(to - from);
     const stream = this.streams.get(streamId);
     if (!stream || stream.isRequestEnded) return this.#refuseData(streamId, stream);
     stream.receiveWindow -= to - from;
@@ -283,7 +286,7 @@ export class Connection<Owner> {
     return true;
   }
 
-  #receiveOnConnection(bytes: number): void {
+  #consumeReceiveWindow(bytes: number): void {
     this.#receiveWindow -= bytes;
     if (this.#receiveWindow < 0)
       throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "DATA exceeds the connection's flow-control window");
@@ -307,28 +310,28 @@ export class Connection<Owner> {
     const end = isPadded ? to - (bytes[from] ?? 0) : to;
     if (start > end) throw protocolError("padding exceeds the HEADERS payload");
     const isEnd = (flags & Flag.END_STREAM) !== 0;
-    if (flags & Flag.END_HEADERS) return this.#onBlock(streamId, this.#decoder.decode(bytes, start, end), isEnd);
-    this.#block = new HeaderBlock(streamId, isEnd, this.#limits.maxHeaderListBytes);
-    this.#block.add(bytes.subarray(start, end));
+    if (flags & Flag.END_HEADERS) return this.#onHeaderBlock(streamId, this.#decoder.decode(bytes, start, end), isEnd);
+    this.#headerBlock = new HeaderBlock(streamId, isEnd, this.#limits.maxHeaderListBytes);
+    this.#headerBlock.add(bytes.subarray(start, end));
     return false;
   }
 
   #onContinuation(): boolean {
-    const block = this.#block;
+    const block = this.#headerBlock;
     if (!block) throw protocolError("CONTINUATION without a preceding HEADERS");
     block.add(this.#reader.payload());
     if ((this.#reader.flags & Flag.END_HEADERS) === 0) return false;
-    this.#block = undefined;
+    this.#headerBlock = undefined;
     const blockBytes = block.toBytes();
-    return this.#onBlock(block.streamId, this.#decoder.decode(blockBytes, 0, blockBytes.length), block.isEnd);
+    return this.#onHeaderBlock(block.streamId, this.#decoder.decode(blockBytes, 0, blockBytes.length), block.isEnd);
   }
 
-  #onBlock(streamId: number, headers: RequestHeaders, isEnd: boolean): boolean {
+  #onHeaderBlock(streamId: number, headers: RequestHeaders, isEnd: boolean): boolean {
     this.#eventCount += Math.floor(headers.size / HEADER_BYTES_PER_EVENT);
     const { streams } = this;
-    const open = streams.get(streamId);
-    if (open) {
-      this.#onTrailers(open, isEnd);
+    const openStream = streams.get(streamId);
+    if (openStream) {
+      this.#onTrailers(openStream, isEnd);
       return true;
     }
     if (streamId <= streams.lastId) {
@@ -346,7 +349,7 @@ export class Connection<Owner> {
     if (isTruncated) return ErrorCode.FRAME_SIZE_ERROR;
     if (validationError !== undefined) return ErrorCode.PROTOCOL_ERROR;
     const isFull = this.streams.size >= this.#limits.maxConcurrentStreams;
-    return isFull || this.#isRefusing ? ErrorCode.REFUSED_STREAM : undefined;
+    return isFull || this.#isRefusingNewStreams ? ErrorCode.REFUSED_STREAM : undefined;
   }
 
   #onTrailers(stream: Stream<Owner>, isEnd: boolean): void {
@@ -360,7 +363,7 @@ export class Connection<Owner> {
 
   #onReset(): void {
     const { streamId } = this.#reader;
-    this.#requireStream(4);
+    this.#requireStreamAndLength(4);
     if (streamId > this.streams.lastId) throw protocolError("RST_STREAM on an idle stream");
     const stream = this.streams.get(streamId);
     if (stream) this.streams.cancel(stream);
@@ -392,7 +395,7 @@ export class Connection<Owner> {
       this.#requireLength(0);
       return;
     }
-    this.#hasSettings = true;
+    this.#hasReceivedSettings = true;
     let window: number | undefined;
     readSettings(this.#reader.payload(), (setting, value) => {
       if (setting === Setting.HEADER_TABLE_SIZE) this.streams.encoder.limitTable(value);
@@ -404,17 +407,17 @@ export class Connection<Owner> {
   }
 
   #setClientWindow(bytes: number): void {
-    this.#chargeFrames(Math.floor(this.streams.size / STREAMS_PER_FRAME));
+    this.#enforceFrameRate(Math.floor(this.streams.size / STREAMS_PER_EXTRA_FRAME));
     this.streams.setClientWindow(bytes);
   }
 
   #onOverheadFrame(): void {
-    this.#eventCount += OVERHEAD_FRAME_EVENTS;
-    this.#chargeFrames(1);
+    this.#eventCount += EVENTS_PER_OVERHEAD_FRAME;
+    this.#enforceFrameRate(1);
   }
 
-  #chargeFrames(frames: number): void {
-    if (!this.#frameLimiter.spend(this.#nowMs, this.streams.progress, frames))
+  #enforceFrameRate(frames: number): void {
+    if (!this.#frameLimiter.tryConsume(this.#nowMs, this.streams.activityCount, frames))
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many frames without a request");
   }
 
@@ -424,16 +427,16 @@ export class Connection<Owner> {
     this.#requireLength(8);
     const pingData = this.#reader.payload();
     if (flags & Flag.ACK) {
-      if (this.#drainTicks !== undefined && equalBytes(pingData, DRAIN_PING_DATA)) this.#refuseNewStreams();
+      if (this.#remainingDrainTicks !== undefined && equalBytes(pingData, DRAIN_PING_DATA)) this.#refuseNewStreams();
       return;
     }
     this.#output.frame(FrameType.PING, Flag.ACK, 0, pingData);
-    this.#hasPingAck = true;
-    if (this.#pingEnforcer.recordPing(this.#nowMs, this.streams.size > 0, this.streams.progress))
+    this.#hasUnsentPingAck = true;
+    if (this.#pingEnforcer.recordPing(this.#nowMs, this.streams.size > 0, this.streams.activityCount))
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
   }
 
-  #requireStream(bytes: number): void {
+  #requireStreamAndLength(bytes: number): void {
     if (this.#reader.streamId === 0) throw protocolError("frame not allowed on stream 0");
     this.#requireLength(bytes);
   }
@@ -445,8 +448,8 @@ export class Connection<Owner> {
 
   /** Sends the final GOAWAY of a graceful shutdown. Streams that the client opens after this are refused. */
   #refuseNewStreams(): void {
-    if (this.#isRefusing) return;
-    this.#isRefusing = true;
+    if (this.#isRefusingNewStreams) return;
+    this.#isRefusingNewStreams = true;
     this.#output.goAway(this.streams.lastId, ErrorCode.NO_ERROR, "");
   }
 }

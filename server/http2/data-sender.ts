@@ -10,7 +10,7 @@ import type { Stream } from "./stream.ts";
  * The most response bytes that are passed to the socket at a time. This bounds how long a watch event waits behind a
  * large response on the same connection.
  */
-const MAX_READY_BYTES = 128 * 1024;
+const OUTPUT_BATCH_BYTES = 128 * 1024;
 
 /** The memory overhead of a queued part. */
 const PART_OVERHEAD_BYTES = 200;
@@ -25,11 +25,11 @@ export class DataSender<Owner> {
   /** The connection's send window, in bytes. */
   window = DEFAULT_WINDOW_BYTES;
   /** The number of response frames written so far. */
-  frames = 0;
+  frameCount = 0;
   /** The unsent bytes queued on all streams. */
-  waitingBytes = 0;
+  queuedBytes = 0;
   /** The memory that queued parts use. A part counts in full until its last byte is sent. */
-  heldBytes = 0;
+  queueMemoryBytes = 0;
   /** The most that one part adds to `heldBytes`. Set this before sending anything. */
   maxCountedBytes = Infinity;
   readonly #output: Output;
@@ -59,22 +59,22 @@ export class DataSender<Owner> {
       this.window,
       stream.sendWindow,
       MAX_FRAME_BYTES,
-      MAX_READY_BYTES - this.#output.length,
+      OUTPUT_BATCH_BYTES - this.#output.length,
     );
-    if (stream.waitingBytes === 0 && bytes.length <= availableBytes) {
+    if (stream.queuedBytes === 0 && bytes.length <= availableBytes) {
       this.#write(stream, bytes);
       return;
     }
-    (stream.waitingParts ??= []).push(bytes);
-    stream.waitingBytes += bytes.length;
-    this.waitingBytes += bytes.length;
-    this.heldBytes += this.#costOf(bytes);
+    (stream.queuedParts ??= []).push(bytes);
+    stream.queuedBytes += bytes.length;
+    this.queuedBytes += bytes.length;
+    this.queueMemoryBytes += this.#memoryCost(bytes);
     this.#enqueueIfReady(stream);
   }
 
   /** Ends a response once its whole body is sent. `trailers` may be empty. */
   end(stream: Stream<Owner>, trailers: readonly HeaderField[]): void {
-    if (stream.waitingBytes > 0) {
+    if (stream.queuedBytes > 0) {
       stream.trailers = trailers;
       return;
     }
@@ -91,11 +91,11 @@ export class DataSender<Owner> {
 
   /** Discards a stream's unsent data. */
   drop(stream: Stream<Owner>): void {
-    this.waitingBytes -= stream.waitingBytes;
-    for (const part of stream.waitingParts ?? []) this.heldBytes -= this.#costOf(part);
+    this.queuedBytes -= stream.queuedBytes;
+    for (const part of stream.queuedParts ?? []) this.queueMemoryBytes -= this.#memoryCost(part);
     stream.firstPartOffset = 0;
-    stream.waitingParts = undefined;
-    stream.waitingBytes = 0;
+    stream.queuedParts = undefined;
+    stream.queuedBytes = 0;
     stream.trailers = undefined;
     this.#readyStreams.delete(stream);
   }
@@ -114,7 +114,7 @@ export class DataSender<Owner> {
   pump(): void {
     // A stream that is added to the end of the queue again is visited again by this loop.
     for (const stream of this.#readyStreams) {
-      if (this.window <= 0 || this.#output.length >= MAX_READY_BYTES) return;
+      if (this.window <= 0 || this.#output.length >= OUTPUT_BATCH_BYTES) return;
       this.#readyStreams.delete(stream);
       // The client may have shrunk the window since the stream was queued.
       if (stream.sendWindow > 0) this.#sendFrame(stream);
@@ -131,29 +131,29 @@ export class DataSender<Owner> {
 
   /** Sends up to one frame of a stream's queued data, which may span many small parts. */
   #sendFrame(stream: Stream<Owner>): void {
-    const waiting = must(stream.waitingParts, "a stream with unsent bytes has queued parts");
+    const queuedParts = must(stream.queuedParts, "a stream with unsent bytes has queued parts");
     let availableBytes = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES);
-    let sent = 0;
-    while (availableBytes > 0 && sent < waiting.length) {
-      const part = must(waiting[sent]);
+    let sentPartCount = 0;
+    while (availableBytes > 0 && sentPartCount < queuedParts.length) {
+      const part = must(queuedParts[sentPartCount]);
       const length = Math.min(part.length - stream.firstPartOffset, availableBytes);
       this.#write(stream, part.subarray(stream.firstPartOffset, stream.firstPartOffset + length));
-      stream.waitingBytes -= length;
-      this.waitingBytes -= length;
+      stream.queuedBytes -= length;
+      this.queuedBytes -= length;
       availableBytes -= length;
       stream.firstPartOffset += length;
       if (stream.firstPartOffset < part.length) break;
       stream.firstPartOffset = 0;
-      this.heldBytes -= this.#costOf(part);
+      this.queueMemoryBytes -= this.#memoryCost(part);
       if (isBorrowedBuffer(part)) this.#sentPooledBuffers.push(part);
-      sent++;
+      sentPartCount++;
     }
-    waiting.splice(0, sent);
-    if (stream.waitingBytes > 0) {
+    queuedParts.splice(0, sentPartCount);
+    if (stream.queuedBytes > 0) {
       this.#enqueueIfReady(stream);
       return;
     }
-    stream.waitingParts = undefined;
+    stream.queuedParts = undefined;
     const { trailers } = stream;
     stream.trailers = undefined;
     if (trailers) this.end(stream, trailers);
@@ -161,17 +161,17 @@ export class DataSender<Owner> {
   }
 
   #write(stream: Stream<Owner>, bytes: Uint8Array): void {
-    this.frames++;
+    this.frameCount++;
     this.window -= bytes.length;
     stream.sendWindow -= bytes.length;
     this.#output.data(stream.id, bytes);
   }
 
-  #costOf(part: Uint8Array): number {
+  #memoryCost(part: Uint8Array): number {
     return Math.min(part.length, this.maxCountedBytes) + PART_OVERHEAD_BYTES;
   }
 
   #enqueueIfReady(stream: Stream<Owner>): void {
-    if (stream.waitingBytes > 0 && stream.sendWindow > 0) this.#readyStreams.add(stream);
+    if (stream.queuedBytes > 0 && stream.sendWindow > 0) this.#readyStreams.add(stream);
   }
 }

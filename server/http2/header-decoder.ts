@@ -80,60 +80,60 @@ export class HeaderDecoder {
   /** Reads one field representation. Returns undefined for a dynamic table size update. */
   #readField(isFirst: boolean): HeaderField | undefined {
     const first = this.#bytes[this.#offset] ?? 0;
-    if (first >= 0x80) return this.#indexedField(this.#integer(0x7f));
+    if (first >= 0x80) return this.#indexedField(this.#readInteger(0x7f));
     if (first >= 0x40) {
-      const field = this.#literal(0x3f);
+      const field = this.#readLiteralField(0x3f);
       this.#table.add(field);
       return field;
     }
-    if (first < 0x20) return this.#literal(0x0f);
-    const size = this.#integer(0x1f);
-    if (size > MAX_TABLE_BYTES) throw malformed("dynamic table size exceeds the advertised limit");
-    if (!isFirst && !this.#table.isEmpty) throw malformed("dynamic table size update after a header field");
+    if (first < 0x20) return this.#readLiteralField(0x0f);
+    const size = this.#readInteger(0x1f);
+    if (size > MAX_TABLE_BYTES) throw malformedBlockError("dynamic table size exceeds the advertised limit");
+    if (!isFirst && !this.#table.isEmpty) throw malformedBlockError("dynamic table size update after a header field");
     this.#table.resize(size);
     return undefined;
   }
 
   #indexedField(index: number): HeaderField {
     const field = index === 0 ? undefined : this.#table.at(index);
-    if (!field) throw malformed(`no field with index ${String(index)}`);
+    if (!field) throw malformedBlockError(`no field with index ${String(index)}`);
     return field;
   }
 
-  #literal(prefix: number): HeaderField {
-    const index = this.#integer(prefix);
-    const name = index === 0 ? this.#string() : this.#indexedField(index).name;
-    return headerField(name, this.#string());
+  #readLiteralField(prefixMask: number): HeaderField {
+    const index = this.#readInteger(prefixMask);
+    const name = index === 0 ? this.#readString() : this.#indexedField(index).name;
+    return headerField(name, this.#readString());
   }
 
   /** Reads an integer that starts in the low bits of the current byte (RFC 7541, section 5.1). */
-  #integer(prefix: number): number {
-    let value = this.#byte() & prefix;
-    if (value < prefix) return value;
+  #readInteger(prefixMask: number): number {
+    let value = this.#readByte() & prefixMask;
+    if (value < prefixMask) return value;
     for (let factor = 1; factor < 2 ** 35; factor *= 128) {
-      const byte = this.#byte();
+      const byte = this.#readByte();
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
-    throw malformed("integer too large");
+    throw malformedBlockError("integer too large");
   }
 
-  #string(): string {
+  #readString(): string {
     const isHuffman = (this.#bytes[this.#offset] ?? 0) >= 0x80;
-    const length = this.#integer(0x7f);
+    const length = this.#readInteger(0x7f);
     const from = this.#offset;
     const to = from + length;
-    if (to > this.#end) throw malformed("string extends beyond the block");
+    if (to > this.#end) throw malformedBlockError("string extends beyond the block");
     this.#offset = to;
     if (!isHuffman) return byteString(this.#bytes.subarray(from, to));
     const target = length <= SHORT_STRING_BYTES ? this.#scratch : new Uint8Array(maxDecodedBytes(length));
     const decoded = decodeHuffman(this.#bytes, from, to, target);
-    if (decoded < 0) throw malformed("invalid Huffman code");
+    if (decoded < 0) throw malformedBlockError("invalid Huffman code");
     return byteString(target.subarray(0, decoded));
   }
 
-  #byte(): number {
-    if (this.#offset >= this.#end) throw malformed("truncated header field");
+  #readByte(): number {
+    if (this.#offset >= this.#end) throw malformedBlockError("truncated header field");
     return this.#bytes[this.#offset++] ?? 0;
   }
 }
@@ -156,6 +156,6 @@ function equalsBlock(block: Uint8Array, bytes: Uint8Array, from: number, to: num
   return true;
 }
 
-function malformed(reason: string): ConnectionError {
+function malformedBlockError(reason: string): ConnectionError {
   return new ConnectionError(ErrorCode.COMPRESSION_ERROR, `malformed header block: ${reason}`);
 }

@@ -27,7 +27,7 @@ export function frequentFields(...fields: readonly HeaderField[]): readonly Head
 
 const staticIndexes = new Map(STATIC_HEADERS.map(({ name, value }, i) => [`${name}\n${value}`, i + 1]));
 /** The first index of each name. */
-const staticNames = new Map(STATIC_HEADERS.map(({ name }, i) => [name, i + 1] as const).toReversed());
+const staticNameIndexes = new Map(STATIC_HEADERS.map(({ name }, i) => [name, i + 1] as const).toReversed());
 
 /** Encodes header blocks (HPACK, RFC 7541). The blocks must be sent in the order in which they were encoded. */
 export class HeaderEncoder {
@@ -52,7 +52,7 @@ export class HeaderEncoder {
     const cached = this.#cachedBlocks.get(fields);
     if (cached) return cached;
     const bytes: number[] = [];
-    this.#announceSize(bytes);
+    this.#writeTableSizeUpdate(bytes);
     const { version } = this.#table;
     for (const field of fields) this.#write(bytes, field);
     const block = Uint8Array.from(bytes);
@@ -64,7 +64,7 @@ export class HeaderEncoder {
     return block;
   }
 
-  #announceSize(bytes: number[]): void {
+  #writeTableSizeUpdate(bytes: number[]): void {
     if (this.#pendingTableSize === undefined) return;
     this.#table.resize(this.#pendingTableSize);
     writeInteger(bytes, 0x20, 0x1f, this.#pendingTableSize);
@@ -84,7 +84,7 @@ export class HeaderEncoder {
       return;
     }
     const shouldIndex = indexableFields.has(field) && field.size <= this.#maxTableBytes;
-    const nameIndex = staticNames.get(name) ?? 0;
+    const nameIndex = staticNameIndexes.get(name) ?? 0;
     if (shouldIndex) writeInteger(bytes, 0x40, 0x3f, nameIndex);
     else writeInteger(bytes, 0x00, 0x0f, nameIndex);
     if (nameIndex === 0) writeString(bytes, name);
@@ -94,13 +94,13 @@ export class HeaderEncoder {
 }
 
 /** Writes an integer (RFC 7541, section 5.1). `highBits` are the bits above the prefix. */
-function writeInteger(bytes: number[], highBits: number, prefix: number, value: number): void {
-  if (value < prefix) {
+function writeInteger(bytes: number[], highBits: number, prefixMask: number, value: number): void {
+  if (value < prefixMask) {
     bytes.push(highBits | value);
     return;
   }
-  bytes.push(highBits | prefix);
-  let rest = value - prefix;
+  bytes.push(highBits | prefixMask);
+  let rest = value - prefixMask;
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes.push((rest & 0x7f) | 0x80);
   bytes.push(rest);
 }

@@ -36,11 +36,11 @@ function validateField(name: string, value: string): string | undefined {
 
 /** Whether a name is a token (RFC 9110, section 5.6.2) without capital letters. */
 function isToken(name: string): boolean {
-  for (let i = 0; i < name.length; i++) if (TOKEN[name.charCodeAt(i)] !== 1) return false;
+  for (let i = 0; i < name.length; i++) if (TOKEN_CHARACTERS[name.charCodeAt(i)] !== 1) return false;
   return name.length > 0;
 }
 
-const TOKEN = tokenCharacters("!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyz");
+const TOKEN_CHARACTERS = tokenCharacters("!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyz");
 
 function tokenCharacters(characters: string): Uint8Array {
   const table = new Uint8Array(256);

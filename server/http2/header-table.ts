@@ -12,7 +12,7 @@ export class HeaderTable {
   /** Incremented on every change. Indexes keep their meaning while the version stays the same. */
   version = 0;
   readonly #fields: (HeaderField | undefined)[] = Array.from({ length: MAX_FIELDS });
-  #added = 0;
+  #totalAdded = 0;
   #count = 0;
   #size = 0;
   #maxSize = MAX_TABLE_BYTES;
@@ -21,13 +21,13 @@ export class HeaderTable {
   at(index: number): HeaderField | undefined {
     if (index <= STATIC_HEADERS.length) return STATIC_HEADERS[index - 1];
     const age = index - STATIC_HEADERS.length;
-    return age > this.#count ? undefined : this.#fields[(this.#added - age) % MAX_FIELDS];
+    return age > this.#count ? undefined : this.#fields[(this.#totalAdded - age) % MAX_FIELDS];
   }
 
   /** Returns the index of a dynamic field, or undefined if it was never added or has been evicted. */
   indexOf(field: HeaderField): number | undefined {
     for (let age = 1; age <= this.#count; age++)
-      if (this.#fields[(this.#added - age) % MAX_FIELDS] === field) return STATIC_HEADERS.length + age;
+      if (this.#fields[(this.#totalAdded - age) % MAX_FIELDS] === field) return STATIC_HEADERS.length + age;
     return undefined;
   }
 
@@ -36,8 +36,8 @@ export class HeaderTable {
     this.version++;
     this.#shrinkTo(this.#maxSize - field.size);
     if (field.size > this.#maxSize) return;
-    this.#fields[this.#added % MAX_FIELDS] = field;
-    this.#added++;
+    this.#fields[this.#totalAdded % MAX_FIELDS] = field;
+    this.#totalAdded++;
     this.#count++;
     this.#size += field.size;
   }
@@ -57,7 +57,7 @@ export class HeaderTable {
 
   #shrinkTo(size: number): void {
     while (this.#size > size && this.#count > 0) {
-      const oldest = (this.#added - this.#count) % MAX_FIELDS;
+      const oldest = (this.#totalAdded - this.#count) % MAX_FIELDS;
       this.#size -= this.#fields[oldest]?.size ?? 0;
       this.#fields[oldest] = undefined;
       this.#count--;

@@ -54,8 +54,8 @@ function insertCode(tables: number[], symbol: number, code: number, bits: number
 }
 
 /** Returns the largest size that `encoded` bytes can decode to. */
-export function maxDecodedBytes(encoded: number): number {
-  return Math.floor((encoded * 8) / 5);
+export function maxDecodedBytes(encodedLength: number): number {
+  return Math.floor((encodedLength * 8) / 5);
 }
 
 /**

@@ -13,7 +13,7 @@ export class Output {
   length = 0;
   #parts: Uint8Array[] = [];
   #buffer: Uint8Array = EMPTY;
-  #used = 0;
+  #usedBytes = 0;
   readonly #uint32Scratch = new Uint8Array(4);
   /** The stream ID and offset of the last frame, if it is a DATA frame that can still be extended. */
   #dataStreamId = 0;
@@ -28,18 +28,18 @@ export class Output {
   data(streamId: number, payload: Uint8Array): void {
     const { length } = payload;
     const isSmall = length <= MAX_COPIED_BYTES;
-    const mergedLength = this.#used - this.#dataFrameOffset - FRAME_HEADER_BYTES + length;
+    const mergedLength = this.#usedBytes - this.#dataFrameOffset - FRAME_HEADER_BYTES + length;
     if (this.#dataStreamId !== streamId || !isSmall || mergedLength > MAX_FRAME_BYTES) {
       this.frame(FrameType.DATA, 0, streamId, payload);
       if (!isSmall) return;
       this.#dataStreamId = streamId;
-      this.#dataFrameOffset = this.#used - FRAME_HEADER_BYTES - length;
+      this.#dataFrameOffset = this.#usedBytes - FRAME_HEADER_BYTES - length;
       return;
     }
-    if (this.#used + length > this.#buffer.length) this.#grow(length);
-    this.#buffer.set(payload, this.#used);
+    if (this.#usedBytes + length > this.#buffer.length) this.#grow(length);
+    this.#buffer.set(payload, this.#usedBytes);
     writeLength(this.#buffer, this.#dataFrameOffset, mergedLength);
-    this.#used += length;
+    this.#usedBytes += length;
     this.length += length;
   }
 
@@ -48,18 +48,18 @@ export class Output {
     this.#dataStreamId = 0;
     const isCopied = payload.length <= MAX_COPIED_BYTES;
     const bytes = FRAME_HEADER_BYTES + (isCopied ? payload.length : 0);
-    if (this.#used + bytes > this.#buffer.length) this.#grow(bytes);
+    if (this.#usedBytes + bytes > this.#buffer.length) this.#grow(bytes);
     const buffer = this.#buffer;
-    const offset = this.#used;
+    const offset = this.#usedBytes;
     writeLength(buffer, offset, payload.length);
     buffer[offset + 3] = type;
     buffer[offset + 4] = flags;
     writeUint32(buffer, offset + 5, streamId);
     if (isCopied) buffer.set(payload, offset + FRAME_HEADER_BYTES);
-    this.#used += bytes;
+    this.#usedBytes += bytes;
     this.length += FRAME_HEADER_BYTES + payload.length;
     if (isCopied) return;
-    this.#closePart();
+    this.#finishPart();
     this.#parts.push(payload);
   }
 
@@ -95,7 +95,7 @@ export class Output {
 
   /** Removes and returns all pending output, in order. The caller owns the returned buffers. */
   take(): readonly Uint8Array[] {
-    this.#closePart();
+    this.#finishPart();
     const parts = this.#parts;
     this.#parts = [];
     this.length = 0;
@@ -106,22 +106,22 @@ export class Output {
    * Finishes the current part. A small part is copied out so that the buffer can be reused. A large part takes the
    * buffer with it.
    */
-  #closePart(): void {
+  #finishPart(): void {
     this.#dataStreamId = 0;
-    if (this.#used === 0) return;
-    this.#expectedBytes = this.#used;
-    const isSmall = this.#used <= MAX_COPIED_BYTES;
-    this.#parts.push(isSmall ? this.#buffer.slice(0, this.#used) : this.#buffer.subarray(0, this.#used));
+    if (this.#usedBytes === 0) return;
+    this.#expectedBytes = this.#usedBytes;
+    const isSmall = this.#usedBytes <= MAX_COPIED_BYTES;
+    this.#parts.push(isSmall ? this.#buffer.slice(0, this.#usedBytes) : this.#buffer.subarray(0, this.#usedBytes));
     if (!isSmall || this.#buffer.length > MAX_COPIED_BYTES) this.#buffer = EMPTY;
-    this.#used = 0;
+    this.#usedBytes = 0;
   }
 
   #grow(bytes: number): void {
-    const minLength = Math.max(this.#used === 0 ? this.#expectedBytes : 0, this.#used + bytes);
+    const minLength = Math.max(this.#usedBytes === 0 ? this.#expectedBytes : 0, this.#usedBytes + bytes);
     let length = Math.max(INITIAL_BUFFER_BYTES, this.#buffer.length * 2);
     while (length < minLength) length *= 2;
     const buffer = new Uint8Array(length);
-    buffer.set(this.#buffer.subarray(0, this.#used));
+    buffer.set(this.#buffer.subarray(0, this.#usedBytes));
     this.#buffer = buffer;
   }
 }

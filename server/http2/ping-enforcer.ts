@@ -6,8 +6,8 @@ const IDLE_INTERVAL_MS = 2 * 60 * 60 * 1000;
 /** Enforces the ping policy on one connection, as grpc-go does (internal/transport/http2_server.go, `handlePing`). */
 export class PingEnforcer {
   readonly #minIntervalMs: number;
-  #lastMs = -Infinity;
-  #lastProgress = 0;
+  #lastPingMs = -Infinity;
+  #lastActivityCount = 0;
   #strikes = 0;
 
   /** A `minIntervalMs` of 0 disables the limit. */
@@ -19,13 +19,13 @@ export class PingEnforcer {
    * Records a ping, and returns true if the connection must be closed for too many pings. Any progress since the
    * previous ping resets the strikes.
    */
-  recordPing(atMs: number, hasCalls: boolean, progress: number): boolean {
+  recordPing(atMs: number, hasOpenCalls: boolean, activityCount: number): boolean {
     if (this.#minIntervalMs === 0) return false;
-    const isEarly = atMs - this.#lastMs < (hasCalls ? this.#minIntervalMs : IDLE_INTERVAL_MS);
-    this.#lastMs = atMs;
-    if (progress !== this.#lastProgress) this.#strikes = 0;
+    const isEarly = atMs - this.#lastPingMs < (hasOpenCalls ? this.#minIntervalMs : IDLE_INTERVAL_MS);
+    this.#lastPingMs = atMs;
+    if (activityCount !== this.#lastActivityCount) this.#strikes = 0;
     else if (isEarly) this.#strikes++;
-    this.#lastProgress = progress;
+    this.#lastActivityCount = activityCount;
     return this.#strikes > MAX_STRIKES;
   }
 }

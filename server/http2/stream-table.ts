@@ -2,7 +2,7 @@ import { ChurnMap } from "../base/churn-map.ts";
 import type { Stream } from "./stream.ts";
 
 /** Must be a power of two. Most connections have fewer open streams than this. */
-const SLOTS = 32;
+const SLOT_COUNT = 32;
 
 /**
  * Maps IDs to streams. IDs are sequential, so a stream's slot is almost always free, and only collisions go into a map.
@@ -10,7 +10,7 @@ const SLOTS = 32;
  * generation, and its discarded hash tables keep finished calls alive.
  */
 export class StreamTable<Owner> {
-  readonly #slots = Array.from<Stream<Owner> | undefined>({ length: SLOTS });
+  readonly #slots = Array.from<Stream<Owner> | undefined>({ length: SLOT_COUNT });
   readonly #overflow = new ChurnMap<number, Stream<Owner>>();
   #usedSlots = 0;
 
@@ -50,5 +50,5 @@ export class StreamTable<Owner> {
 
 /** Drops the lowest bit, because a client's stream IDs are always odd. */
 function slotOf(id: number): number {
-  return (id >>> 1) & (SLOTS - 1);
+  return (id >>> 1) & (SLOT_COUNT - 1);
 }

@@ -20,8 +20,8 @@ export class Stream<Owner> {
   unacknowledgedBytes = 0;
 
   /** Data that is waiting for flow control or for other streams. Only `DataSender` accesses it. */
-  waitingParts: Uint8Array[] | undefined;
-  waitingBytes = 0;
+  queuedParts: Uint8Array[] | undefined;
+  queuedBytes = 0;
   /** The bytes of the first queued part that have been sent. */
   firstPartOffset = 0;
   /** The trailers to send after the queued data, or undefined if none are pending. */

@@ -42,8 +42,8 @@ export class Streams<Owner> {
   }
 
   /** The total number of requests and response frames, which measures the useful work on this connection. */
-  get progress(): number {
-    return this.#requestCount + this.sender.frames;
+  get activityCount(): number {
+    return this.#requestCount + this.sender.frameCount;
   }
 
   get size(): number {
@@ -69,7 +69,7 @@ export class Streams<Owner> {
   /** Sends the response headers. */
   respond(stream: Stream<Owner>, headers: readonly HeaderField[]): void {
     if (!this.#isOpen(stream)) return;
-    this.sender.frames++;
+    this.sender.frameCount++;
     this.#output.headers(stream.id, this.encoder.encode(headers), false);
   }
 
@@ -135,9 +135,9 @@ export class Streams<Owner> {
 
   /** Cancels up to `max` of the streams that were open when the connection closed. Returns true if more remain. */
   cancelClosed(max: number): boolean {
-    let left = max;
+    let remaining = max;
     for (const stream of this.#closed.values()) {
-      if (left-- === 0) return true;
+      if (remaining-- === 0) return true;
       this.#closed.delete(stream.id);
       this.cancel(stream);
     }

@@ -20,7 +20,7 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
   }
 
   /** One of the items that have no due time yet. */
-  get unscheduled(): T | undefined {
+  get nextUnscheduled(): T | undefined {
     return this.#items[this.#dueMs.length];
   }
 
@@ -36,7 +36,7 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
   /** Sets or changes the due time of an item that has been added. */
   schedule(item: T, dueMs: number): void {
     if (this.isScheduled(item)) return this.#sift(item, dueMs, item[this.#field]);
-    this.#place(this.unscheduled as T, item[this.#field]);
+    this.#place(this.nextUnscheduled as T, item[this.#field]);
     this.#sift(item, dueMs, this.#dueMs.push(dueMs) - 1);
   }
 

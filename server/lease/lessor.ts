@@ -20,9 +20,9 @@ import { ExpirySpreader } from "./expiry-spreader.ts";
 /** etcd's limit on a lease's TTL. */
 export const MAX_TTL_SECONDS = 9_000_000_000;
 /** The time after which an expired lease that has not been revoked is reported again. */
-const RETRY_MS = 3000;
+const REVOKE_RETRY_MS = 3000;
 /** The interval at which the remaining TTL of a long lease is checkpointed. */
-const CHECKPOINT_MS = 5 * 60 * 1000;
+const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000;
 /** How many inherited leases a new primary schedules in one slice. */
 const SLICE_LEASES = 1000;
 
@@ -41,7 +41,7 @@ interface Lease {
 }
 
 /** The result of a keep-alive. */
-export type Renewal =
+export type LeaseRenewalResult =
   /** If `hadCheckpoint` is true, the caller must reset the checkpoint to 0 through the log. */
   | { readonly kind: "renewed"; readonly ttlSeconds: number; readonly hadCheckpoint: boolean }
   /** The lease has expired but is not revoked yet. The caller should wait for the revocation or for a new leader. */
@@ -117,8 +117,8 @@ export class Lessor {
     const [row, size] = [encodeLease(lease), rowBytes(lease)];
     this.#add(lease);
     if (this.#isPrimary) {
-      this.#restart(lease, nowMs);
-      this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_MS);
+      this.#restartTtl(lease, nowMs);
+      this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_INTERVAL_MS);
     }
     this.#options.buffer.put("lease", leaseKey(id), row);
     this.#options.sizes.addRows(size);
@@ -158,7 +158,7 @@ export class Lessor {
       if (persistCheckpoints) buffer.put("lease", leaseKey(lease.id), row);
       if (this.#isPrimary) {
         this.#scheduleInherited(lease);
-        this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_MS);
+        this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_INTERVAL_MS);
       }
       lease.remainingTtlSeconds = remainingTtlSeconds;
     }
@@ -188,7 +188,7 @@ export class Lessor {
     const pace = new Pace();
     for (const name of this.attachedKeys(id)) {
       keys.push(bytesOf(name));
-      if (pace.isDue(keyUnits(name.length))) yield;
+      if (pace.shouldYield(keyUnits(name.length))) yield;
     }
     return keys;
   }
@@ -249,13 +249,13 @@ export class Lessor {
   }
 
   get hasUnscheduled(): boolean {
-    return this.#isPrimary && this.#expiries.unscheduled !== undefined;
+    return this.#isPrimary && this.#expiries.nextUnscheduled !== undefined;
   }
 
   /** Schedules some of the leases that existed at the promotion. */
   scheduleSlice(): void {
     for (let i = 0; i < SLICE_LEASES && this.hasUnscheduled; i++)
-      this.#scheduleInherited(must(this.#expiries.unscheduled));
+      this.#scheduleInherited(must(this.#expiries.nextUnscheduled));
   }
 
   /** Stops acting as the primary. No lease expires on this member afterwards. */
@@ -270,12 +270,12 @@ export class Lessor {
     this.#pausedMs += byMs;
   }
 
-  renew(id: LeaseId, nowMs: number): Renewal {
+  renew(id: LeaseId, nowMs: number): LeaseRenewalResult {
     if (!this.#isPrimary) return { kind: "not-primary" };
     const lease = this.#leases.get(id);
     if (!lease) return { kind: "unknown" };
     if (this.#expiryMs(lease) <= nowMs) return { kind: "expired" };
-    this.#restart(lease, nowMs);
+    this.#restartTtl(lease, nowMs);
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds, hadCheckpoint: lease.remainingTtlSeconds > 0 };
   }
 
@@ -293,13 +293,13 @@ export class Lessor {
    * Returns the expired leases to revoke, earliest first. Each is returned again every few seconds until it is revoked.
    */
   expired(nowMs: number, limit: number): readonly LeaseId[] {
-    return this.#expiries.takeDue(nowMs - this.#pausedMs, limit, RETRY_MS).map(({ id }) => id);
+    return this.#expiries.takeDue(nowMs - this.#pausedMs, limit, REVOKE_RETRY_MS).map(({ id }) => id);
   }
 
   /** Returns the checkpoints of long leases that are due to be written to the log. */
   checkpoints(nowMs: number, limit: number): readonly Checkpoint[] {
     return this.#checkpoints
-      .takeDue(nowMs, limit, CHECKPOINT_MS)
+      .takeDue(nowMs, limit, CHECKPOINT_INTERVAL_MS)
       .map((lease) => ({ lease, left: Math.ceil((this.#expiryMs(lease) - nowMs) / 1000) }))
       .filter(({ lease, left: remainingSeconds }) => remainingSeconds > 0 && remainingSeconds < lease.ttlSeconds)
       .map(({ lease, left: remainingSeconds }) => ({ id: lease.id, remainingTtlSeconds: remainingSeconds }));
@@ -330,10 +330,10 @@ export class Lessor {
     if (this.#expiries.isScheduled(lease)) return;
     lease.expiryMs = this.#spreader.nextExpiryMs(effectiveTtlSeconds(lease));
     this.#expiries.schedule(lease, lease.expiryMs);
-    this.#checkpoints.schedule(lease, this.#promotedMs + CHECKPOINT_MS);
+    this.#checkpoints.schedule(lease, this.#promotedMs + CHECKPOINT_INTERVAL_MS);
   }
 
-  #restart(lease: Lease, nowMs: number): void {
+  #restartTtl(lease: Lease, nowMs: number): void {
     lease.expiryMs = nowMs - this.#pausedMs + lease.ttlSeconds * 1000;
     this.#expiries.schedule(lease, lease.expiryMs);
   }

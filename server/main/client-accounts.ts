@@ -8,7 +8,7 @@ import type { Logger } from "../ports/logger.ts";
 /** Creates the memory accounts that all client ports of a member share, with the limits for this machine. */
 export function clientAccounts(logger: Logger): SocketAccounts {
   const memory = new ClientMemory(memoryLimits(machineMemoryBytes()), nodeClock, ({ link, ledger }, reason) => {
-    const fields = { "remote-host": link.host, reason, "held-bytes": ledger.heldBytes };
+    const fields = { "remote-host": link.host, reason, "held-bytes": ledger.chargedBytes };
     logger.warn("client memory limit exceeded; closed a connection", fields);
   });
   return new SocketAccounts(memory);

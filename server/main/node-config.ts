@@ -9,7 +9,7 @@ import { peerDialWindowMs } from "./listeners/early-peers.ts";
  * The minimum number of records before the key index is saved in the store. Reading this many records adds more than a
  * second to a start.
  */
-const SAVED_INDEX_RECORDS = 200_000;
+const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 const MEGABYTE = 1024 * 1024;
 /** etcd's default, which applies if the TTL is 0. */
 const DEFAULT_TOKEN_TTL_SECONDS = 300;
@@ -36,7 +36,7 @@ export function nodeConfig(config: Config): NodeConfig {
     tickMs: config.heartbeatIntervalMs,
     electionTicks: Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs),
     preVote: config.preVote,
-    callersMs: peerDialWindowMs(config),
+    peerDialWindowMs: peerDialWindowMs(config),
     snapshotCount: config.snapshotCount,
     snapshotCatchUpEntries: config.snapshotCatchupEntries,
     logBytes,
@@ -56,7 +56,7 @@ export function nodeConfig(config: Config): NodeConfig {
     flushLimits: { ...flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit), maxBufferedBytes },
     responseBudgetBytes,
     maxResponseBytes,
-    savedIndexRecords: SAVED_INDEX_RECORDS,
+    savedIndexRecords: MIN_RECORDS_TO_SAVE_INDEX,
     simpleTokenTtlMs: (config.authTokenTtlSeconds || DEFAULT_TOKEN_TTL_SECONDS) * 1000,
   };
 }

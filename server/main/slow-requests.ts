@@ -13,10 +13,10 @@ import { requestText } from "../proto/request-text.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 
-type Counts = (request: unknown, response: unknown) => readonly [request: number, response: number];
+type CountFunction = (request: unknown, response: unknown) => readonly [request: number, response: number];
 
 /** The methods whose requests are logged, with what etcd counts for each. The response of a failed call is undefined. */
-const COUNTS: Readonly<Record<string, Counts>> = {
+const COUNT_FUNCTIONS: Readonly<Record<string, CountFunction>> = {
   "/etcdserverpb.KV/Range": (_, response) => [0, Number((response as RangeResponse | undefined)?.count ?? 0)],
   "/etcdserverpb.KV/Put": () => [1, 0],
   "/etcdserverpb.KV/DeleteRange": (_, response) => [
@@ -30,7 +30,7 @@ const COUNTS: Readonly<Record<string, Counts>> = {
 };
 
 /** The kinds of entries that are safe to log, because they contain no password or token. */
-const DESCRIBED_ENTRIES = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;
+const LOGGABLE_ENTRY_KINDS = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;
 
 /**
  * Returns the fields of etcd's "request stats" log line. As in etcd, methods that are not in `COUNTS` get counts of -1
@@ -38,7 +38,7 @@ const DESCRIBED_ENTRIES = ["range", "put", "deleteRange", "txn", "compaction", "
  */
 export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs: number): LogFields {
   const { remote, request, response } = call;
-  const counts = request === undefined ? undefined : COUNTS[method.path]?.(request, response);
+  const counts = request === undefined ? undefined : COUNT_FUNCTIONS[method.path]?.(request, response);
   return {
     "start time": new Date(Date.now() - durationMs).toISOString(),
     "time spent": `${durationMs.toFixed(3)}ms`,
@@ -55,6 +55,6 @@ export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs
 /** Describes a read or an entry for the line "apply request took too long". Undefined if it could hold a secret. */
 export function slowApplyText(request: InternalRaftRequest | RangeRequest): string | undefined {
   if (request.$typeName === "etcdserverpb.RangeRequest") return requestText(RangeRequestSchema, request);
-  const field = DESCRIBED_ENTRIES.find((name) => request[name] !== undefined);
+  const field = LOGGABLE_ENTRY_KINDS.find((name) => request[name] !== undefined);
   return field && requestText(InternalRaftRequestSchema, { [field]: request[field] });
 }

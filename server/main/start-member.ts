@@ -98,7 +98,7 @@ export async function startMember({
     serverName,
   };
   const node = await startNode(
-    { ...rest, cluster: { ...cluster, joinsAs: supervision?.joinsAs } },
+    { ...rest, cluster: { ...cluster, expectedIdentity: supervision?.joinsAs } },
     {
       disk: measuredDisk(disk, folder.wal, stats.log),
       stats,
@@ -114,7 +114,7 @@ export async function startMember({
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // Under the operator, the permit decides whether a cluster may be bootstrapped.
-      earlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
+      findEarlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
       createPeerCalls: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
       openLog: await peerServer.prepare(settings),
       onRemoved(advice) {

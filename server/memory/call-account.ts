@@ -19,9 +19,9 @@ const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"])
 
 /** Tracks one call's part of its connection's account. The transport closes it when the call finishes. */
 export class CallAccount implements CallMemory {
-  readonly #memory: ClientMemory;
+  readonly #clientMemory: ClientMemory;
   readonly #connection: ConnectionAccount;
-  #heldBytes = 0;
+  #chargedBytes = 0;
   /** The part of the charged bytes that is released when the response is encoded. */
   #unencodedBytes = 0;
   /** The part of the charged bytes that a stream has queued for later responses. */
@@ -34,7 +34,7 @@ export class CallAccount implements CallMemory {
   #abandonedBytes = 0;
 
   constructor(memory: ClientMemory, connection: ConnectionAccount) {
-    this.#memory = memory;
+    this.#clientMemory = memory;
     this.#connection = connection;
   }
 
@@ -42,26 +42,26 @@ export class CallAccount implements CallMemory {
     return this.#isClosed || this.#connection.isClosed;
   }
 
-  keep(bytes: number): void {
+  charge(bytes: number): void {
     if (this.#isClosed) return;
-    this.#heldBytes += bytes;
+    this.#chargedBytes += bytes;
     this.#connection.add(bytes, 0);
   }
 
-  keepUntilEncoded(bytes: number): void {
-    const countedBytes = Math.min(bytes, this.#memory.maxCountedBytes - this.#unencodedBytes);
+  chargeUntilEncoded(bytes: number): void {
+    const countedBytes = Math.min(bytes, this.#clientMemory.maxBytesCountedPerResponse - this.#unencodedBytes);
     this.#unencodedBytes += countedBytes;
-    this.keep(countedBytes);
+    this.charge(countedBytes);
   }
 
   setBacklog(bytes: number): void {
-    const deltaBytes = Math.min(bytes, this.#memory.limits.maxClientBytes / 2) - this.#backlogBytes;
+    const deltaBytes = Math.min(bytes, this.#clientMemory.limits.maxClientBytes / 2) - this.#backlogBytes;
     this.#backlogBytes += deltaBytes;
-    this.keep(deltaBytes);
+    this.charge(deltaBytes);
   }
 
   hasBudget(bytes: number): boolean {
-    return !this.isClosed && this.#memory.hasBudget(this.#connection, bytes);
+    return !this.isClosed && this.#clientMemory.hasBudget(this.#connection, bytes);
   }
 
   waitForBudget(bytes: number): Promise<void> {
@@ -75,13 +75,14 @@ export class CallAccount implements CallMemory {
         resolve();
       };
       this.#waiter = { host: this.#connection.link.host, connection: this.#connection, bytes, admit };
-      this.#memory.enqueue(this.#waiter);
+      this.#clientMemory.enqueue(this.#waiter);
     });
   }
 
   reserve(bytes: number): void {
     if (this.#isClosed) return;
-    const countedBytes = bytes <= SMALL_RESPONSE_BYTES ? bytes : Math.min(bytes, this.#memory.maxCountedBytes);
+    const countedBytes =
+      bytes <= SMALL_RESPONSE_BYTES ? bytes : Math.min(bytes, this.#clientMemory.maxBytesCountedPerResponse);
     this.#connection.add(0, countedBytes - this.#reservedBytes);
     this.#reservedBytes = countedBytes;
   }
@@ -92,7 +93,9 @@ export class CallAccount implements CallMemory {
    * `ResponseBudget`.
    */
   reserveForHandler(method: Method): Promise<void> | undefined {
-    return method.name === "Range" || method.name === "Txn" ? this.#reserveOrWait(SMALL_RESPONSE_BYTES) : undefined;
+    return method.name === "Range" || method.name === "Txn"
+      ? this.#reserveOrWaitForBudget(SMALL_RESPONSE_BYTES)
+      : undefined;
   }
 
   /** Runs a handler between `beginHandling` and `endHandling`, at the cost of one more promise. */
@@ -108,14 +111,15 @@ export class CallAccount implements CallMemory {
   /** Marks the start of the handler. Throws if the call has finished, or if its host has abandoned too many requests. */
   beginHandling(): void {
     if (this.isClosed) throw new DomainError("canceled");
-    if (this.#memory.abandoned.isOverLimit(this.#connection.link.host)) throw new DomainError("too-many-requests");
+    if (this.#clientMemory.abandoned.isOverLimit(this.#connection.link.host))
+      throw new DomainError("too-many-requests");
     this.#isHandlerRunning = true;
   }
 
   /** Marks that the handler has returned or thrown, and has released the request. */
   endHandling(): void {
     this.#isHandlerRunning = false;
-    if (this.#abandonedBytes > 0) this.#memory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
+    if (this.#abandonedBytes > 0) this.#clientMemory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
     this.#abandonedBytes = 0;
   }
 
@@ -127,13 +131,13 @@ export class CallAccount implements CallMemory {
     const bytes = largestResponses.get(method);
     return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || method.service === "etcdserverpb.KV"
       ? undefined
-      : this.#reserveOrWait(bytes);
+      : this.#reserveOrWaitForBudget(bytes);
   }
 
   /** Releases what was counted for a unary response. The transport counts the encoded bytes instead. */
   onEncoded(method: Method, bytes: number): void {
     if (bytes > SMALL_RESPONSE_BYTES) largestResponses.set(method, Math.max(bytes, largestResponses.get(method) ?? 0));
-    if (this.#unencodedBytes > 0) this.keep(-this.#unencodedBytes);
+    if (this.#unencodedBytes > 0) this.charge(-this.#unencodedBytes);
     this.#unencodedBytes = 0;
     this.reserve(0);
   }
@@ -142,17 +146,17 @@ export class CallAccount implements CallMemory {
     if (this.#isClosed) return;
     this.#isClosed = true;
     // Not `-bytes`: a negative zero would turn all the sums into floats, which V8 allocates.
-    this.#connection.add(0 - this.#heldBytes, 0 - this.#reservedBytes);
+    this.#connection.add(0 - this.#chargedBytes, 0 - this.#reservedBytes);
     if (this.#isHandlerRunning) {
-      this.#abandonedBytes = this.#heldBytes;
-      this.#memory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);
+      this.#abandonedBytes = this.#chargedBytes;
+      this.#clientMemory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);
     }
     if (!this.#waiter) return;
-    this.#memory.waiting.delete(this.#waiter);
+    this.#clientMemory.waiting.delete(this.#waiter);
     this.#waiter.admit();
   }
 
-  #reserveOrWait(bytes: number): Promise<void> | undefined {
+  #reserveOrWaitForBudget(bytes: number): Promise<void> | undefined {
     if (!this.hasBudget(bytes)) return this.waitForBudget(bytes);
     this.reserve(bytes);
     return undefined;

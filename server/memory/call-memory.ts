@@ -6,9 +6,9 @@ export interface CallMemory {
   /** Whether the call has finished or its connection was closed. If so, the service should build nothing more for it. */
   readonly isClosed: boolean;
   /** Counts bytes that are already allocated, such as requests and watchers. A negative number releases them. */
-  keep(bytes: number): void;
+  charge(bytes: number): void;
   /** Counts a part of a response that cannot wait for memory. The transport releases it when it encodes the response. */
-  keepUntilEncoded(bytes: number): void;
+  chargeUntilEncoded(bytes: number): void;
   /**
    * Sets how much a stream holds for later responses that cannot wait for memory. At most half of `maxClientBytes` is
    * counted, so that one backlog alone does not close its connection.

@@ -75,15 +75,15 @@ export class ClientMemory {
   }
 
   /** The most that is counted for one response, so that a huge one neither blocks nor closes its own connection. */
-  get maxCountedBytes(): number {
+  get maxBytesCountedPerResponse(): number {
     return Math.floor(this.limits.responseBudgetBytes / 2);
   }
 
   /** Whether a call that is not queued may proceed. On its own connection, it may overtake only a larger response. */
   hasBudget(account: ConnectionAccount, bytes: number): boolean {
-    if (this.waiting.isEmpty && !this.#isFull()) return true;
-    const first = this.waiting.firstOf(account.link.host, account);
-    return (!first || first.bytes > bytes) && this.#isWithinShare(account, bytes);
+    if (this.waiting.isEmpty && !this.#isBudgetFull()) return true;
+    const firstWaiter = this.waiting.firstOf(account.link.host, account);
+    return (!firstWaiter || firstWaiter.bytes > bytes) && this.#isWithinShare(account, bytes);
   }
 
   /** Queues a call. Hosts are served round-robin, and so are the connections of a host. */
@@ -97,7 +97,7 @@ export class ClientMemory {
     const accounts = [...this.#hosts.values()].flatMap((host) => Array.from(host.accounts));
     for (const account of accounts) account.link.refresh?.();
     for (const account of accounts) account.poll();
-    if (!this.#isFull()) return;
+    if (!this.#isBudgetFull()) return;
     const maxPolls = (this.waiting.isEmpty ? UNCONTENDED_STALL_MS : STALL_MS) / CONNECTION_POLL_MS;
     const stalled = accounts.filter(
       (account) => account.stalledPolls >= maxPolls && !this.#isWithinShare(account, SMALL_RESPONSE_BYTES),
@@ -107,7 +107,7 @@ export class ClientMemory {
     this.waiting.take(({ connection }) => connection.ledger.responseBytes === 0 && this.#isBelowTwiceBudget)?.admit();
   }
 
-  #isFull(): boolean {
+  #isBudgetFull(): boolean {
     return this.ledger.responseBytes >= this.limits.responseBudgetBytes;
   }
 
@@ -122,21 +122,21 @@ export class ClientMemory {
     return ledger.responseBytes + bytes <= Math.max(share, SMALL_RESPONSE_BYTES);
   }
 
-  readonly #onChange = (heldBytes: number, responseBytes: number): void => {
-    if (heldBytes > 0 && this.ledger.heldBytes > this.limits.maxClientBytes) this.#evictLargest();
+  readonly #onChange = (chargedBytes: number, responseBytes: number): void => {
+    if (chargedBytes > 0 && this.ledger.chargedBytes > this.limits.maxClientBytes) this.#evictFromLargestHosts();
     if (responseBytes < 0 && !this.waiting.isEmpty) this.#scheduleAdmit();
   };
 
   #scheduleAdmit(): void {
     if (this.#isAdmitScheduled) return;
     this.#isAdmitScheduled = true;
-    this.#clock.nextIteration(() => this.#admit());
+    this.#clock.nextIteration(() => this.#admitWaitingCalls());
   }
 
-  #admit(): void {
+  #admitWaitingCalls(): void {
     this.#isAdmitScheduled = false;
     const mayProceed = ({ connection, bytes }: WaitingCall): boolean =>
-      !connection.isClosed && (!this.#isFull() || this.#isWithinShare(connection, bytes));
+      !connection.isClosed && (!this.#isBudgetFull() || this.#isWithinShare(connection, bytes));
     for (let calls = 0, bytes = 0; calls < MAX_ADMITTED_CALLS && bytes < MAX_ADMITTED_BYTES; calls++) {
       const next = this.waiting.take(mayProceed);
       if (!next) return;
@@ -146,13 +146,15 @@ export class ClientMemory {
     this.#scheduleAdmit();
   }
 
-  #evictLargest(): void {
+  #evictFromLargestHosts(): void {
     const hosts = [...this.#hosts.values()].map(({ ledger, accounts }) => ({
       ledger,
-      ascending: [...accounts].toSorted((a, b) => a.evictionScore - b.evictionScore),
+      accountsByScore: [...accounts].toSorted((a, b) => a.evictionScore - b.evictionScore),
     }));
-    while (this.ledger.heldBytes > this.limits.maxClientBytes * EVICTION_TARGET) {
-      const account = hosts.reduce((a, b) => (b.ledger.heldBytes > a.ledger.heldBytes ? b : a)).ascending.pop();
+    while (this.ledger.chargedBytes > this.limits.maxClientBytes * EVICTION_TARGET) {
+      const account = hosts
+        .reduce((a, b) => (b.ledger.chargedBytes > a.ledger.chargedBytes ? b : a))
+        .accountsByScore.pop();
       if (!account) return;
       this.#evict(account, "the client's host uses the most memory");
     }

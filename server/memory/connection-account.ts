@@ -1,5 +1,5 @@
 import { Ledger } from "./ledger.ts";
-import { MAX_SILENCE_WEIGHT, MIN_PROGRESS_BYTES } from "./limits.ts";
+import { MAX_IDLE_WEIGHT, MIN_PROGRESS_BYTES } from "./limits.ts";
 
 /** The view of a connection that its account needs. */
 export interface ClientLink {
@@ -22,14 +22,14 @@ export class ConnectionAccount {
   stalledPolls = 0;
   /** The bytes of responses in the transport's buffers. */
   unsentBytes = 0;
-  readonly #onChange: (heldBytes: number, responseBytes: number) => void;
+  readonly #onChange: (chargedBytes: number, responseBytes: number) => void;
   #unparsedBytes = 0;
   /** The number of consecutive polls in which the client neither sent nor read data. */
-  #silentPolls = 0;
-  #sentBytes = 0;
-  #receivedBytes = 0;
+  #idlePolls = 0;
+  #sentBytesAtLastProgress = 0;
+  #receivedBytesAtLastProgress = 0;
 
-  constructor(link: ClientLink, hostLedger: Ledger, onChange: (heldBytes: number, responseBytes: number) => void) {
+  constructor(link: ClientLink, hostLedger: Ledger, onChange: (chargedBytes: number, responseBytes: number) => void) {
     this.link = link;
     this.hostLedger = hostLedger;
     this.ledger = new Ledger(hostLedger);
@@ -38,18 +38,18 @@ export class ConnectionAccount {
 
   /** Among the connections of a host, the one with the highest score is evicted first. */
   get evictionScore(): number {
-    const isSending = this.link.receivedBytes() - this.#receivedBytes >= MIN_PROGRESS_BYTES;
-    return this.ledger.heldBytes * (isSending ? 1 : Math.min(1 + this.#silentPolls, MAX_SILENCE_WEIGHT));
+    const isSending = this.link.receivedBytes() - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
+    return this.ledger.chargedBytes * (isSending ? 1 : Math.min(1 + this.#idlePolls, MAX_IDLE_WEIGHT));
   }
 
   /**
    * Adjusts the connection's totals. `chargedBytes` is the change in allocated memory. `responseBytes` is the change in
    * memory that is used or reserved for unsent responses.
    */
-  add(heldBytes: number, responseBytes: number): void {
-    if (this.isClosed || (heldBytes === 0 && responseBytes === 0)) return;
-    this.ledger.add(heldBytes, responseBytes);
-    this.#onChange(heldBytes, responseBytes);
+  add(chargedBytes: number, responseBytes: number): void {
+    if (this.isClosed || (chargedBytes === 0 && responseBytes === 0)) return;
+    this.ledger.add(chargedBytes, responseBytes);
+    this.#onChange(chargedBytes, responseBytes);
   }
 
   /** Sets what the transport buffers: unsent responses, and input that does not belong to a call yet. */
@@ -64,17 +64,17 @@ export class ConnectionAccount {
   /** Checks whether the client has made progress since the last poll. */
   poll(): void {
     const [sentBytes, receivedBytes] = [this.link.sentBytes(), this.link.receivedBytes()];
-    const isReading = sentBytes - this.#sentBytes >= MIN_PROGRESS_BYTES;
-    const isSending = receivedBytes - this.#receivedBytes >= MIN_PROGRESS_BYTES;
-    if (isReading) this.#sentBytes = sentBytes;
-    if (isSending) this.#receivedBytes = receivedBytes;
+    const isReading = sentBytes - this.#sentBytesAtLastProgress >= MIN_PROGRESS_BYTES;
+    const isSending = receivedBytes - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
+    if (isReading) this.#sentBytesAtLastProgress = sentBytes;
+    if (isSending) this.#receivedBytesAtLastProgress = receivedBytes;
     this.stalledPolls = isReading || this.unsentBytes === 0 ? 0 : this.stalledPolls + 1;
-    this.#silentPolls = isReading || isSending ? 0 : this.#silentPolls + 1;
+    this.#idlePolls = isReading || isSending ? 0 : this.#idlePolls + 1;
   }
 
   /** Releases everything. A closed account ignores further changes. */
   close(): void {
-    this.add(0 - this.ledger.heldBytes, 0 - this.ledger.responseBytes);
+    this.add(0 - this.ledger.chargedBytes, 0 - this.ledger.responseBytes);
     this.isClosed = true;
   }
 }

@@ -1,7 +1,7 @@
 /** The bytes that a connection, a host or the whole member uses. Every change is also added to the parent ledger. */
 export class Ledger {
   /** Everything that is allocated. */
-  heldBytes = 0;
+  chargedBytes = 0;
   /** Responses that are unsent, and reservations for responses. */
   responseBytes = 0;
   readonly #parent: Ledger | undefined;
@@ -11,13 +11,13 @@ export class Ledger {
     this.#parent = parent;
   }
 
-  add(heldBytes: number, responseBytes: number): void {
+  add(chargedBytes: number, responseBytes: number): void {
     const hadResponses = this.responseBytes > 0;
-    this.heldBytes += heldBytes;
+    this.chargedBytes += chargedBytes;
     this.responseBytes += responseBytes;
     if (!this.#parent) return;
     if (hadResponses !== this.responseBytes > 0) this.#parent.#childrenWithResponses += hadResponses ? -1 : 1;
-    this.#parent.add(heldBytes, responseBytes);
+    this.#parent.add(chargedBytes, responseBytes);
   }
 
   /** Divides `bytes` equally among this ledger and those of its siblings that hold responses. */

@@ -28,7 +28,7 @@ export function memoryLimits(memoryBytes: number): MemoryLimits {
  * The memory that a member needs besides the value cache while it writes large values at full speed. Much of it is
  * garbage.
  */
-const BUSY_BYTES = 416 * MIB;
+const PEAK_LOAD_BYTES = 416 * MIB;
 const MIN_VALUE_CACHE_BYTES = 16 * MIB;
 /**
  * The memory that the process needs regardless of its data: Node, the program, V8's young generation and LevelDB's
@@ -62,7 +62,7 @@ export interface StoreLimits {
 
 /** Returns the limits for a member that may use `memoryBytes`, which are its container's if `hasMemoryLimit` is true. */
 export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): StoreLimits {
-  const spareBytes = Math.max(MIN_VALUE_CACHE_BYTES, (memoryBytes - BUSY_BYTES) / 2);
+  const spareBytes = Math.max(MIN_VALUE_CACHE_BYTES, (memoryBytes - PEAK_LOAD_BYTES) / 2);
   const logBytes = Math.min(memoryBytes / 16, hasMemoryLimit ? Infinity : 32 * MIB);
   return {
     valueCacheBytes: Math.min(memoryBytes / 4, spareBytes, hasMemoryLimit ? Infinity : 512 * MIB),
@@ -76,7 +76,7 @@ export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): Store
  * The part of the memory for data at which the index raises NOSPACE. Deletions need the rest, because they make the index
  * grow until the next compaction. A follower also holds two indexes while it installs a snapshot.
  */
-export const INDEX_SHARE = 1 / 2;
+export const MAX_INDEX_SHARE = 1 / 2;
 /** A live key counts as at least this much, so that deleting every key cannot double the index. */
 export const MIN_LIVE_KEY_BYTES = 80;
 /** A request may always use this much for its deletions. */
@@ -123,7 +123,7 @@ export const UNCONTENDED_STALL_MS = 30_000;
 /** Fewer bytes do not count as progress, because pings also transfer some. */
 export const MIN_PROGRESS_BYTES = 4 * KIB;
 /** The bytes of a silent connection weigh up to this many times more than those of a busy one. */
-export const MAX_SILENCE_WEIGHT = 20;
+export const MAX_IDLE_WEIGHT = 20;
 /** Evictions continue down to this fraction of `maxClientBytes`, so that the next byte does not cause another one. */
 export const EVICTION_TARGET = 7 / 8;
 /** How many waiting calls resume in one event-loop iteration, and how much they may reserve together. */

@@ -22,7 +22,7 @@ type Limits = Pick<MemoryLimits, "responseBudgetBytes" | "maxResponseBytes">;
 interface Reservation {
   bytes: number;
   /** The number of polls since the reservation last grew in which other responses waited for it. */
-  polls: number;
+  blockingPolls: number;
 }
 
 interface Waiter {
@@ -58,7 +58,7 @@ export class ResponseBudget {
   /** In the order in which the hosts get the overdraft. */
   readonly #shares = new Map<string, HostShare>();
   /** The one response that may exceed its host's share. */
-  #overdraft: ResponseConsumer | undefined;
+  #overLimitConsumer: ResponseConsumer | undefined;
   /** Runs while there are waiters. */
   #timer: Timer | undefined;
   #nextWarningMs = -Infinity;
@@ -75,23 +75,23 @@ export class ResponseBudget {
    */
   reserve(consumer: ResponseConsumer, bytes: number): Promise<void> | undefined {
     const share = this.#register(consumer);
-    const amount = bytes * consumer.copies;
+    const totalBytes = bytes * consumer.copies;
     if (!share) return rejectWith("canceled");
-    const neededBytes = must(share.reservations.get(consumer)).bytes + amount;
+    const neededBytes = must(share.reservations.get(consumer)).bytes + totalBytes;
     if (neededBytes > this.#limits.maxResponseBytes) return Promise.reject(this.#tooLargeError(consumer, neededBytes));
-    if (this.#tryReserve(share, consumer, amount)) return undefined;
+    if (this.#tryReserve(share, consumer, totalBytes)) return undefined;
     if (share.waiters.size >= MAX_WAITERS_PER_HOST) return rejectWith("too-many-requests");
     this.#timer ??= this.#clock.every(RESPONSE_POLL_MS, () => this.#poll());
     return new Promise((resolve, reject) => {
       const deadlineMs = this.#clock.monotonicMs() + MAX_WAIT_MS;
-      share.waiters.set(consumer, { consumer, bytes: amount, deadlineMs, resolve, reject });
+      share.waiters.set(consumer, { consumer, bytes: totalBytes, deadlineMs, resolve, reject });
     });
   }
 
   /** Counts a response that can neither wait nor be refused, because its write has already been applied. */
-  count(consumer: ResponseConsumer, bytes: number): void {
+  reserveUnconditionally(consumer: ResponseConsumer, bytes: number): void {
     const share = this.#register(consumer);
-    if (share) add(share, consumer, bytes * consumer.copies);
+    if (share) addToReservation(share, consumer, bytes * consumer.copies);
   }
 
   /**
@@ -117,7 +117,7 @@ export class ResponseBudget {
     const share = this.#shares.get(consumer.host) ?? new HostShare();
     if (share.reservations.has(consumer)) return share;
     this.#shares.set(consumer.host, share);
-    share.reservations.set(consumer, { bytes: 0, polls: 0 });
+    share.reservations.set(consumer, { bytes: 0, blockingPolls: 0 });
     consumer.onFinished(() => this.#release(share, consumer));
     return share.reservations.has(consumer) ? share : undefined;
   }
@@ -126,10 +126,10 @@ export class ResponseBudget {
     // Small responses may use up to twice the host's share, so that they do not wait behind large ones.
     const shareBytes = (this.#limits.responseBudgetBytes / this.#shares.size) * (bytes <= SMALL_RESPONSE_BYTES ? 2 : 1);
     if (bytes > 0 && share.bytes + bytes > shareBytes) {
-      this.#overdraft ??= consumer;
-      if (this.#overdraft !== consumer) return false;
+      this.#overLimitConsumer ??= consumer;
+      if (this.#overLimitConsumer !== consumer) return false;
     }
-    add(share, consumer, bytes);
+    addToReservation(share, consumer, bytes);
     return true;
   }
 
@@ -137,23 +137,23 @@ export class ResponseBudget {
     share.bytes -= must(share.reservations.get(consumer)).bytes;
     share.reservations.delete(consumer);
     if (share.reservations.size === 0) this.#shares.delete(consumer.host);
-    if (this.#overdraft === consumer) this.#overdraft = undefined;
+    if (this.#overLimitConsumer === consumer) this.#overLimitConsumer = undefined;
     share.waiters.get(consumer)?.reject(new DomainError("canceled"));
     share.waiters.delete(consumer);
-    this.#admit();
+    this.#admitWaiters();
   }
 
   /** Resumes the waiters that fit, in order of arrival within each host. */
-  #admit(): void {
+  #admitWaiters(): void {
     for (const [host, share] of this.#shares) {
-      let hasOverdraft = false;
+      let hasExceededShare = false;
       for (const { consumer, bytes, resolve } of share.waiters.values()) {
         if (!this.#tryReserve(share, consumer, bytes)) break;
-        hasOverdraft ||= this.#overdraft === consumer;
+        hasExceededShare ||= this.#overLimitConsumer === consumer;
         share.waiters.delete(consumer);
         resolve();
       }
-      if (!hasOverdraft) continue;
+      if (!hasExceededShare) continue;
       // Move the host to the end, so that another host gets the next overdraft.
       this.#shares.delete(host);
       this.#shares.set(host, share);
@@ -164,20 +164,21 @@ export class ResponseBudget {
   /** Cancels stalled calls that block a waiter, and rejects waiters whose deadline has passed. */
   #poll(): void {
     const nowMs = this.#clock.monotonicMs();
-    const blocked = [...this.#shares.values()].filter((share) => share.waiters.size > 0);
-    if (blocked.length === 0) {
+    const sharesWithWaiters = [...this.#shares.values()].filter((share) => share.waiters.size > 0);
+    if (sharesWithWaiters.length === 0) {
       this.#timer?.cancel();
       this.#timer = undefined;
     }
     for (const { reservations, waiters } of this.#shares.values()) {
       const isBlocking = (consumer: ResponseConsumer): boolean =>
-        !waiters.has(consumer) && (waiters.size > 0 || (consumer === this.#overdraft && blocked.length > 0));
+        !waiters.has(consumer) &&
+        (waiters.size > 0 || (consumer === this.#overLimitConsumer && sharesWithWaiters.length > 0));
       const stalled = [...reservations].filter(
         ([consumer, reservation]) => isBlocking(consumer) && countPollAndCheckStall(reservation),
       );
       for (const [consumer] of stalled) consumer.abort();
     }
-    for (const share of blocked) {
+    for (const share of sharesWithWaiters) {
       for (const { consumer, deadlineMs, reject } of share.waiters.values()) {
         if (deadlineMs > nowMs) break;
         share.waiters.delete(consumer);
@@ -187,16 +188,16 @@ export class ResponseBudget {
   }
 }
 
-function add(share: HostShare, consumer: ResponseConsumer, bytes: number): void {
+function addToReservation(share: HostShare, consumer: ResponseConsumer, bytes: number): void {
   const reservation = must(share.reservations.get(consumer));
   reservation.bytes += bytes;
-  reservation.polls = 0;
+  reservation.blockingPolls = 0;
   share.bytes += bytes;
 }
 
 /** Counts one poll. Stalls are measured in polls, so that a pause of this process does not count against a client. */
 function countPollAndCheckStall(reservation: Reservation): boolean {
-  return ++reservation.polls * RESPONSE_POLL_MS > STALL_MS + reservation.bytes * STALL_MS_PER_BYTE;
+  return ++reservation.blockingPolls * RESPONSE_POLL_MS > STALL_MS + reservation.bytes * STALL_MS_PER_BYTE;
 }
 
 function rejectWith(fault: Fault): Promise<never> {

@@ -9,7 +9,7 @@ export interface ResponseConsumer {
   /** Undefined if the call's memory is not accounted for. */
   readonly memory?: CallMemory;
   /** Whether the connection has a large backlog of unsent responses. */
-  readonly isBehind: boolean;
+  readonly hasSendBacklog: boolean;
   /** How many copies of a response the transport holds at a time. */
   readonly copies: number;
   /** Calls `run` when the response has been sent or dropped, or immediately if that has already happened. */

@@ -26,7 +26,7 @@ export interface RecordCache {
   /** Counts a read's cache hits and misses. */
   countLookups(hits: number, misses: number): void;
   /** Decides whether to cache the records of a large read. `first` is the first record that is not in memory. */
-  admits(first: RevisionKey): boolean;
+  admitsLargeRead(first: RevisionKey): boolean;
   /** Caches a copy of a fetched record. */
   cacheFetched(revision: RevisionKey, record: Uint8Array): void;
 }
@@ -132,7 +132,7 @@ function cacheFetchedRecords(
 ): void {
   if (!allowance.isAdmissionChecked && isLargeRead(revisions)) {
     allowance.isAdmissionChecked = true;
-    if (!cache.admits(must(revisions[0]))) allowance.bytes = 0;
+    if (!cache.admitsLargeRead(must(revisions[0]))) allowance.bytes = 0;
   }
   for (let i = 0; i < revisions.length && allowance.bytes > 0; i++) {
     const record = must(records[i]);

@@ -54,17 +54,17 @@ export class IntervalTree<V> {
   }
 
   /** Visits the values of all intervals that contain the key. */
-  stab(key: ByteString, visit: (value: V) => void): void {
-    stab(this.#root, key, visit);
+  forEachContaining(key: ByteString, visit: (value: V) => void): void {
+    visitContaining(this.#root, key, visit);
   }
 }
 
-function stab<V>(node: Tree<V>, key: ByteString, visit: (value: V) => void): void {
+function visitContaining<V>(node: Tree<V>, key: ByteString, visit: (value: V) => void): void {
   if (!node || (node.maxTo !== undefined && node.maxTo <= key)) return;
-  stab(node.left, key, visit);
+  visitContaining(node.left, key, visit);
   if (node.from > key) return;
   if (node.to === undefined || key < node.to) visit(node.value);
-  stab(node.right, key, visit);
+  visitContaining(node.right, key, visit);
 }
 
 function insert<V>(root: Tree<V>, node: Node<V>): Node<V> {

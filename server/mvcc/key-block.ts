@@ -4,7 +4,7 @@ import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { packSubRevision } from "../backend/revision.ts";
 import { freeNow } from "../base/free-now.ts";
-import { integer } from "../base/integer.ts";
+import { toSmallInteger } from "../base/small-integer.ts";
 import { BLOCK_KEYS, COLUMN_BYTES } from "./column-page.ts";
 import type { ColumnPage, ColumnPages } from "./column-page.ts";
 import { compareSuffix, copyPrefix, sharedLength, commonPrefixLength } from "./key-prefix.ts";
@@ -33,10 +33,10 @@ const SPARE_KEYS = 8;
  * capacity.
  */
 const TYPICAL_KEYS = 44;
-const TYPICAL_SPARE_SHARE = 1 / 8;
+const TYPICAL_SPARE_FRACTION = 1 / 8;
 
 /** Returns the minimum share of its fixed memory that is accounted to a block with this many keys. */
-export function fixedShare(keys: number): number {
+export function fixedMemoryFraction(keys: number): number {
   return Math.min(Math.max(keys, BLOCK_KEYS / 2), TYPICAL_KEYS) / TYPICAL_KEYS;
 }
 
@@ -56,9 +56,9 @@ export class KeyBlock {
   #blockOffset: number;
   #count = 0;
   #prefix: ByteString = "";
-  #bytes: Uint8Array = NO_BYTES;
+  #suffixBytes: Uint8Array = NO_BYTES;
   #past: PastVersions | undefined;
-  #countedBytes = 0;
+  #accountedBytes = 0;
   /** Whether this block came from a split in the middle, which shows that its keys arrive out of order. */
   #isFromMiddleSplit = false;
 
@@ -81,14 +81,14 @@ export class KeyBlock {
     const block = new KeyBlock(pages);
     block.previous = previous;
     if (previous) previous.next = block;
-    const first = must(sources[0]).keyOf(must(slots[0]));
-    block.#prefix = copyPrefix(first, commonPrefixLength(first, must(sources.at(-1)).keyOf(must(slots.at(-1)))));
+    const first = must(sources[0]).keyInSlot(must(slots[0]));
+    block.#prefix = copyPrefix(first, commonPrefixLength(first, must(sources.at(-1)).keyInSlot(must(slots.at(-1)))));
     const skip = block.#prefix.length;
     const used = sources.reduce((sum, source, i) => sum + source.keyLength(slots[i] as number) - skip, 0);
-    block.#bytes = new Uint8Array(used);
+    block.#suffixBytes = new Uint8Array(used);
     for (let i = 0, offset = 0; i < slots.length; i++) {
       const [source, slot] = [sources[i] as KeyBlock, slots[i] as number];
-      offset = source.#copyKey(slot, skip, block.#bytes, offset);
+      offset = source.#copyKey(slot, skip, block.#suffixBytes, offset);
       source.#copyColumns(slot, offset, block.#page, block.#blockOffset, i);
     }
     block.#count = slots.length;
@@ -111,10 +111,11 @@ export class KeyBlock {
     const [past, count] = [this.#past, this.#count];
     const fixedPastBytes = past ? FIXED_PAST_BYTES : 0;
     const fixedBytes = FIXED_BLOCK_BYTES + fixedPastBytes;
-    const bytes = Math.ceil(fixedBytes * fixedShare(count)) + this.#prefix.length + (past?.bytes ?? 0) - fixedPastBytes;
-    if (!this.#isFromMiddleSplit) return bytes + this.#bytes.length;
+    const bytes =
+      Math.ceil(fixedBytes * fixedMemoryFraction(count)) + this.#prefix.length + (past?.bytes ?? 0) - fixedPastBytes;
+    if (!this.#isFromMiddleSplit) return bytes + this.#suffixBytes.length;
     const used = this.#usedBytes();
-    const spareBytes = count < BLOCK_KEYS / 2 ? this.#bytes.length - used : used * TYPICAL_SPARE_SHARE;
+    const spareBytes = count < BLOCK_KEYS / 2 ? this.#suffixBytes.length - used : used * TYPICAL_SPARE_FRACTION;
     const splitBytes = (fixedBytes + this.#prefix.length) * Math.max(0, count / TYPICAL_KEYS - 1);
     return Math.ceil(bytes + used + spareBytes + splitBytes);
   }
@@ -133,29 +134,29 @@ export class KeyBlock {
   }
 
   keyAt(position: number): ByteString {
-    return this.keyOf(this.slotAt(position));
+    return this.keyInSlot(this.slotAt(position));
   }
 
-  keyOf(slot: number): ByteString {
+  keyInSlot(slot: number): ByteString {
     const key = new Uint8Array(this.keyLength(slot));
     this.#copyKey(slot, 0, key, 0);
     return byteString(key);
   }
 
   main(slot: number): Revision {
-    return integer(this.#page.numbers[(this.#blockOffset + slot) * 3] as number);
+    return toSmallInteger(this.#page.numbers[(this.#blockOffset + slot) * 3] as number);
   }
 
   createRevision(slot: number): Revision {
-    return integer(this.#page.numbers[(this.#blockOffset + slot) * 3 + 1] as number);
+    return toSmallInteger(this.#page.numbers[(this.#blockOffset + slot) * 3 + 1] as number);
   }
 
   version(slot: number): number {
-    return integer(this.#page.numbers[(this.#blockOffset + slot) * 3 + 2] as number);
+    return toSmallInteger(this.#page.numbers[(this.#blockOffset + slot) * 3 + 2] as number);
   }
 
   isTombstone(slot: number): boolean {
-    return (this.#word(PACKED_SUB_COLUMN + slot) & 1) === 1;
+    return (this.#readWord(PACKED_SUB_COLUMN + slot) & 1) === 1;
   }
 
   newest(slot: number): KeyVersion {
@@ -163,10 +164,10 @@ export class KeyBlock {
     const offset = (this.#blockOffset + slot) * 3;
     return keyVersion(
       numbers[offset] as number,
-      this.#word(PACKED_SUB_COLUMN + slot),
+      this.#readWord(PACKED_SUB_COLUMN + slot),
       numbers[offset + 1] as number,
       numbers[offset + 2] as number,
-      this.#word(ROW_BYTES_COLUMN + slot),
+      this.#readWord(ROW_BYTES_COLUMN + slot),
     );
   }
 
@@ -177,7 +178,7 @@ export class KeyBlock {
   find(key: ByteString): number {
     const prefix = this.#prefix;
     if (!key.startsWith(prefix)) return key < prefix ? ~0 : ~this.#count;
-    const bytes = this.#bytes;
+    const bytes = this.#suffixBytes;
     const { order, words } = this.#page;
     const blockOffset = this.#blockOffset;
     let low = 0;
@@ -211,11 +212,11 @@ export class KeyBlock {
   insert(position: number, key: ByteString, version: KeyVersion): void {
     assert(!this.isFull, "a full block is split before a key is added");
     const hasCapacity =
-      key.startsWith(this.#prefix) && this.#usedBytes() + key.length - this.#prefix.length <= this.#bytes.length;
+      key.startsWith(this.#prefix) && this.#usedBytes() + key.length - this.#prefix.length <= this.#suffixBytes.length;
     if (!hasCapacity) this.#reallocateFor(key, position === this.#count && !this.#isFromMiddleSplit);
     const slot = this.#count;
     let offset = this.#usedBytes();
-    for (let i = this.#prefix.length; i < key.length; i++) this.#bytes[offset++] = key.charCodeAt(i);
+    for (let i = this.#prefix.length; i < key.length; i++) this.#suffixBytes[offset++] = key.charCodeAt(i);
     this.#count++;
     const { order, words } = this.#page;
     words[this.#blockOffset * 3 + slot] = offset;
@@ -234,10 +235,10 @@ export class KeyBlock {
     this.#past.push(
       slot,
       numbers[offset] as number,
-      this.#word(PACKED_SUB_COLUMN + slot),
+      this.#readWord(PACKED_SUB_COLUMN + slot),
       numbers[offset + 1] as number,
       numbers[offset + 2] as number,
-      this.#word(ROW_BYTES_COLUMN + slot),
+      this.#readWord(ROW_BYTES_COLUMN + slot),
     );
     this.#write(slot, version);
     this.#updateAccounting();
@@ -281,13 +282,13 @@ export class KeyBlock {
    */
   discard(): void {
     this.unlink();
-    freeNow(this.#bytes);
+    freeNow(this.#suffixBytes);
     this.#past?.discard();
   }
 
   #updateAccounting(bytes = this.bytes): void {
-    this.#pages.blockBytes += bytes - this.#countedBytes;
-    this.#countedBytes = bytes;
+    this.#pages.blockBytes += bytes - this.#accountedBytes;
+    this.#accountedBytes = bytes;
   }
 
   #write(slot: number, version: KeyVersion): void {
@@ -325,7 +326,7 @@ export class KeyBlock {
     this.#pages.release(this.#page, this.#blockOffset);
     this.#page = page;
     this.#blockOffset = blockOffset;
-    this.#bytes = bytes;
+    this.#suffixBytes = bytes;
     this.#prefix = prefix;
     this.#count = slots.length;
     this.#past = past;
@@ -342,8 +343,8 @@ export class KeyBlock {
     for (let i = 0; i < 3; i++) {
       page.numbers[(blockOffset + to) * 3 + i] = this.#page.numbers[(this.#blockOffset + slot) * 3 + i] as number;
     }
-    page.words[blockOffset * 3 + PACKED_SUB_COLUMN + to] = this.#word(PACKED_SUB_COLUMN + slot);
-    page.words[blockOffset * 3 + ROW_BYTES_COLUMN + to] = this.#word(ROW_BYTES_COLUMN + slot);
+    page.words[blockOffset * 3 + PACKED_SUB_COLUMN + to] = this.#readWord(PACKED_SUB_COLUMN + slot);
+    page.words[blockOffset * 3 + ROW_BYTES_COLUMN + to] = this.#readWord(ROW_BYTES_COLUMN + slot);
   }
 
   /** Reallocates the suffix array for a key that lacks the common prefix or does not fit. */
@@ -355,9 +356,9 @@ export class KeyBlock {
     const bytes = new Uint8Array(
       count > 0 ? suffixCapacity(count + 1, needed, isAppend) : this.#initialCapacity(needed),
     );
-    if (prefix.length === this.#prefix.length) bytes.set(this.#bytes.subarray(0, used));
+    if (prefix.length === this.#prefix.length) bytes.set(this.#suffixBytes.subarray(0, used));
     else this.#copySuffixes(prefix.length, bytes, used);
-    this.#bytes = bytes;
+    this.#suffixBytes = bytes;
     this.#prefix = prefix;
   }
 
@@ -393,8 +394,8 @@ export class KeyBlock {
     const last = this.#count - 1;
     if (last >= 0) return copyPrefix(key, Math.min(this.#sharedWithKey(0, key), this.#sharedWithKey(last, key)));
     const { previous } = this;
-    const before = previous ? previous.#prefix : "";
-    return key.startsWith(before) ? before : copyPrefix(key, commonPrefixLength(key, before));
+    const previousPrefix = previous ? previous.#prefix : "";
+    return key.startsWith(previousPrefix) ? previousPrefix : copyPrefix(key, commonPrefixLength(key, previousPrefix));
   }
 
   /** Returns the length of the common prefix of `key` and the key at `position`. */
@@ -402,7 +403,7 @@ export class KeyBlock {
     const shared = commonPrefixLength(key, this.#prefix);
     if (shared < this.#prefix.length) return shared;
     const slot = this.slotAt(position);
-    return shared + sharedLength(key, shared, this.#bytes, this.#start(slot), this.#end(slot));
+    return shared + sharedLength(key, shared, this.#suffixBytes, this.#start(slot), this.#end(slot));
   }
 
   /**
@@ -412,12 +413,12 @@ export class KeyBlock {
   #commonPrefix(slots: Uint8Array): ByteString {
     const first = slots[0] as number;
     const length = this.#sharedBetweenSlots(first, slots[slots.length - 1] as number);
-    return length === this.#prefix.length ? this.#prefix : copyPrefix(this.keyOf(first), length);
+    return length === this.#prefix.length ? this.#prefix : copyPrefix(this.keyInSlot(first), length);
   }
 
   /** Returns the length of the common prefix of the keys in two slots. */
   #sharedBetweenSlots(first: number, last: number): number {
-    const bytes = this.#bytes;
+    const bytes = this.#suffixBytes;
     const start = this.#start(first);
     const shift = this.#start(last) - start;
     const end = Math.min(this.#end(first), this.#end(last) - shift);
@@ -432,7 +433,7 @@ export class KeyBlock {
 
   /** Copies a key without its first `skip` bytes to `offset` in `into`. Returns the end offset. */
   #copyKey(slot: number, skip: number, into: Uint8Array, offset: number): number {
-    const bytes = this.#bytes;
+    const bytes = this.#suffixBytes;
     const prefix = this.#prefix;
     let to = offset;
     for (let i = skip; i < prefix.length; i++) into[to++] = prefix.charCodeAt(i);
@@ -442,16 +443,16 @@ export class KeyBlock {
     return to + Math.max(0, end - start);
   }
 
-  #word(offset: number): number {
+  #readWord(offset: number): number {
     return this.#page.words[this.#blockOffset * 3 + offset] as number;
   }
 
   #start(slot: number): number {
-    return slot === 0 ? 0 : this.#word(slot - 1);
+    return slot === 0 ? 0 : this.#readWord(slot - 1);
   }
 
   #end(slot: number): number {
-    return this.#word(slot);
+    return this.#readWord(slot);
   }
 
   #usedBytes(): number {

@@ -29,7 +29,7 @@ export class KeyIndex implements KeyHistory {
 
   /** The key. It is rebuilt from the block's bytes on every access. */
   get key(): ByteString {
-    return this.#block.keyOf(this.#slot);
+    return this.#block.keyInSlot(this.#slot);
   }
 
   get keyLength(): number {

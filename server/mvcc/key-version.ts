@@ -1,5 +1,5 @@
 import type { Revision } from "../base/ids.ts";
-import { integer } from "../base/integer.ts";
+import { toSmallInteger } from "../base/small-integer.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
@@ -33,11 +33,11 @@ export function keyVersion(
   rowBytes: number,
 ): KeyVersion {
   return {
-    main: integer(main),
+    main: toSmallInteger(main),
     sub: packedSub >>> 1,
     isTombstone: (packedSub & 1) === 1,
-    createRevision: integer(createRevision),
-    version: integer(version),
-    rowBytes: integer(rowBytes),
+    createRevision: toSmallInteger(createRevision),
+    version: toSmallInteger(version),
+    rowBytes: toSmallInteger(rowBytes),
   };
 }

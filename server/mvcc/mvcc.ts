@@ -165,7 +165,7 @@ export class Mvcc implements RangeView, RecordCache {
     this.#stats.cacheMisses += misses;
   }
 
-  admits(first: RevisionKey): boolean {
+  admitsLargeRead(first: RevisionKey): boolean {
     return this.#doorkeeper.admits(first);
   }
 

@@ -1,7 +1,7 @@
 import { must } from "../base/assert.ts";
 import type { Slices } from "../base/slices.ts";
 import { BLOCK_KEYS, type ColumnPages } from "./column-page.ts";
-import { FIXED_BLOCK_BYTES, fixedShare, KeyBlock } from "./key-block.ts";
+import { FIXED_BLOCK_BYTES, fixedMemoryFraction, KeyBlock } from "./key-block.ts";
 import { FIXED_PAST_BYTES } from "./past-versions.ts";
 
 /** How many blocks one slice visits. */
@@ -9,14 +9,14 @@ const SLICE_BLOCKS = 64;
 /**
  * The number of recent keys that the planner keeps state for. It must be a power of two and exceed a block's capacity.
  */
-const WINDOW = 2 * BLOCK_KEYS;
-const MASK = WINDOW - 1;
+const WINDOW_KEYS = 2 * BLOCK_KEYS;
+const WINDOW_MASK = WINDOW_KEYS - 1;
 /** A block's accounted fixed memory, indexed by its number of keys minus one, without and with history. */
 const COSTS_WITHOUT_HISTORY = fixedCosts(FIXED_BLOCK_BYTES);
 const COSTS_WITH_HISTORY = fixedCosts(FIXED_BLOCK_BYTES + FIXED_PAST_BYTES);
 
 function fixedCosts(bytes: number): Float64Array {
-  return Float64Array.from({ length: BLOCK_KEYS }, (_, i) => Math.ceil(bytes * fixedShare(i + 1)));
+  return Float64Array.from({ length: BLOCK_KEYS }, (_, i) => Math.ceil(bytes * fixedMemoryFraction(i + 1)));
 }
 
 /**
@@ -52,13 +52,13 @@ export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBloc
 function* cheapestSizes(first: KeyBlock): Slices<number[]> {
   let keys = 0;
   for (let block: KeyBlock | undefined = first; block; block = block.next) keys += block.count;
-  const planner = new Planner(keys);
+  const planner = new PartitionPlanner(keys);
   let blocks = 0;
   for (let block: KeyBlock | undefined = first; block; block = block.next) {
     for (let position = 0; position < block.count; position++) {
       const slot = block.slotAt(position);
       const { past } = block;
-      planner.add(block.sharedWithPrevious(position), past?.narrowBytes(slot) ?? 0, past?.needsWide(slot) ?? false);
+      planner.add(block.sharedWithPrevious(position), past?.bytesAs32Bit(slot) ?? 0, past?.needs64Bits(slot) ?? false);
     }
     if (++blocks % SLICE_BLOCKS === 0) yield;
   }
@@ -69,43 +69,43 @@ function* cheapestSizes(first: KeyBlock): Slices<number[]> {
  * Finds the cheapest partition of a key sequence into blocks, by dynamic programming. The costs omit the parts that are
  * equal for all partitions: the full length of each key, and its history in 32-bit form.
  */
-class Planner {
+class PartitionPlanner {
   /** For each key: the size of the last block of the cheapest chain that ends with it. */
   readonly #lastSizes: Uint8Array;
   /** For each recent key: the cost of the cheapest chain before it, plus the separator of a block that begins with it. */
-  readonly #startCosts = new Float64Array(WINDOW);
+  readonly #startCosts = new Float64Array(WINDOW_KEYS);
   /** For each recent key: how many bytes it shares with the key before. */
-  readonly #shared = new Float64Array(WINDOW);
+  readonly #sharedPrefixLengths = new Float64Array(WINDOW_KEYS);
   /** For each recent key: the total size of the histories of all earlier keys. */
-  readonly #pastBytesBefore = new Float64Array(WINDOW);
-  #keys = 0;
+  readonly #pastBytesBefore = new Float64Array(WINDOW_KEYS);
+  #keyCount = 0;
   #cost = 0;
   #pastBytes = 0;
-  #lastWide = -1;
+  #lastWideKey = -1;
 
   constructor(keys: number) {
     this.#lastSizes = new Uint8Array(keys);
   }
 
   add(sharedLength: number, pastBytes: number, isWide: boolean): void {
-    const [startCosts, shared, pastBytesBefore] = [this.#startCosts, this.#shared, this.#pastBytesBefore];
-    const last = this.#keys++;
-    startCosts[last & MASK] = this.#cost + sharedLength;
-    shared[last & MASK] = sharedLength;
-    pastBytesBefore[last & MASK] = this.#pastBytes;
+    const [startCosts, shared, pastBytesBefore] = [this.#startCosts, this.#sharedPrefixLengths, this.#pastBytesBefore];
+    const last = this.#keyCount++;
+    startCosts[last & WINDOW_MASK] = this.#cost + sharedLength;
+    shared[last & WINDOW_MASK] = sharedLength;
+    pastBytesBefore[last & WINDOW_MASK] = this.#pastBytes;
     const allPastBytes = (this.#pastBytes += pastBytes);
-    if (isWide) this.#lastWide = last;
-    const lastWide = this.#lastWide;
+    if (isWide) this.#lastWideKey = last;
+    const lastWideKey = this.#lastWideKey;
     let prefixLength = Number.MAX_SAFE_INTEGER;
     let minCost = Infinity;
     let bestStart = last;
     for (let start = last, end = Math.max(0, last - BLOCK_KEYS + 1); start >= end; start--) {
-      const windowIndex = start & MASK;
+      const windowIndex = start & WINDOW_MASK;
       let cost = (startCosts[windowIndex] as number) - (last - start) * prefixLength;
       const blockPastBytes = allPastBytes - (pastBytesBefore[windowIndex] as number);
       cost += (blockPastBytes > 0 ? COSTS_WITH_HISTORY : COSTS_WITHOUT_HISTORY)[last - start] as number;
       // A single number above 32 bits doubles the size of the whole block's history.
-      if (lastWide >= start) cost += blockPastBytes;
+      if (lastWideKey >= start) cost += blockPastBytes;
       if (cost < minCost) {
         minCost = cost;
         bestStart = start;
@@ -118,7 +118,7 @@ class Planner {
 
   sizes(): number[] {
     const sizes: number[] = [];
-    for (let end = this.#keys; end > 0; end -= must(sizes.at(-1))) sizes.push(this.#lastSizes[end - 1] as number);
+    for (let end = this.#keyCount; end > 0; end -= must(sizes.at(-1))) sizes.push(this.#lastSizes[end - 1] as number);
     return sizes.toReversed();
   }
 }

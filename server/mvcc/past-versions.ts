@@ -28,8 +28,8 @@ export class PastVersions {
   /** The part of `#used` that abandoned regions occupy. */
   #abandoned = 0;
 
-  constructor(capacity: number = MIN_CAPACITY, isWide = false) {
-    this.#numbers = allocateNumbers(capacity, isWide);
+  constructor(capacity: number = MIN_CAPACITY, is64Bit = false) {
+    this.#numbers = allocateNumbers(capacity, is64Bit);
   }
 
   /**
@@ -42,8 +42,8 @@ export class PastVersions {
       0,
     );
     if (capacity === 0) return undefined;
-    const isWide = sources.some((source, i) => source?.needsWide(slots[i] as number));
-    const packed = new PastVersions(capacity, isWide);
+    const is64Bit = sources.some((source, i) => source?.needs64Bits(slots[i] as number));
+    const packed = new PastVersions(capacity, is64Bit);
     for (const [i, source] of sources.entries()) if (source) packed.#copyRegion(i, source, slots[i] as number);
     return packed;
   }
@@ -57,13 +57,13 @@ export class PastVersions {
   }
 
   /** Returns the minimum memory for a key's versions, assuming that all numbers in the block fit in 32 bits. */
-  narrowBytes(slot: number): number {
+  bytesAs32Bit(slot: number): number {
     return regionCapacity(this.count(slot)) * STRIDE * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   /** Whether a number in a key's versions needs more than 32 bits. */
-  needsWide(slot: number): boolean {
-    if (!this.#isWide) return false;
+  needs64Bits(slot: number): boolean {
+    if (!this.#is64Bit) return false;
     const numbers = this.#numbers.subarray(this.#offset(slot, 0), this.#offset(slot, this.count(slot)));
     return numbers.some((number) => number >>> 0 !== number);
   }
@@ -78,8 +78,8 @@ export class PastVersions {
   ): void {
     const count = this.count(slot);
     if ((count & (count - 1)) === 0) this.#growRegion(slot);
-    const isNarrow = main >>> 0 === main && createRevision >>> 0 === createRevision && version >>> 0 === version;
-    if (!isNarrow && !this.#isWide) this.#numbers = new Float64Array(this.#numbers);
+    const fitsIn32Bits = main >>> 0 === main && createRevision >>> 0 === createRevision && version >>> 0 === version;
+    if (!fitsIn32Bits && !this.#is64Bit) this.#numbers = new Float64Array(this.#numbers);
     const offset = this.#offset(slot, count);
     const numbers = this.#numbers;
     numbers[offset] = main;
@@ -137,7 +137,7 @@ export class PastVersions {
     let capacity = 0;
     for (let i = 0; i < slots.length; i++) capacity += regionCapacity(this.count(slots[i] as number));
     if (capacity === 0) return undefined;
-    const copy = new PastVersions(capacity, this.#isWide);
+    const copy = new PastVersions(capacity, this.#is64Bit);
     for (let i = 0; i < slots.length; i++) copy.#copyRegion(i, this, slots[i] as number);
     return copy;
   }
@@ -158,7 +158,7 @@ export class PastVersions {
     freeNow(this.#numbers);
   }
 
-  get #isWide(): boolean {
+  get #is64Bit(): boolean {
     return this.#numbers instanceof Float64Array;
   }
 
@@ -193,12 +193,12 @@ export class PastVersions {
     // Deleting a range adds exactly one version per key, so one growth step stops at exactly BLOCK_KEYS.
     const size = needed <= BLOCK_KEYS ? Math.min(2 * needed, BLOCK_KEYS) : needed + Math.max(needed >> 2, BLOCK_KEYS);
     if (this.#abandoned * 4 < this.#used) {
-      const numbers = allocateNumbers(size, this.#isWide);
+      const numbers = allocateNumbers(size, this.#is64Bit);
       numbers.set(this.#numbers);
       this.#numbers = numbers;
       return;
     }
-    const packed = new PastVersions(size - this.#abandoned, this.#isWide);
+    const packed = new PastVersions(size - this.#abandoned, this.#is64Bit);
     for (let slot = 0; slot < BLOCK_KEYS; slot++) packed.#copyRegion(slot, this, slot);
     this.#regions.set(packed.#regions);
     this.#numbers = packed.#numbers;
@@ -218,6 +218,6 @@ function regionCapacity(count: number): number {
   return count < 2 ? count : 2 ** (32 - Math.clz32(count - 1));
 }
 
-function allocateNumbers(versions: number, isWide: boolean): Uint32Array | Float64Array {
-  return isWide ? new Float64Array(versions * STRIDE) : new Uint32Array(versions * STRIDE);
+function allocateNumbers(versions: number, is64Bit: boolean): Uint32Array | Float64Array {
+  return is64Bit ? new Float64Array(versions * STRIDE) : new Uint32Array(versions * STRIDE);
 }

@@ -29,7 +29,7 @@ export function readPoint(view: RangeView & RecordCache, request: RangeRequest):
   view.countRange();
   const header = revisionHeader(view.currentRevision);
   return new RangeWireResponse(
-    { header, count: records.length, strip: undefined, more: false, arrange: undefined },
+    { header, count: records.length, strip: undefined, more: false, sortAndLimit: undefined },
     records,
   );
 }

@@ -29,7 +29,7 @@ export class RangeChunks {
   readonly #startRevision: Revision;
   /** Its `versions` are those that have been found but not yet assigned to a chunk. */
   readonly #collector: VersionCollector;
-  readonly #allowance = newCacheAllowance();
+  readonly #cacheAllowance = newCacheAllowance();
   #remainingRange: KeyRange | undefined;
   #sentCount = 0;
   #isDone = false;
@@ -75,9 +75,9 @@ export class RangeChunks {
       more,
       count,
       strip: recordStripper(this.#view, request),
-      arrange: isOnlyChunk ? recordSorter(request) : undefined,
+      sortAndLimit: isOnlyChunk ? recordSorter(request) : undefined,
     };
-    return { read: buildRangeResponse(this.#cache, { neededVersions, frame }, this.#allowance) };
+    return { read: buildRangeResponse(this.#cache, { neededVersions, frame }, this.#cacheAllowance) };
   }
 
   /** Removes and returns the versions for one chunk. */

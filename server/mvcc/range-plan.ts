@@ -44,7 +44,7 @@ export interface RangeFrame {
    * Sorts the records of `neededVersions` and drops those beyond the limit. Undefined if they are already sorted and
    * limited.
    */
-  readonly arrange: ((records: readonly Uint8Array[]) => Slices<readonly Uint8Array[]>) | undefined;
+  readonly sortAndLimit: ((records: readonly Uint8Array[]) => Slices<readonly Uint8Array[]>) | undefined;
 }
 
 /** The plan for a range response: the versions whose records must be fetched, and the frame around them. */
@@ -94,7 +94,7 @@ export function recordStripper(view: RangeView, { keysOnly, sortTarget }: RangeR
 }
 
 /** Returns the function that sorts and limits the records of a range sorted by value, or undefined for other ranges. */
-export function recordSorter(request: RangeRequest): RangeFrame["arrange"] {
+export function recordSorter(request: RangeRequest): RangeFrame["sortAndLimit"] {
   return request.sortTarget === SortTarget.VALUE
     ? (records) => sortByValue(records, request, rangeLimit(request))
     : undefined;
@@ -129,7 +129,7 @@ function* finishPlan(
     count,
     strip,
     more,
-    arrange: recordSorter(request),
+    sortAndLimit: recordSorter(request),
   };
   return { neededVersions, frame };
 }

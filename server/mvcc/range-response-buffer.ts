@@ -31,7 +31,7 @@ export class RangeResponseBuffer {
   }
 
   /** Whether `frameInPlace` can be used. Smaller buffers are copied instead. */
-  get canBeFramed(): boolean {
+  get canCompleteInPlace(): boolean {
     return this.#margin > 0;
   }
 
@@ -39,13 +39,16 @@ export class RangeResponseBuffer {
    * Writes the other fields into the margins and returns the complete message, so that the largest responses need no
    * second copy.
    */
-  frameInPlace(before: Uint8Array, after: Uint8Array): Uint8Array {
-    assert(Math.max(before.length, after.length) <= this.#margin, "the other fields fit into the margins");
-    const [start, end] = [this.#margin - before.length, this.#margin + this.#recordBytes().length];
+  completeInPlace(leadingFields: Uint8Array, trailingFields: Uint8Array): Uint8Array {
+    assert(
+      Math.max(leadingFields.length, trailingFields.length) <= this.#margin,
+      "the other fields fit into the margins",
+    );
+    const [start, end] = [this.#margin - leadingFields.length, this.#margin + this.#recordBytes().length];
     const { buffer } = this.#requireWriter();
-    buffer.set(before, start);
-    buffer.set(after, end);
-    return narrowBorrowedBuffer(buffer, start, end + after.length);
+    buffer.set(leadingFields, start);
+    buffer.set(trailingFields, end);
+    return narrowBorrowedBuffer(buffer, start, end + trailingFields.length);
   }
 
   add(records: readonly Uint8Array[]): Slices<void> {

@@ -81,12 +81,15 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
   }
 
   protected override encodeInPlace(): Uint8Array | undefined {
-    if (!this.#responseBuffer?.canBeFramed) return undefined;
+    if (!this.#responseBuffer?.canCompleteInPlace) return undefined;
     const writer = new WireWriter(new Uint8Array(this.#size() - this.#responseBuffer.length));
     if (this.header) writeHeaderField(writer, this.header);
     const headerEnd = writer.position;
     this.#writeCounters(writer);
-    return this.#responseBuffer.frameInPlace(writer.buffer.subarray(0, headerEnd), writer.buffer.subarray(headerEnd));
+    return this.#responseBuffer.completeInPlace(
+      writer.buffer.subarray(0, headerEnd),
+      writer.buffer.subarray(headerEnd),
+    );
   }
 
   /** Encodes at most one record without generators, because it needs no pauses (see `readPoint`). */
@@ -126,18 +129,22 @@ export function* buildRangeResponse(
   allowance?: CacheAllowance,
 ): Fetching<RangeWireResponse> {
   const bytes = recordBytes(neededVersions);
-  if (frame.strip && !frame.arrange && bytes > BATCH_BYTES) {
+  if (frame.strip && !frame.sortAndLimit && bytes > BATCH_BYTES) {
     const keys = yield* fetchKeysOnly(fetchInBatches(cache, neededVersions, allowance), frame.strip);
     return new RangeWireResponse({ ...frame, strip: undefined }, keys);
   }
   if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
-  if (!frame.strip && !frame.arrange && (bytes > MAX_POOLED_BYTES || shouldUseResponseBuffer(cache, neededVersions))) {
+  if (
+    !frame.strip &&
+    !frame.sortAndLimit &&
+    (bytes > MAX_POOLED_BYTES || shouldUseResponseBuffer(cache, neededVersions))
+  ) {
     const responseBuffer = new RangeResponseBuffer(TAG.kvs, neededVersions);
     for (const batch of fetchInBatches(cache, neededVersions, allowance)) yield* responseBuffer.add(yield* batch);
     return new RangeWireResponse(frame, responseBuffer);
   }
   const records = yield* fetchRecords(cache, neededVersions, allowance);
-  return new RangeWireResponse(frame, frame.arrange ? yield* frame.arrange(records) : records);
+  return new RangeWireResponse(frame, frame.sortAndLimit ? yield* frame.sortAndLimit(records) : records);
 }
 
 /** Drops the values of each batch as it arrives, so a keys-only range needs memory for its keys and for one batch. */

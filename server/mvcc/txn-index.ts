@@ -30,12 +30,14 @@ export class TxnIndex implements HistoryIndex {
 
   scan(range: KeyRange, limit: number, visit: (history: KeyHistory) => void): KeyRange | undefined {
     const changed: ByteString[] = [];
-    const restChanged = this.#orderedChanges().scan(range, limit, ({ key }) => changed.push(key));
+    const remainingChangedRange = this.#orderedChanges().scan(range, limit, ({ key }) => changed.push(key));
     // If changed keys remain, stop at the first of them, so that the next call visits it.
-    const scanRange: KeyRange = restChanged ? { from: range.from, to: restChanged.from, isSingle: false } : range;
-    let next = 0;
+    const scanRange: KeyRange = remainingChangedRange
+      ? { from: range.from, to: remainingChangedRange.from, isSingle: false }
+      : range;
+    let nextChangeIndex = 0;
     const visitChanged = (isBefore: (key: ByteString) => boolean): void => {
-      for (let key = changed[next]; key !== undefined && isBefore(key); key = changed[++next]) {
+      for (let key = changed[nextChangeIndex]; key !== undefined && isBefore(key); key = changed[++nextChangeIndex]) {
         visit(must(this.get(key)));
       }
     };
@@ -45,7 +47,7 @@ export class TxnIndex implements HistoryIndex {
       if (!this.#changed.has(key)) visit(history);
     });
     visitChanged((key) => rest === undefined || key < rest.from);
-    return rest ? { ...rest, to: range.to } : restChanged;
+    return rest ? { ...rest, to: range.to } : remainingChangedRange;
   }
 
   #orderedChanges(): TreeIndex {

@@ -3,7 +3,7 @@ import { Slab } from "../base/slab.ts";
 import { RecordTable } from "./record-table.ts";
 
 /** The memory overhead of an entry: two to four slots in the table. */
-const ENTRY_OVERHEAD = 96;
+const ENTRY_OVERHEAD_BYTES = 96;
 
 /** The size of a generation before any read has missed. */
 const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
@@ -11,9 +11,9 @@ const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
  * A cache that is not being read shrinks to this fraction, so that it still holds the latest writes for a future
  * reader.
  */
-const UNREAD_SHARE = 1 / 4;
+const UNREAD_SIZE_FRACTION = 1 / 4;
 /** The fraction of the cache's growth that remains after a generation without misses. */
-const DECAY = 7 / 8;
+const GROWTH_DECAY = 7 / 8;
 
 /**
  * Caches the stored records (raw bytes) of recent and frequently read revisions, up to a limit in bytes.
@@ -26,7 +26,7 @@ const DECAY = 7 / 8;
  */
 export class ValueCache {
   readonly #maxGenerationBytes: number;
-  readonly #share: () => number;
+  readonly #usableFraction: () => number;
   #young: Generation;
   #old: Generation;
   /** How much the misses have added to the size of a generation. */
@@ -36,8 +36,8 @@ export class ValueCache {
   #unreadGenerations = Infinity;
 
   /** `share` returns the fraction of `maxBytes` that the cache may currently use. */
-  constructor(maxBytes: number, share: () => number = () => 1) {
-    this.#share = share;
+  constructor(maxBytes: number, usableFraction: () => number = () => 1) {
+    this.#usableFraction = usableFraction;
     this.#maxGenerationBytes = maxBytes / 2;
     this.#young = new Generation(this.#maxGenerationBytes);
     this.#old = new Generation(0);
@@ -65,7 +65,7 @@ export class ValueCache {
   /** Adds a copy of a record that a read had to fetch, and lets the cache grow by as much. */
   setFetched(main: Revision, sub: number, record: Uint8Array): void {
     this.#hasMissed = true;
-    this.#growthBytes = Math.min(this.#maxGenerationBytes, this.#growthBytes + record.length + ENTRY_OVERHEAD);
+    this.#growthBytes = Math.min(this.#maxGenerationBytes, this.#growthBytes + record.length + ENTRY_OVERHEAD_BYTES);
     this.#addCopy(main, sub, record);
   }
 
@@ -81,7 +81,7 @@ export class ValueCache {
 
   /** Returns false if the young generation already has the record, or if the record is larger than half the cache. */
   #reserve(main: Revision, sub: number, record: Uint8Array): boolean {
-    const bytes = record.length + ENTRY_OVERHEAD;
+    const bytes = record.length + ENTRY_OVERHEAD_BYTES;
     if (bytes > this.#maxGenerationBytes || this.#young.records.has(main, sub)) return false;
     if (this.#young.bytes > 0 && this.#young.bytes + bytes > this.#generationBytes) this.#rotate();
     this.#young.bytes += bytes;
@@ -89,12 +89,15 @@ export class ValueCache {
   }
 
   get #generationBytes(): number {
-    const bytes = Math.min(this.#maxGenerationBytes * this.#share(), INITIAL_GENERATION_BYTES + this.#growthBytes);
-    return this.#unreadGenerations < 2 ? bytes : bytes * UNREAD_SHARE;
+    const bytes = Math.min(
+      this.#maxGenerationBytes * this.#usableFraction(),
+      INITIAL_GENERATION_BYTES + this.#growthBytes,
+    );
+    return this.#unreadGenerations < 2 ? bytes : bytes * UNREAD_SIZE_FRACTION;
   }
 
   #rotate(): void {
-    if (!this.#hasMissed) this.#growthBytes *= DECAY;
+    if (!this.#hasMissed) this.#growthBytes *= GROWTH_DECAY;
     this.#hasMissed = false;
     this.#unreadGenerations++;
     this.#old = this.#young;

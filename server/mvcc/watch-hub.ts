@@ -17,19 +17,19 @@ export interface Watcher extends WatchTarget {
   /**
    * Called instead of `deliver` if a revision has too many matching events. The watcher must read them from history.
    */
-  readLater(revision: Revision): void;
+  deferToHistory(revision: Revision): void;
 }
 
 /** The most events that a watcher gets in one event-loop iteration. It reads a larger revision from history. */
 export const MAX_EVENTS_AT_ONCE = 1000;
 /** The most deliveries (events times watchers) in one event-loop iteration. They take about a millisecond. */
-const MAX_DELIVERIES_AT_ONCE = 10_000;
+const MAX_DELIVERIES_PER_ITERATION = 10_000;
 /** How many events are delivered or skipped between two readings of the clock. */
-const SLICE_WORK = 1000;
+const EVENTS_PER_SLICE = 1000;
 /** Limits the total length of one revision's event lists. Beyond it, watchers with more than one event read history. */
 const MAX_LIST_ENTRIES = 1_000_000;
 
-type Group = Set<Watcher>;
+type WatcherGroup = Set<Watcher>;
 
 /**
  * Dispatches new events to the synced watchers that match them. Watchers of a single key are found in a hash map, and
@@ -37,8 +37,8 @@ type Group = Set<Watcher>;
  * to a put of another key.
  */
 export class WatchHub {
-  readonly #byKey = new LargeMap<Group>();
-  readonly #byRange = new IntervalTree<Group>();
+  readonly #byKey = new LargeMap<WatcherGroup>();
+  readonly #byRange = new IntervalTree<WatcherGroup>();
   #watcherCount = 0;
   #isNotifying = false;
 
@@ -87,19 +87,19 @@ export class WatchHub {
     if (this.#watcherCount === 0) return false;
     if (changes.length > MAX_EVENTS_AT_ONCE) return true;
     // Common case: there are too few watchers to matter, even if all of them match.
-    const units = changes.reduce((sum, { key }) => sum + keyUnits(key.length), 0);
-    if (units * this.#watcherCount <= MAX_DELIVERIES_AT_ONCE) return false;
+    const weightedChangeCount = changes.reduce((sum, { key }) => sum + keyUnits(key.length), 0);
+    if (weightedChangeCount * this.#watcherCount <= MAX_DELIVERIES_PER_ITERATION) return false;
     let deliveries = 0;
     return changes.some(({ name }) => {
       this.#visitMatchingGroups(name, ({ size }) => (deliveries += size * keyUnits(name.length)));
-      return deliveries > MAX_DELIVERIES_AT_ONCE;
+      return deliveries > MAX_DELIVERIES_PER_ITERATION;
     });
   }
 
   /** Like `notify`, but yields between slices. No other revision may be dispatched until it is done. */
   *notifyInSlices(changes: readonly KeyChange[], revision: Revision): Slices<void> {
     this.#isNotifying = true;
-    const eventsByGroup = new Map<Group, Event[] | "too many">();
+    const eventsByGroup = new Map<WatcherGroup, Event[] | "too many">();
     let listEntries = 0;
     let work = 0;
     for (const change of changes) {
@@ -115,7 +115,7 @@ export class WatchHub {
         work += keyUnits(change.name.length);
       });
       work += keyUnits(change.name.length);
-      if (work < SLICE_WORK) continue;
+      if (work < EVENTS_PER_SLICE) continue;
       work = 0;
       yield;
     }
@@ -125,7 +125,7 @@ export class WatchHub {
       for (const watcher of group) {
         if (revision >= watcher.minRevision) dispatchToWatcher(watcher, filteredEvents, revision);
         work += 1 + (filteredEvents?.all.length ?? 0);
-        if (work < SLICE_WORK) continue;
+        if (work < EVENTS_PER_SLICE) continue;
         work = 0;
         yield;
       }
@@ -145,17 +145,17 @@ export class WatchHub {
     for (const watcher of watchers) if (passesFilter(watcher, event)) watcher.deliver(events, revision);
   }
 
-  #visitMatchingGroups(key: ByteString, visit: (group: Group) => void): void {
+  #visitMatchingGroups(key: ByteString, visit: (group: WatcherGroup) => void): void {
     const single = this.#byKey.get(key);
     if (single) visit(single);
-    this.#byRange.stab(key, visit);
+    this.#byRange.forEachContaining(key, visit);
   }
 
-  #getOrCreateGroup(watcher: Watcher): Group {
+  #getOrCreateGroup(watcher: Watcher): WatcherGroup {
     const { from, to, isSingle } = keyRange(watcher.key, watcher.rangeEnd);
     const existingGroup = isSingle ? this.#byKey.get(from) : this.#byRange.get(from, to);
     if (existingGroup) return existingGroup;
-    const group: Group = new Set();
+    const group: WatcherGroup = new Set();
     if (isSingle) this.#byKey.set(from, group);
     else this.#byRange.add(from, to, group);
     return group;
@@ -164,7 +164,7 @@ export class WatchHub {
 
 function dispatchToWatcher(watcher: Watcher, filteredEvents: FilteredEvents | undefined, revision: Revision): void {
   if (!filteredEvents) {
-    watcher.readLater(revision);
+    watcher.deferToHistory(revision);
     return;
   }
   const watcherEvents = filteredEvents.forWatcher(watcher);

@@ -208,15 +208,15 @@ export class WriteTxn implements RangeView {
     const { index } = this;
     let rest: KeyRange | undefined = range;
     while (rest) {
-      let units = 0;
+      let weightedKeyCount = 0;
       rest = index.scan(rest, SLICE_KEYS, (history) => {
         const key = history.isAlive ? history.key : undefined;
-        units += keyUnits(key?.length ?? 0);
+        weightedKeyCount += keyUnits(key?.length ?? 0);
         if (key === undefined) return;
         const version = this.#delete(key, history.newest());
         if (shouldReturnVersions) deleted.push(version);
       });
-      if (pace.isDue(units)) yield;
+      if (pace.shouldYield(weightedKeyCount)) yield;
     }
     return deleted;
   }
@@ -241,8 +241,8 @@ export class WriteTxn implements RangeView {
    * 3. The write buffer, where readers can see the changes, in one event-loop iteration.
    */
   write(): Slices<void> | undefined {
-    let units = 0;
-    if (this.#changes.some(({ name }) => (units += keyUnits(name.length)) > SLICE_CHANGES))
+    let weightedKeyCount = 0;
+    if (this.#changes.some(({ name }) => (weightedKeyCount += keyUnits(name.length)) > SLICE_CHANGES))
       return this.#writeInSlices();
     for (const change of this.#changes) {
       this.#writeToIndex(change);
@@ -266,12 +266,12 @@ export class WriteTxn implements RangeView {
   }
 
   *#eachInSlices(write: (change: Change) => void): Slices<void> {
-    let units = 0;
+    let weightedKeyCount = 0;
     for (const change of this.#changes) {
       write(change);
-      units += keyUnits(change.name.length);
-      if (units < SLICE_CHANGES) continue;
-      units = 0;
+      weightedKeyCount += keyUnits(change.name.length);
+      if (weightedKeyCount < SLICE_CHANGES) continue;
+      weightedKeyCount = 0;
       yield;
     }
   }

@@ -42,7 +42,7 @@ export interface NodeConfig {
   readonly electionTicks: number;
   readonly preVote: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
-  readonly callersMs: number;
+  readonly peerDialWindowMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   /** Limits the bytes of entries that each of the two counts above keeps in memory. */
@@ -98,7 +98,7 @@ export interface NodeDependencies {
   /** Compares the peer URLs of a joining member. Defaults to an exact string comparison. */
   readonly sameUrls?: SameUrls | undefined;
   /** Waits for running members to dial this member, and resolves with their peer URLs. */
-  readonly earlyPeers?: FindEarlyPeers | undefined;
+  readonly findEarlyPeers?: FindEarlyPeers | undefined;
   /**
    * Awaited once the member's log is on disk, and before the member sends or receives any message. Use it to persist
    * anything that must be durable before peers learn of this member. If it rejects, the start fails and no peer has

@@ -53,12 +53,12 @@ export class NodeRuntime {
   readonly #log: Log;
   readonly #spaceAlarm: SpaceAlarm;
   readonly #effects: ApplyEffects;
-  readonly #versions: VersionMonitor;
+  readonly #versionMonitor: VersionMonitor;
   readonly #leases: LeaseExpiry;
-  readonly #changes: MemberChanges;
-  readonly #corruption: CorruptionCheck;
-  readonly #transfer: LeaderTransfer;
-  readonly #snapshots: SnapshotTransfer;
+  readonly #memberChanges: MemberChanges;
+  readonly #corruptionCheck: CorruptionCheck;
+  readonly #leaderTransfer: LeaderTransfer;
+  readonly #snapshotTransfer: SnapshotTransfer;
   readonly #autoCompactor: AutoCompactor | undefined;
   readonly #ticker: Timer;
   readonly #publisher: MemberPublisher;
@@ -73,18 +73,18 @@ export class NodeRuntime {
     this.#pauseDetector = this.#makePauseDetector();
     const leadership = new Leadership(this.#pauseDetector);
     this.#leadership = leadership;
-    this.#requests = this.#makeRequests();
+    this.#requests = this.#makeRequestComponents();
     this.#failureCheck = this.#makeFailureCheck();
     this.#applyQueue = this.#makeApplyQueue();
     this.#log = this.#openLog();
     const { selfId, clusterId, replica } = recovered;
     const { clock, logger, onFatal: onFailure } = dependencies;
     const shared = { selfId, replica, leadership, clock, calls: this.#calls, logger, propose: this.#propose };
-    const catchUp = (): Promise<void> => this.#requests.readGate.wait();
+    const catchUp = (): Promise<void> => this.#requests.readBarrier.wait();
     const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
     this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
     this.#effects = this.#makeEffects();
-    this.#versions = new VersionMonitor({ ...shared, log: this.#log });
+    this.#versionMonitor = new VersionMonitor({ ...shared, log: this.#log });
     this.#leases = new LeaseExpiry({
       ...shared,
       workQueue: this.#state.workQueue,
@@ -94,18 +94,18 @@ export class NodeRuntime {
       hasFastKeepAlive: config.hasFastKeepAlive,
       hasCheckpoints: config.hasLeaseCheckpoints,
       applied: this.#state.applied,
-      committed: () => this.#log.status.commit,
+      commitIndex: () => this.#log.status.commit,
       catchUp,
     });
-    this.#corruption = new CorruptionCheck({
+    this.#corruptionCheck = new CorruptionCheck({
       ...shared,
       hashing: this.#state.hashing,
       catchUp,
       corruptCheckMs: config.corruptCheckMs,
       compactHashCheckMs: config.compactHashCheckMs,
     });
-    this.#changes = this.#makeChanges();
-    this.#snapshots = new SnapshotTransfer({
+    this.#memberChanges = this.#makeMemberChanges();
+    this.#snapshotTransfer = new SnapshotTransfer({
       state: this.#state,
       replica,
       clock,
@@ -113,11 +113,18 @@ export class NodeRuntime {
       log: this.#log,
       applyQueue: this.#applyQueue,
       onInstalled: () => {
-        this.#leases.onLeadership();
+        this.#leases.updateLessorRole();
       },
     });
     const members = (): readonly Member[] => replica.machine.membership.members;
-    this.#transfer = new LeaderTransfer({ selfId, members, leadership, clock, log: this.#log, electionTimeoutMs });
+    this.#leaderTransfer = new LeaderTransfer({
+      selfId,
+      members,
+      leadership,
+      clock,
+      log: this.#log,
+      electionTimeoutMs,
+    });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
     this.#ticker = clock.every(config.tickMs, this.#tick);
     this.#state.compactor.start();
@@ -140,7 +147,7 @@ export class NodeRuntime {
       replica,
       leadership,
       clock,
-      changes: this.#changes,
+      changes: this.#memberChanges,
       stats: this.#state.stats,
       calls: this.#calls,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
@@ -155,7 +162,7 @@ export class NodeRuntime {
       leadership,
       members,
       config: this.#config,
-      readGate: this.#requests.readGate,
+      readBarrier: this.#requests.readBarrier,
       leases: this.#leases,
       logins: this.#requests.logins,
       raftStatus: () => {
@@ -164,10 +171,10 @@ export class NodeRuntime {
       },
       propose: this.#propose,
       spaceAlarm: this.#spaceAlarm,
-      transferLeader: (target) => this.#transfer.transferTo(target, this.#requests.requestTimeoutMs),
+      transferLeader: (target) => this.#leaderTransfer.transferTo(target, this.#requests.requestTimeoutMs),
       published: this.#publisher.published,
-      checkCorruption: () => this.#corruption.runInitialCheck(),
-      transferAway: () => this.#transfer.transferAway(2 * this.#requests.electionTimeoutMs).catch(() => false),
+      checkCorruption: () => this.#corruptionCheck.runInitialCheck(),
+      transferAway: () => this.#leaderTransfer.transferAway(2 * this.#requests.electionTimeoutMs).catch(() => false),
       stop: () => this.#stop(),
     });
   }
@@ -182,20 +189,20 @@ export class NodeRuntime {
     return new PauseDetector({
       clock: this.#dependencies.clock,
       tickMs: this.#config.tickMs,
-      confirmLeader: () => this.#requests.readGate.wait(),
+      confirmLeader: () => this.#requests.readBarrier.wait(),
       onPause: (pausedMs) => {
         this.#dependencies.logger.warn("process pause detected", { took: `${pausedMs.toFixed(0)}ms` });
         this.#leadership.afterPause(pausedMs);
         this.#requests.logins.afterPause(pausedMs);
       },
-      onCurrent: (sinceMs) => {
+      onLeaderConfirmed: (sinceMs) => {
         this.#leases.postpone(sinceMs);
-        if (this.#leadership.isLeader) this.#versions.onLeadershipConfirmed();
+        if (this.#leadership.isLeader) this.#versionMonitor.onLeadershipConfirmed();
       },
     });
   }
 
-  #makeRequests(): RequestComponents {
+  #makeRequestComponents(): RequestComponents {
     return makeRequestComponents({
       config: this.#config,
       dependencies: this.#dependencies,
@@ -226,8 +233,8 @@ export class NodeRuntime {
       onConfOutcome: (outcome, change) => {
         this.#onConfOutcome(outcome, change);
       },
-      onFacts: (facts) => {
-        this.#effects.onFacts(facts);
+      onApplyEvents: (applyEvents) => {
+        this.#effects.onApplyEvents(applyEvents);
       },
       onBatchApplied: () => {
         localSnapshotter.onApplied();
@@ -239,8 +246,18 @@ export class NodeRuntime {
   }
 
   #openLog(): Log {
-    const { selfId, clusterId, replica, peers, isFresh, log, wal, logIdentity, removalMarker } = this.#recovered;
-    const { tickMs, electionTicks, preVote, callersMs: peerDialWindowMs, snapshotCatchUpEntries } = this.#config;
+    const {
+      selfId,
+      clusterId,
+      replica,
+      peers,
+      isFresh: isFirstStart,
+      log,
+      wal,
+      logIdentity,
+      removalMarker,
+    } = this.#recovered;
+    const { tickMs, electionTicks, preVote, peerDialWindowMs, snapshotCatchUpEntries } = this.#config;
     const { members, removedIds } = replica.machine.membership;
     const start: LogStart = {
       selfId,
@@ -251,7 +268,7 @@ export class NodeRuntime {
       peerDialWindowMs,
       members,
       removedIds,
-      isFresh,
+      isFirstStart,
       catchUpBytes: this.#config.logBytes,
       catchUpEntries: snapshotCatchUpEntries,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
@@ -263,13 +280,13 @@ export class NodeRuntime {
       refutedReporters: removalMarker.refuted,
     };
     const { stats, backlogSpace } = this.#state;
-    return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client: this.#logClient() });
+    return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client: this.#makeLogClient() });
   }
 
   /** The callbacks through which the Raft log reaches the state machine's side. */
-  #logClient(): LogClient {
+  #makeLogClient(): LogClient {
     const { replica, peers, removalMarker } = this.#recovered;
-    const { proposals, readGate } = this.#requests;
+    const { proposals, readBarrier } = this.#requests;
     return {
       proposals,
       onCommitted: (batch) => {
@@ -277,26 +294,27 @@ export class NodeRuntime {
         this.#applyQueue.push(batch);
       },
       onReadState: (context, index) => {
-        readGate.onReadState(context, index);
+        readBarrier.onReadState(context, index);
       },
       onLeader: (leader, isLeader) => {
         this.#onLeader(leader, isLeader);
       },
-      offerSnapshot: (isWanted) => this.#snapshots.offerSnapshot(isWanted),
-      receiveSnapshot: (metadata, body, onProgress) => this.#snapshots.receiveSnapshot(metadata, body, onProgress),
+      offerSnapshot: (isWanted) => this.#snapshotTransfer.offerSnapshot(isWanted),
+      receiveSnapshot: (metadata, body, onProgress) =>
+        this.#snapshotTransfer.receiveSnapshot(metadata, body, onProgress),
       keepSnapshot: (index, store) => {
-        this.#snapshots.keepSnapshot(index, store);
+        this.#snapshotTransfer.keepSnapshot(index, store);
       },
-      dropSnapshot: (store) => this.#snapshots.dropSnapshot(store),
-      installSnapshot: (snapshot) => this.#snapshots.installSnapshot(snapshot),
+      dropSnapshot: (store) => this.#snapshotTransfer.dropSnapshot(store),
+      installSnapshot: (snapshot) => this.#snapshotTransfer.installSnapshot(snapshot),
       requestHandlers: createPeerRequestHandlers({
         replica,
         initialMembers: peers,
         failureCheck: this.#failureCheck,
         hashing: this.#state.hashing,
         leases: () => this.#leases,
-        changes: () => this.#changes,
-        linearizable: () => readGate.wait(),
+        changes: () => this.#memberChanges,
+        linearizable: () => readBarrier.wait(),
       }),
       ...removalHandler({
         marker: removalMarker,
@@ -328,7 +346,7 @@ export class NodeRuntime {
       onClusterVersion: (isDowngrade) => {
         // Snapshot at a downgrade, because the older release must be able to read the log after the last snapshot.
         if (isDowngrade) this.#state.localSnapshotter.force();
-        this.#versions.updateStorage().catch(this.#dependencies.onFatal);
+        this.#versionMonitor.updateStorage().catch(this.#dependencies.onFatal);
       },
       onSelfRemoved: () => {
         this.#onSelfRemoved();
@@ -336,7 +354,7 @@ export class NodeRuntime {
     });
   }
 
-  #makeChanges(): MemberChanges {
+  #makeMemberChanges(): MemberChanges {
     const { selfId, replica } = this.#recovered;
     return new MemberChanges({
       selfId,
@@ -347,8 +365,8 @@ export class NodeRuntime {
       nextId: this.#requests.nextId,
       strictReconfigCheck: this.#config.strictReconfigCheck,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
-      moveLeaderFrom: (id) => this.#transfer.transferFrom(id, 2 * this.#requests.electionTimeoutMs),
-      canUseJoint: (mustRespond) => this.#versions.allAreKvorum(mustRespond),
+      moveLeaderFrom: (id) => this.#leaderTransfer.transferFrom(id, 2 * this.#requests.electionTimeoutMs),
+      canUseJoint: (mustRespond) => this.#versionMonitor.allAreKvorum(mustRespond),
     });
   }
 
@@ -359,7 +377,7 @@ export class NodeRuntime {
     this.#leadership.update(leader, isLeader, this.#dependencies.clock.monotonicMs());
     if (leader === previous) return;
     this.#recovered.removalMarker.onLeader(leader);
-    if (leader !== NO_NODE) this.#requests.readGate.onLeaderChanged();
+    if (leader !== NO_NODE) this.#requests.readBarrier.onLeaderChanged();
     this.#dependencies.logger.info(leader === NO_NODE ? "lost leader" : "elected leader", {
       "local-member-id": hexId(this.#recovered.selfId),
       leader: hexId(leader),
@@ -372,8 +390,8 @@ export class NodeRuntime {
     const { replica } = this.#recovered;
     replica.confState = confStateAfter(replica.confState, outcome.effective);
     this.#log.applyConfChange(outcome.effective);
-    this.#effects.onFacts(outcome.facts);
-    this.#changes.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
+    this.#effects.onApplyEvents(outcome.applyEvents);
+    this.#memberChanges.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
     this.#dependencies.logger.info("applied a configuration change through raft", {
       index: outcome.index,
       voters: replica.confState.voters.map(hexId),
@@ -386,7 +404,7 @@ export class NodeRuntime {
   #onSelfRemoved(advice?: string): void {
     if (this.#isStopping) return;
     this.#isStopping = true;
-    this.#changes.onSelfRemoved();
+    this.#memberChanges.onSelfRemoved();
     this.#failPendingRequests();
     this.#dependencies.clock.after(REMOVAL_EXIT_DELAY_MS, () => {
       this.#dependencies.onRemoved(advice);
@@ -396,8 +414,8 @@ export class NodeRuntime {
   /** Fails every request that is waiting for the log with the fault "stopped". */
   #failPendingRequests(): void {
     this.#requests.proposals.fail("stopped");
-    this.#requests.readGate.fail("stopped");
-    this.#changes.fail();
+    this.#requests.readBarrier.fail("stopped");
+    this.#memberChanges.fail();
     this.#state.applied.fail("stopped");
   }
 
@@ -406,10 +424,10 @@ export class NodeRuntime {
     this.#ticker.cancel();
     this.#pauseDetector.stop();
     this.#publisher.stop();
-    this.#versions.stop();
+    this.#versionMonitor.stop();
     this.#spaceAlarm.stop();
     this.#leases.stop();
-    this.#corruption.stop();
+    this.#corruptionCheck.stop();
     this.#autoCompactor?.stop();
     this.#failPendingRequests();
     await this.#log.stop();

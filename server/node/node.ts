@@ -49,7 +49,7 @@ export interface NodeComponents {
   readonly logger: Logger;
   readonly applied: AppliedIndex;
   readonly leadership: Leadership;
-  readonly readGate: ReadBarrier;
+  readonly readBarrier: ReadBarrier;
   readonly reader: StoreReader;
   readonly watchers: Watchers;
   readonly leases: LeaseExpiry;
@@ -151,7 +151,7 @@ export class Node {
 
   /** Resolves once this member has applied every write committed before the call, so that a read is linearizable. */
   linearizable(): Promise<void> {
-    return this.#components.readGate.wait();
+    return this.#components.readBarrier.wait();
   }
 
   /**
@@ -197,7 +197,7 @@ export class Node {
 
   /** Resolves once the compaction to `revision` has deleted its rows from the store, so that a crash cannot undo it. */
   compactionFinished(revision: Revision): Promise<void> {
-    return this.#components.compactor.flushed(revision);
+    return this.#components.compactor.waitUntilFlushed(revision);
   }
 
   hashKv(revision: Revision, context?: RequestContext): Promise<HashKvResult> {

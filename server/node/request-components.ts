@@ -18,7 +18,7 @@ const REQUEST_TIMEOUT_MS = 5000;
  */
 export interface RequestComponents {
   readonly proposals: Proposals<Outcome>;
-  readonly readGate: ReadBarrier;
+  readonly readBarrier: ReadBarrier;
   readonly logins: Logins;
   readonly nextId: () => bigint;
   readonly electionTimeoutMs: number;
@@ -65,7 +65,7 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
       },
       timeoutFault: () => (leadership.leaderlessSinceMs === undefined ? "timeout" : "timeout-leader-fail"),
     }),
-    readGate: new ReadBarrier({
+    readBarrier: new ReadBarrier({
       requestReadIndex: (context) => {
         log().readIndex(context);
       },

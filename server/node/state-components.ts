@@ -55,11 +55,11 @@ export function makeStateComponents(
   /** Tracks reads in progress. Each read holds a pin, which keeps a later compaction from deleting rows. */
   const pins = new Pins();
   /** Tracks the snapshots and hashes that are scanning the store. */
-  const views = new Pins();
+  const scanPins = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const { stats = new NodeStats() } = dependencies;
   const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits);
-  const reads = { replica, flusher, pins, views, workQueue, stats };
+  const reads = { replica, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
   return {
@@ -70,7 +70,7 @@ export function makeStateComponents(
     watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
     hashing,
     stats,
-    openReads: () => pins.count + views.count,
+    openReads: () => pins.count + scanPins.count,
     compactor: new Compactor({
       ...reads,
       hashing,
@@ -97,7 +97,7 @@ export function makeStateComponents(
       onFailure,
       minRecords: config.savedIndexRecords,
     }),
-    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, logger, stats }),
+    snapshots: new SnapshotSource({ replica, flusher, scanPins, workQueue, logger, stats }),
     installer: new SnapshotInstaller({
       disk,
       folder,
@@ -106,7 +106,7 @@ export function makeStateComponents(
       machine,
       workQueue,
       logger,
-      readers: [pins, views],
+      readers: [pins, scanPins],
       onFailure,
       stats,
     }),

@@ -115,19 +115,20 @@ class MethodCounts {
 
 function register(
   metrics: Metrics,
-  all: readonly MethodCounts[],
+  methodCounts: readonly MethodCounts[],
   versions: ClientVersions,
   isExtensive: boolean,
 ): void {
   const perMethod = (read: (count: MethodCounts) => number) => () =>
-    all.map((count) => ({ labels: count.labels, value: read(count) }));
-  const sum = (read: (count: MethodCounts) => number) => () => all.reduce((total, count) => total + read(count), 0);
+    methodCounts.map((count) => ({ labels: count.labels, value: read(count) }));
+  const sum = (read: (count: MethodCounts) => number) => () =>
+    methodCounts.reduce((total, count) => total + read(count), 0);
   const counters: readonly (readonly [string, string, () => number | readonly LabeledValue[]])[] = [
     ["grpc_server_started_total", "Total number of RPCs started on the server.", perMethod(({ started }) => started)],
     [
       "grpc_server_handled_total",
       "Total number of RPCs completed on the server, regardless of success or failure.",
-      () => all.flatMap(handledSamples),
+      () => methodCounts.flatMap(handledSamples),
     ],
     [
       "grpc_server_msg_received_total",
@@ -152,7 +153,7 @@ function register(
     [
       "etcd_network_server_stream_failures_total",
       "The total number of stream failures from the local server.",
-      () => all.flatMap(streamFailureSamples),
+      () => methodCounts.flatMap(streamFailureSamples),
     ],
     [
       "etcd_server_client_requests_total",
@@ -165,7 +166,7 @@ function register(
   metrics.histogramFunc(
     "grpc_server_handling_seconds",
     "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.",
-    () => all.map(({ labels, seconds }) => ({ labels, distribution: seconds })),
+    () => methodCounts.map(({ labels, seconds }) => ({ labels, distribution: seconds })),
   );
 }
 

@@ -5,7 +5,7 @@ import type { LabeledValue } from "../ports/metrics.ts";
  * series.
  */
 const MAX_VERSIONS = 64;
-const MAX_LENGTH = 64;
+const MAX_VERSION_LENGTH = 64;
 const OTHER = "other";
 const UNKNOWN = "unknown";
 
@@ -17,7 +17,7 @@ export class ClientVersions {
     const calls = this.#calls[kind];
     const count = calls.get(version);
     if (count !== undefined) calls.set(version, count + 1);
-    else if (calls.size < MAX_VERSIONS && version.length <= MAX_LENGTH) calls.set(version, 1);
+    else if (calls.size < MAX_VERSIONS && version.length <= MAX_VERSION_LENGTH) calls.set(version, 1);
     else calls.set(OTHER, (calls.get(OTHER) ?? 0) + 1);
   }
 

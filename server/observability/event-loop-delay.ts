@@ -10,7 +10,9 @@ const TAIL_FRACTION = 0.001;
 const NANOSECONDS_PER_SECOND = 1e9;
 
 /** The metrics `nodejs_eventloop_lag_*_seconds`, which Node dashboards expect under prom-client's names. */
-const LAG: Readonly<Record<string, { readonly help: string; readonly read: (delays: Histogram) => number }>> = {
+const LAG_STATISTICS: Readonly<
+  Record<string, { readonly help: string; readonly read: (delays: Histogram) => number }>
+> = {
   min: { help: "minimum", read: (delays) => delays.min },
   max: { help: "maximum", read: (delays) => delays.max },
   mean: { help: "mean", read: (delays) => delays.mean },
@@ -39,7 +41,7 @@ export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeFunc">): void
         { labels: { quantile: "0.999" }, value: iterations.percentile(100 - tailPercent) / NANOSECONDS_PER_SECOND },
         { labels: { quantile: "1" }, value: iterations.max / NANOSECONDS_PER_SECOND },
       ];
-      for (const [statistic, { read }] of Object.entries(LAG))
+      for (const [statistic, { read }] of Object.entries(LAG_STATISTICS))
         lag.set(statistic, iterations.count > 0 ? read(iterations) / NANOSECONDS_PER_SECOND : 0);
       iterations.reset();
       lastScrapeMs = performance.now();
@@ -47,7 +49,7 @@ export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeFunc">): void
     },
   );
   // A scrape reads metrics in the order of their registration, so these cover the same interval as the one above.
-  for (const [statistic, { help }] of Object.entries(LAG)) {
+  for (const [statistic, { help }] of Object.entries(LAG_STATISTICS)) {
     const text = `The ${help} of the event-loop delay since the last scrape, sampled once per iteration.`;
     metrics.gaugeFunc(`nodejs_eventloop_lag_${statistic}_seconds`, text, () => lag.get(statistic) ?? 0);
   }

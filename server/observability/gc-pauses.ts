@@ -2,7 +2,7 @@ import { createHistogram, PerformanceObserver, type RecordableHistogram } from "
 import type { Registry } from "prom-client";
 import { registerCallbackMetric, type Sample } from "./callback-metric.ts";
 
-const NAME = "go_gc_duration_seconds";
+const METRIC_NAME = "go_gc_duration_seconds";
 /** The quantiles cover the current window and the previous one. */
 const WINDOW_MS = 300_000;
 const QUANTILES = [0, 0.25, 0.5, 0.75, 1] as const;
@@ -41,8 +41,8 @@ export class GcPauses {
     all.add(this.#current);
     return [
       ...QUANTILES.map((quantile) => ({ labels: { quantile }, value: quantileSeconds(all, quantile) })),
-      { metricName: `${NAME}_sum`, labels: {}, value: this.#seconds },
-      { metricName: `${NAME}_count`, labels: {}, value: this.#count },
+      { metricName: `${METRIC_NAME}_sum`, labels: {}, value: this.#seconds },
+      { metricName: `${METRIC_NAME}_count`, labels: {}, value: this.#count },
     ];
   }
 
@@ -65,7 +65,7 @@ export function collectGcPauses(registry: Registry): { readonly lastUnixSeconds:
   });
   observer.observe({ entryTypes: ["gc"] });
   registerCallbackMetric(registry, {
-    name: NAME,
+    name: METRIC_NAME,
     help: "Duration of V8's garbage collection pauses in the last five to ten minutes.",
     type: "summary",
     read: () => pauses.samples(performance.now()),

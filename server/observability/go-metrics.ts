@@ -16,7 +16,7 @@ type MetricDefinition = readonly [name: string, help: string, read: (stats: Runt
 const zero = (): number => 0;
 const NO_EQUIVALENT_HELP = "Always 0, because Node.js has no equivalent.";
 
-const MEMORY: readonly MetricDefinition[] = [
+const MEMORY_GAUGES: readonly MetricDefinition[] = [
   ["alloc_bytes", "Bytes in use in V8's heap and in buffers.", ({ memory }) => memory.heapUsed + memory.external],
   ["buck_hash_sys_bytes", NO_EQUIVALENT_HELP, zero],
   ["gc_sys_bytes", "Bytes that V8 has allocated outside its heap.", ({ heap }) => heap.malloced_memory],
@@ -36,12 +36,12 @@ const MEMORY: readonly MetricDefinition[] = [
   ["stack_sys_bytes", NO_EQUIVALENT_HELP, zero],
   ["sys_bytes", "Resident memory of this process in bytes.", ({ memory }) => memory.rss],
 ];
-const TOTALS: readonly MetricDefinition[] = [
+const MEMORY_COUNTERS: readonly MetricDefinition[] = [
   ["alloc_bytes_total", "Always 0, because V8 does not count allocations.", zero],
   ["frees_total", "Always 0, because V8 does not count frees.", zero],
   ["mallocs_total", "Always 0, because V8 does not count allocations.", zero],
 ];
-const RUNTIME: readonly MetricDefinition[] = [
+const RUNTIME_GAUGES: readonly MetricDefinition[] = [
   ["gc_gogc_percent", NO_EQUIVALENT_HELP, zero],
   ["gc_gomemlimit_bytes", "Size limit of V8's heap in bytes.", ({ heap }) => heap.heap_size_limit],
   [
@@ -59,9 +59,9 @@ const RUNTIME: readonly MetricDefinition[] = [
  */
 export function collectGoMetrics(registry: Registry): void {
   const { lastUnixSeconds } = collectGcPauses(registry);
-  const gauges = [...MEMORY.map(prefixed("go_memstats_")), ...RUNTIME.map(prefixed("go_"))];
+  const gauges = [...MEMORY_GAUGES.map(prefixed("go_memstats_")), ...RUNTIME_GAUGES.map(prefixed("go_"))];
   for (const [name, help, read] of gauges) register(registry, name, help, "gauge", () => read(readRuntimeStats()));
-  for (const [name, help, read] of TOTALS.map(prefixed("go_memstats_")))
+  for (const [name, help, read] of MEMORY_COUNTERS.map(prefixed("go_memstats_")))
     register(registry, name, help, "counter", () => read(readRuntimeStats()));
   const lastHelp = "Unix time of the last garbage collection.";
   register(registry, "go_memstats_last_gc_time_seconds", lastHelp, "gauge", lastUnixSeconds);

@@ -40,7 +40,7 @@ export function jsonLogger(destination: DestinationStream, level: string, caller
 function createLogMethod(write: (fields: LogFields, message: string) => void, maxLength = MAX_FIELD_LENGTH) {
   const sampler = new LogSampler();
   return (message: string, fields: LogFields = {}): void => {
-    if (sampler.admits(message, performance.now())) write(truncateFields(fields, maxLength), message);
+    if (sampler.shouldWrite(message, performance.now())) write(truncateFields(fields, maxLength), message);
   };
 }
 

@@ -13,7 +13,7 @@ export class LogSampler {
   readonly #counts = new Map<string, number>();
   #second = 0;
 
-  admits(message: string, nowMs: number): boolean {
+  shouldWrite(message: string, nowMs: number): boolean {
     const second = Math.floor(nowMs / 1000);
     if (second !== this.#second) this.#counts.clear();
     this.#second = second;

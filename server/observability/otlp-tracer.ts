@@ -29,7 +29,7 @@ export interface OtlpTracerOptions {
    * The sampling rate, from 0 to 1, for calls that are not part of a trace yet. Other calls follow the client's
    * sampling decision.
    */
-  readonly sampledShare: number;
+  readonly samplingRatio: number;
 }
 
 /**
@@ -37,7 +37,7 @@ export interface OtlpTracerOptions {
  * Spans that the collector does not accept are dropped.
  */
 export function otlpTracer(
-  { address, serviceName, instanceId, sampledShare }: OtlpTracerOptions,
+  { address, serviceName, instanceId, samplingRatio }: OtlpTracerOptions,
   logger: Logger,
 ): Tracer {
   const onError = (error: unknown): void => logger.warn("failed to send spans", { address, error: messageOf(error) });
@@ -48,7 +48,7 @@ export function otlpTracer(
       "service.name": serviceName,
       ...(instanceId && { "service.instance.id": instanceId }),
     }),
-    sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(sampledShare) }),
+    sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(samplingRatio) }),
     spanProcessors: [new BatchSpanProcessor({ exporter })],
   });
   const tracer = provider.getTracer("kvorum");

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import type { Metrics } from "../ports/metrics.ts";
 import { collectFileDescriptors } from "./file-descriptors.ts";
@@ -40,7 +40,7 @@ async function renderInSlices(registry: Registry): Promise<string> {
   for (const { name } of registry.getMetricsAsArray()) {
     texts.push(await registry.getSingleMetricAsString(name));
     if (performance.now() - sliceStartMs < SLICE_MS) continue;
-    await nextTurn();
+    await nextIteration();
     sliceStartMs = performance.now();
   }
   return `${texts.join("\n\n")}\n`;

@@ -8,17 +8,17 @@ const IDLE_FACTOR = 3;
  * many callers there are, the task uses at most a quarter of this thread's time.
  */
 export function sharedWork<T>(task: () => Promise<T>): () => Promise<T> {
-  let idle: Promise<unknown> = Promise.resolve();
-  let next: Promise<T> | undefined;
+  let cooldown: Promise<unknown> = Promise.resolve();
+  let nextRun: Promise<T> | undefined;
   const begin = async (): Promise<T> => {
-    await idle;
-    next = undefined;
+    await cooldown;
+    nextRun = undefined;
     const startMs = performance.now();
     const running = task();
-    idle = running
+    cooldown = running
       .catch(() => undefined)
       .then(() => pause(IDLE_FACTOR * (performance.now() - startMs), { keepsAlive: false }));
     return running;
   };
-  return () => (next ??= begin());
+  return () => (nextRun ??= begin());
 }

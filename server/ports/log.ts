@@ -34,7 +34,7 @@ export interface MemberProgress {
 /** The progress and connectivity of all members at one moment. */
 export interface ClusterProgress {
   /** Whether a quorum has confirmed the leader since this process last paused. If not, `members` may be stale. */
-  readonly isCurrent: boolean;
+  readonly isLeaderConfirmed: boolean;
   readonly members: ReadonlyMap<NodeId, MemberProgress>;
 }
 
@@ -114,7 +114,7 @@ export interface LogClient {
   /** Called when the leader changes or is lost, or when this member's role changes. */
   onLeader(leader: NodeId, isLeader: boolean): void;
   /** Takes a snapshot of the current state; undefined if it is no longer wanted or could not be read completely. */
-  offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined>;
+  offerSnapshot(isStillNeeded: () => boolean): Promise<OfferedSnapshot | undefined>;
   /** Saves the leader's snapshot to disk as a second store beside the current one, and resolves with its name. */
   receiveSnapshot(
     metadata: SnapshotMetadata,
@@ -188,7 +188,7 @@ export interface LogStart {
    */
   readonly logId: bigint;
   /** Whether this is the member's first start. */
-  readonly isFresh: boolean;
+  readonly isFirstStart: boolean;
   /** Undefined if no removal was reported, or the report is settled. */
   readonly pastRemoval: PastRemoval | undefined;
   /** The peers that have wrongly reported this member as removed before. */

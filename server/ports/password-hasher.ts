@@ -7,5 +7,5 @@ export interface PasswordHasher {
    * check leaves the queue, it is skipped and rejects with the fault canceled. Rejects with too-many-requests if the
    * queue is full.
    */
-  matches(password: string, hash: string, isWanted: () => boolean): Promise<boolean>;
+  matches(password: string, hash: string, isStillNeeded: () => boolean): Promise<boolean>;
 }

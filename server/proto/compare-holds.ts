@@ -18,7 +18,7 @@ export interface ComparedKey {
 }
 
 const EMPTY = new Uint8Array();
-const MISSING: ComparedKey = { version: 0, createRevision: 0, modRevision: 0, lease: () => 0n, value: () => EMPTY };
+const MISSING_KEY: ComparedKey = { version: 0, createRevision: 0, modRevision: 0, lease: () => 0n, value: () => EMPTY };
 
 /**
  * Checks whether a transaction's compare holds for a key (etcd txn/txn.go). Pass undefined if the key does not exist.
@@ -26,7 +26,7 @@ const MISSING: ComparedKey = { version: 0, createRevision: 0, modRevision: 0, le
 export function compareHolds(compare: Compare, key: ComparedKey | undefined): boolean {
   // A missing key counts as all zeros. A missing value is not the empty value, so every value compare fails.
   if (!key && compare.target === CompareTarget.VALUE) return false;
-  const order = compareWithKey(compare, key ?? MISSING);
+  const order = compareWithKey(compare, key ?? MISSING_KEY);
   switch (compare.result) {
     case CompareResult.EQUAL:
       return order === 0;

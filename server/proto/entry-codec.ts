@@ -16,7 +16,7 @@ import { lengthDelimitedSize, numberFieldSize, WireWriter, type WireReader } fro
 const TAG = { put: 0x22, txn: 0x32, header: 802 } as const;
 /** The header's tag takes two bytes. */
 const HEADER_TAG_BYTES = [0xa2, 0x06] as const;
-const HEADER = { id: 0x08, username: 0x12, authRevision: 0x18 } as const;
+const HEADER_FIELD_TAG = { id: 0x08, username: 0x12, authRevision: 0x18 } as const;
 /** Usernames with other characters are left to the generated codec. */
 const PRINTABLE_ASCII = /^[\x20-\x7e]*$/;
 
@@ -74,9 +74,9 @@ function encodeEntry<T>(
   write(writer, request);
   for (const byte of HEADER_TAG_BYTES) writer.byte(byte);
   writer.varint(headerLength);
-  writer.numberField(HEADER.id, id);
-  if (username !== "") writer.bytesField(HEADER.username, Buffer.from(username, "latin1"));
-  writer.numberField(HEADER.authRevision, authRevision);
+  writer.numberField(HEADER_FIELD_TAG.id, id);
+  if (username !== "") writer.bytesField(HEADER_FIELD_TAG.username, Buffer.from(username, "latin1"));
+  writer.numberField(HEADER_FIELD_TAG.authRevision, authRevision);
   return writer.buffer;
 }
 
@@ -103,9 +103,9 @@ function readOrigin(reader: WireReader): InternalRaftRequest | undefined {
   let authRevision = 0n;
   while (!reader.done) {
     const tag = reader.tag();
-    if (tag === HEADER.id) id = reader.bigVarint();
-    else if (tag === HEADER.username) username = Buffer.from(reader.bytes()).toString("latin1");
-    else if (tag === HEADER.authRevision) authRevision = reader.bigVarint();
+    if (tag === HEADER_FIELD_TAG.id) id = reader.bigVarint();
+    else if (tag === HEADER_FIELD_TAG.username) username = Buffer.from(reader.bytes()).toString("latin1");
+    else if (tag === HEADER_FIELD_TAG.authRevision) authRevision = reader.bigVarint();
     else return undefined;
   }
   return isPrintableAscii(username) ? createEntryRequest({ id, username, authRevision }) : undefined;

@@ -164,17 +164,18 @@ function fieldsByNumber(type: DescMessage): ReadonlyMap<number, KnownField> {
 }
 
 function knownField(field: DescField): KnownField {
-  const isNumber = field.enum !== undefined || (field.scalar !== undefined && !STRINGS.has(field.scalar));
+  const isNumber =
+    field.enum !== undefined || (field.scalar !== undefined && !LENGTH_DELIMITED_TYPES.has(field.scalar));
   const wireType = isNumber && field.fieldKind !== "map" ? wireTypeOf(field.scalar) : WireType.Bytes;
   return { field, wireType, isPackable: isNumber && field.fieldKind === "list" };
 }
 
-const STRINGS: ReadonlySet<ScalarType> = new Set([ScalarType.STRING, ScalarType.BYTES]);
-const FIXED64: ReadonlySet<ScalarType> = new Set([ScalarType.DOUBLE, ScalarType.FIXED64, ScalarType.SFIXED64]);
-const FIXED32: ReadonlySet<ScalarType> = new Set([ScalarType.FLOAT, ScalarType.FIXED32, ScalarType.SFIXED32]);
+const LENGTH_DELIMITED_TYPES: ReadonlySet<ScalarType> = new Set([ScalarType.STRING, ScalarType.BYTES]);
+const FIXED64_TYPES: ReadonlySet<ScalarType> = new Set([ScalarType.DOUBLE, ScalarType.FIXED64, ScalarType.SFIXED64]);
+const FIXED32_TYPES: ReadonlySet<ScalarType> = new Set([ScalarType.FLOAT, ScalarType.FIXED32, ScalarType.SFIXED32]);
 
 function wireTypeOf(scalar: ScalarType | undefined): number {
   if (scalar === undefined) return WireType.Varint;
-  if (FIXED64.has(scalar)) return WireType.Fixed64;
-  return FIXED32.has(scalar) ? WireType.Fixed32 : WireType.Varint;
+  if (FIXED64_TYPES.has(scalar)) return WireType.Fixed64;
+  return FIXED32_TYPES.has(scalar) ? WireType.Fixed32 : WireType.Varint;
 }

@@ -63,14 +63,14 @@ export function decodeEntryRequest(data: Uint8Array): InternalRaftRequest {
   try {
     return fromBinary(InternalRaftRequestSchema, data, { recursionLimit: MAX_ENTRY_DEPTH });
   } catch {
-    const v2 = decodeBareRequest(data);
+    const v2 = decodeV2Request(data);
     if (v2 !== undefined) return create(InternalRaftRequestSchema, { v2 });
-    const readable = escapeInvalidStrings(InternalRaftRequestSchema, data);
-    return fromBinary(InternalRaftRequestSchema, readable, { recursionLimit: MAX_ENTRY_DEPTH });
+    const escaped = escapeInvalidStrings(InternalRaftRequestSchema, data);
+    return fromBinary(InternalRaftRequestSchema, escaped, { recursionLimit: MAX_ENTRY_DEPTH });
   }
 }
 
-function decodeBareRequest(data: Uint8Array): Request | undefined {
+function decodeV2Request(data: Uint8Array): Request | undefined {
   try {
     const request = fromBinary(RequestSchema, data);
     return request.Method === "" ? undefined : request;

@@ -30,13 +30,13 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
 /** Encodes the data of a ConfChangeV2 entry. */
 export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   let size = 2 + contextSize(change.context);
-  for (const single of change.changes) size += 2 + singleSize(single);
+  for (const single of change.changes) size += 2 + singleChangeSize(single);
   const writer = new WireWriter(new Uint8Array(size));
   writer.byte(0x08);
   writer.byte(change.transition);
   for (const single of change.changes) {
     writer.byte(0x12);
-    writer.byte(singleSize(single));
+    writer.byte(singleChangeSize(single));
     writer.byte(0x08);
     writer.byte(single.type);
     writer.byte(0x10);
@@ -73,14 +73,14 @@ export function decodeConfChangeV2(bytes: Uint8Array = new Uint8Array()): ConfCh
   while (!reader.done) {
     const tag = reader.tag();
     if (tag === 0x08) transition = toTransition(reader.varint());
-    else if (tag === 0x12) changes.push(readSingle(reader));
+    else if (tag === 0x12) changes.push(readSingleChange(reader));
     else if (tag === 0x1a) context = reader.bytes();
     else reader.skip(tag, 3);
   }
   return { transition, changes, context };
 }
 
-function readSingle(reader: WireReader): ConfChangeSingle {
+function readSingleChange(reader: WireReader): ConfChangeSingle {
   let type: ConfChangeType = ConfChangeType.AddNode;
   let nodeId = 0n;
   const outer = reader.enter();
@@ -94,7 +94,7 @@ function readSingle(reader: WireReader): ConfChangeSingle {
   return { type, nodeId };
 }
 
-function singleSize(single: ConfChangeSingle): number {
+function singleChangeSize(single: ConfChangeSingle): number {
   return 3 + bigVarintSize(single.nodeId);
 }
 

@@ -4,15 +4,15 @@ import { bigVarintSize, lengthDelimitedSize, readNested, varintSize, WireReader,
 /** The codec for raftpb's Snapshot, SnapshotMetadata and ConfState. It follows the rules in `raft-codec.ts`. */
 
 /** The default for an absent field. */
-const NO_CONF_STATE: ConfState = {
+const EMPTY_CONF_STATE: ConfState = {
   voters: [],
   learners: [],
   votersOutgoing: [],
   learnersNext: [],
   autoLeave: false,
 };
-const NO_METADATA: SnapshotMetadata = {
-  confState: NO_CONF_STATE,
+const EMPTY_METADATA: SnapshotMetadata = {
+  confState: EMPTY_CONF_STATE,
   index: 0,
   term: 0,
 };
@@ -37,7 +37,7 @@ export function writeSnapshot(writer: WireWriter, snapshot: Snapshot): void {
 /** Reads the rest of the input as raftpb.Snapshot. */
 export function readSnapshot(reader: WireReader): Snapshot {
   let data: Uint8Array | undefined;
-  let metadata = NO_METADATA;
+  let metadata = EMPTY_METADATA;
   while (!reader.done) {
     const tag = reader.tag();
     if (tag === 0x0a) data = reader.bytes();
@@ -63,7 +63,7 @@ function writeMetadata(writer: WireWriter, metadata: SnapshotMetadata): void {
 }
 
 function readMetadata(reader: WireReader): SnapshotMetadata {
-  let confState = NO_CONF_STATE;
+  let confState = EMPTY_CONF_STATE;
   let index = 0;
   let term = 0;
   while (!reader.done) {
@@ -113,7 +113,7 @@ function readConfState(reader: WireReader): ConfState {
     const tag = reader.tag();
     const ids = lists[(tag >>> 3) - 1];
     if (ids !== undefined && (tag & 7) === 0) ids.push(reader.bigVarint());
-    else if (ids !== undefined && (tag & 7) === 2) pushPacked(reader, ids);
+    else if (ids !== undefined && (tag & 7) === 2) readPackedIds(reader, ids);
     else if (tag === 0x28) autoLeave = reader.bool();
     else reader.skip(tag, 5);
   }
@@ -125,7 +125,7 @@ function readConfState(reader: WireReader): ConfState {
  * Reads a packed list of IDs. etcd writes them one by one, but every protobuf reader must also accept the packed
  * encoding.
  */
-function pushPacked(reader: WireReader, ids: bigint[]): void {
+function readPackedIds(reader: WireReader, ids: bigint[]): void {
   const outer = reader.enter();
   while (!reader.done) ids.push(reader.bigVarint());
   reader.leave(outer);

@@ -100,10 +100,10 @@ export function writeMessage(writer: WireWriter, message: Message): void {
   writer.byte(message.reject ? 1 : 0);
   writer.byte(0x58);
   writer.varint(message.rejectHint);
-  writeMessageEnd(writer, message);
+  writeTrailingFields(writer, message);
 }
 
-function writeMessageEnd(writer: WireWriter, message: Message): void {
+function writeTrailingFields(writer: WireWriter, message: Message): void {
   if (message.context !== undefined) {
     writer.byte(0x62);
     writer.bytes(message.context);

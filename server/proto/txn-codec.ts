@@ -39,7 +39,7 @@ const MAX_ENUM = 4;
  * The deepest nesting of transactions, including the outermost. It is limited because each enclosing level computes the
  * size of a nested transaction again.
  */
-const MAX_LEVELS = 8;
+const MAX_NESTING_LEVELS = 8;
 
 /** The number of operations and comparisons that are read in one time slice. */
 const ITEMS_PER_SLICE = 1000;
@@ -50,14 +50,15 @@ const EMPTY = new Uint8Array(0);
  * Reads a transaction. Its keys and values are views of the input. Returns undefined if the generated codec must decode
  * it.
  */
-export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | undefined {
-  if (levels === 0) return undefined;
+export function readTxn(reader: WireReader, remainingLevels = MAX_NESTING_LEVELS): TxnRequest | undefined {
+  if (remainingLevels === 0) return undefined;
   const txn = emptyTxn();
   while (!reader.done) {
     const tag = reader.tag();
     if (tag !== TAG.compare && tag !== TAG.success && tag !== TAG.failure) return undefined;
     const outer = reader.enter();
-    if (!addItem(txn, tag, tag === TAG.compare ? readCompare(reader) : readOp(reader, levels))) return undefined;
+    if (!addItem(txn, tag, tag === TAG.compare ? readCompare(reader) : readOp(reader, remainingLevels)))
+      return undefined;
     reader.leave(outer);
   }
   return txn;
@@ -66,10 +67,10 @@ export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | u
 /** Like `readTxn`, but yields between time slices. Meant for transactions with thousands of operations. */
 export function* readTxnInSlices(
   reader: WireReader,
-  levels = MAX_LEVELS,
+  remainingLevels = MAX_NESTING_LEVELS,
   progress = { items: 0 },
 ): Slices<TxnRequest | undefined> {
-  if (levels === 0) return undefined;
+  if (remainingLevels === 0) return undefined;
   const txn = emptyTxn();
   while (!reader.done) {
     if (++progress.items % ITEMS_PER_SLICE === 0) yield;
@@ -78,15 +79,15 @@ export function* readTxnInSlices(
     const outer = reader.enter();
     let item: Compare | RequestOp | undefined;
     if (tag === TAG.compare) item = readCompare(reader);
-    else if (reader.peek() !== OP_TAG.txn) item = readOp(reader, levels);
-    else item = yield* readNested(reader, (inner) => readTxnInSlices(inner, levels - 1, progress));
+    else if (reader.peek() !== OP_TAG.txn) item = readOp(reader, remainingLevels);
+    else item = yield* readNestedTxnOp(reader, (inner) => readTxnInSlices(inner, remainingLevels - 1, progress));
     if (!addItem(txn, tag, item)) return undefined;
     reader.leave(outer);
   }
   return txn;
 }
 
-function* readNested(
+function* readNestedTxnOp(
   reader: WireReader,
   readInner: (reader: WireReader) => Slices<TxnRequest | undefined>,
 ): Slices<RequestOp | undefined> {
@@ -111,9 +112,15 @@ function addItem(txn: TxnRequest, tag: number, item: Compare | RequestOp | undef
 }
 
 /** Checks whether `writeTxn` can encode everything in a transaction. */
-export function canFastEncodeTxn({ $unknown, compare, success, failure }: TxnRequest, levels = MAX_LEVELS): boolean {
-  if (levels === 0 || $unknown || compare.some((comparison) => comparison.$unknown)) return false;
-  return success.every((op) => canFastEncodeOp(op, levels)) && failure.every((op) => canFastEncodeOp(op, levels));
+export function canFastEncodeTxn(
+  { $unknown, compare, success, failure }: TxnRequest,
+  remainingLevels = MAX_NESTING_LEVELS,
+): boolean {
+  if (remainingLevels === 0 || $unknown || compare.some((comparison) => comparison.$unknown)) return false;
+  return (
+    success.every((op) => canFastEncodeOp(op, remainingLevels)) &&
+    failure.every((op) => canFastEncodeOp(op, remainingLevels))
+  );
 }
 
 /** Returns the encoded size of a transaction, without tag or length. */
@@ -135,7 +142,7 @@ export function writeTxn(writer: WireWriter, { compare, success, failure }: TxnR
   for (const op of failure) writeOp(writer, TAG.failure, op);
 }
 
-function readOp(reader: WireReader, levels: number): RequestOp | undefined {
+function readOp(reader: WireReader, remainingLevels: number): RequestOp | undefined {
   let request: RequestOp["request"] = { case: undefined };
   while (!reader.done) {
     const tag = reader.tag();
@@ -155,7 +162,7 @@ function readOp(reader: WireReader, levels: number): RequestOp | undefined {
       if (!value) return undefined;
       request = { case: "requestDeleteRange", value };
     } else if (tag === OP_TAG.txn) {
-      const value = readTxn(reader, levels - 1);
+      const value = readTxn(reader, remainingLevels - 1);
       if (!value) return undefined;
       request = { case: "requestTxn", value };
     } else return undefined;
@@ -164,9 +171,11 @@ function readOp(reader: WireReader, levels: number): RequestOp | undefined {
   return { $typeName: "etcdserverpb.RequestOp", request };
 }
 
-function canFastEncodeOp({ $unknown, request }: RequestOp, levels: number): boolean {
+function canFastEncodeOp({ $unknown, request }: RequestOp, remainingLevels: number): boolean {
   if ($unknown) return false;
-  return request.case === "requestTxn" ? canFastEncodeTxn(request.value, levels - 1) : !request.value?.$unknown;
+  return request.case === "requestTxn"
+    ? canFastEncodeTxn(request.value, remainingLevels - 1)
+    : !request.value?.$unknown;
 }
 
 /** Returns the encoded size of a `RequestOp`, including the tag and length of the request inside it. */

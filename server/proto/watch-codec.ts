@@ -36,7 +36,7 @@ type EventList = readonly Event[] & { [CACHED_ENCODING]?: Uint8Array };
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   const { header, cancelReason, events } = response;
   if (!header || cancelReason !== "") return toBinary(WatchResponseSchema, response);
-  return writeList(beginResponse(response, header, sizeOfList(events)), events).buffer;
+  return writeEventList(beginResponse(response, header, eventListSize(events)), events).buffer;
 }
 
 /**
@@ -57,9 +57,9 @@ export function encodeWithSharedEvents(response: WatchResponse): SharedEncoding 
 function encodeAndCacheList(events: EventList): Uint8Array | undefined {
   // A list with previous values belongs to a single watcher.
   if (events.some(({ prevKv }) => prevKv !== undefined)) return undefined;
-  const size = sizeOfList(events);
+  const size = eventListSize(events);
   if (size > MAX_CACHED_LIST_BYTES) return undefined;
-  return (events[CACHED_ENCODING] = writeList(new WireWriter(new Uint8Array(size)), events).buffer);
+  return (events[CACHED_ENCODING] = writeEventList(new WireWriter(new Uint8Array(size)), events).buffer);
 }
 
 /** Writes all fields except the events, and reserves `eventBytes` for them. */
@@ -80,13 +80,13 @@ function beginResponse(response: WatchResponse, header: ResponseHeader, eventByt
   return writer;
 }
 
-function sizeOfList(events: readonly Event[]): number {
+function eventListSize(events: readonly Event[]): number {
   let size = 0;
   for (const event of events) size += lengthDelimitedSize(cachedEventBytes(event).length);
   return size;
 }
 
-function writeList(writer: WireWriter, events: readonly Event[]): WireWriter {
+function writeEventList(writer: WireWriter, events: readonly Event[]): WireWriter {
   for (const event of events) {
     writer.byte(TAG.events);
     writer.bytes(cachedEventBytes(event));

@@ -160,12 +160,12 @@ export class WireReader {
 
   /** Reads a varint as a number. Rejects values that are not safe integers. */
   varint(): number {
-    const first = this.#next();
+    const first = this.#readByte();
     if (first < 0x80) return first;
     let value = first & 0x7f;
     let factor = 128;
     for (let i = 1; i < 8; i++) {
-      const byte = this.#next();
+      const byte = this.#readByte();
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return requireSafeInteger(value);
       factor *= 128;
@@ -178,7 +178,7 @@ export class WireReader {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      const byte = this.#next();
+      const byte = this.#readByte();
       if (shift < 28) low |= (byte & 0x7f) << shift;
       else if (shift === 28) {
         low |= (byte & 0x7f) << 28;
@@ -198,7 +198,7 @@ export class WireReader {
   }
 
   bytes(): Uint8Array {
-    const length = this.#length();
+    const length = this.#readLength();
     const start = this.#position;
     this.#position += length;
     // Many fields are empty, and a view takes a hundred bytes.
@@ -208,7 +208,7 @@ export class WireReader {
 
   /** Limits the reader to the nested message that follows. Pass the result to `leave` after reading that message. */
   enter(): number {
-    const length = this.#length();
+    const length = this.#readLength();
     const outerEnd = this.#end;
     this.#end = this.#position + length;
     return outerEnd;
@@ -222,15 +222,15 @@ export class WireReader {
    * Skips an unknown field. Throws if the field number is at most `lastKnown`, because that is a known field with the
    * wrong wire type.
    */
-  skip(tag: number, lastKnown: number): void {
-    if (tag >>> 3 <= lastKnown) throw new WireError(`field ${tag >>> 3} cannot have wire type ${tag & 7}`);
+  skip(tag: number, lastKnownField: number): void {
+    if (tag >>> 3 <= lastKnownField) throw new WireError(`field ${tag >>> 3} cannot have wire type ${tag & 7}`);
     switch (tag & 7) {
       case WireType.Varint:
         return this.#skipVarint();
       case WireType.Fixed64:
         return this.#advance(8);
       case WireType.Bytes:
-        return this.#advance(this.#length());
+        return this.#advance(this.#readLength());
       case WireType.Fixed32:
         return this.#advance(4);
       default:
@@ -239,7 +239,7 @@ export class WireReader {
   }
 
   #skipVarint(): void {
-    for (let bytes = 0; bytes < 10; bytes++) if (this.#next() < 0x80) return;
+    for (let bytes = 0; bytes < 10; bytes++) if (this.#readByte() < 0x80) return;
     throw new WireError("a varint is longer than 10 bytes");
   }
 
@@ -248,13 +248,13 @@ export class WireReader {
     this.#position += length;
   }
 
-  #length(): number {
+  #readLength(): number {
     const length = this.varint();
     if (length > this.#end - this.#position) throw new WireError("truncated field");
     return length;
   }
 
-  #next(): number {
+  #readByte(): number {
     if (this.#position >= this.#end) throw new WireError("truncated varint");
     return this.#buffer[this.#position++] ?? 0;
   }

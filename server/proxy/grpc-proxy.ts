@@ -30,7 +30,7 @@ export interface GrpcProxyOptions {
   /** The prefix for all keys. Empty means no namespace. */
   readonly namespace: string;
   /** Whether the revisions of responses must never decrease. */
-  readonly keepsOrder: boolean;
+  readonly enforcesRevisionOrder: boolean;
   /** The prefix of the leasing keys, which record the proxy that owns each key. Empty disables leasing. */
   readonly leasingPrefix: string;
   /** The name and address that this proxy advertises. If it is undefined, clients see the cluster's members. */
@@ -56,9 +56,9 @@ export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const { upstream, logger, metrics, self, group } = options;
   const namespace =
     options.namespace === "" ? undefined : new KeyNamespace(new TextEncoder().encode(options.namespace));
-  const order = options.keepsOrder ? new RevisionOrder(() => upstream.endpoints.length) : undefined;
+  const order = options.enforcesRevisionOrder ? new RevisionOrder(() => upstream.endpoints.length) : undefined;
   const kv = upstreamKv(upstream, namespace, order);
-  if (order) await recoverOrder(kv, logger);
+  if (order) await readInitialRevision(kv, logger);
   const openWatch = upstreamWatches(upstream, namespace);
   const ranges = new WatchRanges(openWatch);
   const leader = new LeaderWatch(upstream);
@@ -90,7 +90,7 @@ function createLeasing(
   return leasingKv({ kv, openWatch, leases, prefix, logger });
 }
 
-async function recoverOrder(kv: UpstreamKv, logger: Logger): Promise<void> {
+async function readInitialRevision(kv: UpstreamKv, logger: Logger): Promise<void> {
   logger.info("waiting for linearized read from cluster to recover ordering");
   const request = create(RangeRequestSchema, { key: new TextEncoder().encode("_"), keysOnly: true });
   for (;;) {

@@ -11,21 +11,21 @@ import { confStateOf } from "./configuration.ts";
  * Returns the members after a committed change. The change was validated before it was proposed, so a rejection here is
  * a bug.
  */
-export function changeMembers(before: Members, anyChange: AnyConfChange, options: NewMemberOptions): Members {
+export function changeMembers(previousMembers: Members, anyChange: AnyConfChange, options: NewMemberOptions): Members {
   const change = asConfChangeV2(anyChange);
   const kind = jointTransitionOf(change);
   let result: ChangeResult;
-  if (isLeaveJoint(change)) result = leaveJoint(before, options);
-  else if (kind === "none") result = simpleChange(before, change.changes, options);
-  else result = enterJoint(before, change.changes, { ...options, autoLeave: kind === "auto-leave" });
+  if (isLeaveJoint(change)) result = leaveJoint(previousMembers, options);
+  else if (kind === "none") result = simpleChange(previousMembers, change.changes, options);
+  else result = enterJoint(previousMembers, change.changes, { ...options, autoLeave: kind === "auto-leave" });
   assert("members" in result, `a committed membership change is valid: ${"refused" in result ? result.refused : ""}`);
   return result.members;
 }
 
 /** Returns the ConfState after a committed change, for callers that do not track progress. */
-export function confStateAfter(before: ConfState, change: AnyConfChange): ConfState {
+export function confStateAfter(previousState: ConfState, change: AnyConfChange): ConfState {
   const placeholderOptions: NewMemberOptions = { lastIndex: 0, maxInflightMessages: 1, maxInflightBytes: 0 };
   return confStateOf(
-    changeMembers(restoreMembers(before, placeholderOptions), change, placeholderOptions).configuration,
+    changeMembers(restoreMembers(previousState, placeholderOptions), change, placeholderOptions).configuration,
   );
 }

@@ -26,15 +26,15 @@ export type ChangeResult = { readonly members: Members } | { readonly refused: s
 
 /** Changes at most one voter, without a joint phase. */
 export function simpleChange(
-  before: Members,
+  previousMembers: Members,
   changes: readonly ConfChangeSingle[],
   options: NewMemberOptions,
 ): ChangeResult {
-  if (isJoint(before.configuration)) return { refused: "can't apply simple config change in joint config" };
-  const draft = new Draft(before, options);
+  if (isJoint(previousMembers.configuration)) return { refused: "can't apply simple config change in joint config" };
+  const draft = new MembersDraft(previousMembers, options);
   draft.apply(changes);
   if (draft.incoming.size === 0) return { refused: "removed all voters" };
-  if (symmetricDifferenceSize(before.configuration.incoming, draft.incoming) > 1) {
+  if (symmetricDifferenceSize(previousMembers.configuration.incoming, draft.incoming) > 1) {
     return { refused: "more than one voter changed without entering joint config" };
   }
   return draft.finish();
@@ -42,13 +42,13 @@ export function simpleChange(
 
 /** Makes the current voters the outgoing set, and applies the changes to the incoming set (Raft thesis 4.3). */
 export function enterJoint(
-  before: Members,
+  previousMembers: Members,
   changes: readonly ConfChangeSingle[],
   options: NewMemberOptions & { readonly autoLeave: boolean },
 ): ChangeResult {
-  if (isJoint(before.configuration)) return { refused: "config is already joint" };
-  if (before.configuration.incoming.size === 0) return { refused: "can't make a zero-voter config joint" };
-  const draft = new Draft(before, options);
+  if (isJoint(previousMembers.configuration)) return { refused: "config is already joint" };
+  if (previousMembers.configuration.incoming.size === 0) return { refused: "can't make a zero-voter config joint" };
+  const draft = new MembersDraft(previousMembers, options);
   draft.outgoing = new Set(draft.incoming);
   draft.apply(changes);
   if (draft.incoming.size === 0) return { refused: "removed all voters" };
@@ -57,15 +57,15 @@ export function enterJoint(
 }
 
 /** Drops the outgoing voters. Voters with a pending demotion become learners. */
-export function leaveJoint(before: Members, options: NewMemberOptions): ChangeResult {
-  if (!isJoint(before.configuration)) return { refused: "can't leave a non-joint config" };
-  const draft = new Draft(before, options);
+export function leaveJoint(previousMembers: Members, options: NewMemberOptions): ChangeResult {
+  if (!isJoint(previousMembers.configuration)) return { refused: "can't leave a non-joint config" };
+  const draft = new MembersDraft(previousMembers, options);
   draft.leave();
   return draft.finish();
 }
 
 /** A mutable copy of the members, so that a rejected change leaves the original intact. */
-class Draft {
+class MembersDraft {
   readonly incoming: Set<NodeId>;
   outgoing: Set<NodeId>;
   autoLeave = false;

@@ -70,7 +70,7 @@ export function handleSnapshot(raft: RaftState, { from: to, snapshot }: Message)
  * committed entries. However, the current leader counts the acknowledgment toward its own log, so it must be known to
  * have those entries. etcd ignores all such snapshots, so its transfers restart after each election.
  */
-export function isKnownToLeader(raft: RaftState, { from, snapshot }: Message): boolean {
+export function isSnapshotKnownToLeader(raft: RaftState, { from, snapshot }: Message): boolean {
   if (raft.role !== "follower" || raft.leader === NO_NODE || snapshot === undefined) return false;
   return from === raft.leader || snapshot.metadata.index <= raft.leaderCommit;
 }

@@ -1,6 +1,6 @@
 import { must } from "../base/assert.ts";
 import type { Index, Term } from "../base/ids.ts";
-import { integer } from "../base/integer.ts";
+import { toSmallInteger } from "../base/small-integer.ts";
 import { entrySize } from "../proto/raft-codec.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 
@@ -112,7 +112,7 @@ class Page {
   }
 
   term(index: Index): Term {
-    return integer(this.#terms[index - this.first] as number);
+    return toSmallInteger(this.#terms[index - this.first] as number);
   }
 
   dataBytes(index: Index): number {

@@ -26,9 +26,9 @@ function insertDescending(indexes: Index[], index: Index): void {
   let position = indexes.length;
   indexes.push(index);
   for (; position > 0; position--) {
-    const before = must(indexes[position - 1]);
-    if (before >= index) break;
-    indexes[position] = before;
+    const previousValue = must(indexes[position - 1]);
+    if (previousValue >= index) break;
+    indexes[position] = previousValue;
   }
   indexes[position] = index;
 }

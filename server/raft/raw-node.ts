@@ -7,7 +7,7 @@ import { entryOfConfChange } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { restoreMembers } from "./conf-restore.ts";
 import { areConfStatesEquivalent } from "./configuration.ts";
-import { isKnownToLeader } from "./follower-log.ts";
+import { isSnapshotKnownToLeader } from "./follower-log.ts";
 import { isLocalMessage, isLocalTarget, isResponseMessage } from "./local-target.ts";
 import { makeMessage } from "./make-message.ts";
 import type { MessageFields } from "./make-message.ts";
@@ -49,7 +49,7 @@ export class RawNode {
   #softState: SoftState;
   #hardState: HardState;
   /** The messages that `advance` will step. Unused with asynchronous writes. */
-  #onAdvance: Message[] = [];
+  #stepsOnAdvance: Message[] = [];
 
   constructor(config: RaftConfig) {
     const raft = newRaftState(resolveConfig(config));
@@ -140,7 +140,7 @@ export class RawNode {
   canAcceptSnapshot(message: Message): boolean {
     const { log, term } = this.#raft;
     const isNewer = message.snapshot !== undefined && message.snapshot.metadata.index > log.committed;
-    return isNewer && (message.term >= term || isKnownToLeader(this.#raft, message));
+    return isNewer && (message.term >= term || isSnapshotKnownToLeader(this.#raft, message));
   }
 
   /** Requests the index that must be applied before a linearizable read. The result arrives as a ReadState. */
@@ -202,7 +202,7 @@ export class RawNode {
   /** Returns the pending work. The caller must complete all of it, and process Readys in order. */
   ready(): Ready {
     const raft = this.#raft;
-    assert(this.#onAdvance.length === 0, "a Ready is advanced before the next one is taken");
+    assert(this.#stepsOnAdvance.length === 0, "a Ready is advanced before the next one is taken");
     const hardState = isSameHardState(raft, this.#hardState) ? undefined : hardStateOf(raft);
     const entries = raft.log.nextUnstableEntries();
     const mustSync = entries.length > 0 || raft.vote !== this.#hardState.vote || raft.term !== this.#hardState.term;
@@ -223,8 +223,8 @@ export class RawNode {
   /** Reports that the last Ready has been processed. With asynchronous writes, response messages do this instead. */
   advance(): void {
     assert(!this.#isAsync, "asynchronous writes are acknowledged by messages");
-    const steps = this.#onAdvance;
-    this.#onAdvance = [];
+    const steps = this.#stepsOnAdvance;
+    this.#stepsOnAdvance = [];
     for (const message of steps) step(this.#raft, message);
   }
 
@@ -269,11 +269,12 @@ export class RawNode {
     } else {
       // The caller writes before it sends, so votes and acknowledgments can go out with the other messages. Those
       // addressed to this member wait for `advance`.
-      for (const message of messagesAfterAppend) (message.to === raft.id ? this.#onAdvance : messages).push(message);
+      for (const message of messagesAfterAppend)
+        (message.to === raft.id ? this.#stepsOnAdvance : messages).push(message);
       const appended = storageAppendResponse(raft, work);
       const applied = storageApplyResponse(raft, work.committedEntries);
-      if (appended !== undefined) this.#onAdvance.push(appended);
-      if (applied !== undefined) this.#onAdvance.push(applied);
+      if (appended !== undefined) this.#stepsOnAdvance.push(appended);
+      if (applied !== undefined) this.#stepsOnAdvance.push(applied);
     }
     raft.messages = [];
     raft.messagesAfterAppend = [];

@@ -40,7 +40,7 @@ function hasCommittedInTerm(raft: RaftState): boolean {
 }
 
 function confirmRead(raft: RaftState, request: Message): void {
-  if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based" || isQuorumWith(raft, request.from)) {
+  if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based" || formsQuorumWithLeader(raft, request.from)) {
     respondToRead(raft, request, raft.log.committed);
     return;
   }
@@ -54,7 +54,7 @@ function confirmRead(raft: RaftState, request: Message): void {
  * were therefore still in this term after the read began, which is all that a heartbeat would prove. This holds only
  * for the requester's own read.
  */
-function isQuorumWith(raft: RaftState, requester: NodeId): boolean {
+function formsQuorumWithLeader(raft: RaftState, requester: NodeId): boolean {
   if (requester === NO_NODE || requester === raft.id) return false;
   return raft.tracker.ackResult(new Map<NodeId, boolean>().set(raft.id, true).set(requester, true)) === "won";
 }

@@ -23,10 +23,10 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const index = progress.next - 1;
   const logTerm = raft.log.term(index);
   if (logTerm === undefined) return sendSnapshot(raft, to, progress);
-  const isPaced =
+  const isThrottled =
     (progress.state === "probe" || progress.inflights.bytes >= CATCH_UP_WINDOW_BYTES) &&
     raft.config.isCatchingUp?.(to, progress.next);
-  const entries = isPaced ? [] : nextEntries(raft, progress);
+  const entries = isThrottled ? [] : nextEntries(raft, progress);
   if (entries?.length === 0 && !evenIfEmpty) return false;
   if (entries === undefined) return evenIfEmpty && sendSnapshot(raft, to, progress);
   const jointChange = entries.findLast(({ type }) => type === EntryType.ConfChangeV2);
@@ -36,7 +36,7 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const commit = raft.log.committed;
   send(raft, { type: MessageType.App, to, index, logTerm, entries, commit });
   progress.sentEntries(entries.length, payloadSize(entries));
-  if (isPaced) progress.isFlowPaused = true;
+  if (isThrottled) progress.isFlowPaused = true;
   progress.sentCommit(commit);
   return true;
 }
@@ -64,10 +64,11 @@ function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean 
  * Sends a snapshot to move a follower past a joint change that it cannot apply. Does nothing until the joint
  * configuration has been left.
  */
-function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, change: Index): boolean {
+function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, changeIndex: Index): boolean {
   const { applied } = raft.log;
   const snapshot = raft.log.snapshot();
-  if (!progress.isRecentlyActive || !snapshot || applied < change || isJoint(raft.tracker.configuration)) return false;
+  if (!progress.isRecentlyActive || !snapshot || applied < changeIndex || isJoint(raft.tracker.configuration))
+    return false;
   progress.becomeSnapshot(applied);
   send(raft, { type: MessageType.Snap, to, snapshot });
   return true;

@@ -6,7 +6,7 @@ import { entriesApplied, snapshotApplied } from "./applied.ts";
 import { stepCandidate } from "./candidate.ts";
 import { campaign, endLease, handleVoteRequest, isInLease } from "./election.ts";
 import { stepFollower } from "./follower.ts";
-import { handleSnapshot, isKnownToLeader } from "./follower-log.ts";
+import { handleSnapshot, isSnapshotKnownToLeader } from "./follower-log.ts";
 import type { Handlers } from "./handler.ts";
 import { stepLeader } from "./leader.ts";
 import { send } from "./outbox.ts";
@@ -23,7 +23,7 @@ export function step(raft: RaftState, message: Message): ProposalResult {
   if (message.term > raft.term) {
     if (!enterTerm(raft, message)) return "accepted";
   } else if (message.term < raft.term && message.term !== 0) {
-    handleOutdated(raft, message);
+    handleStaleMessage(raft, message);
     return "accepted";
   }
   const handler = handlers[message.type];
@@ -75,7 +75,7 @@ function enterTerm(raft: RaftState, message: Message): boolean {
   return true;
 }
 
-function handleOutdated(raft: RaftState, message: Message): void {
+function handleStaleMessage(raft: RaftState, message: Message): void {
   const { type, from: to } = message;
   const isFromLeader = type === MessageType.App || type === MessageType.Heartbeat;
   if (isFromLeader && (raft.config.checkQuorum || raft.config.preVote)) {
@@ -88,7 +88,7 @@ function handleOutdated(raft: RaftState, message: Message): void {
   } else if (type === MessageType.StorageAppendResp && message.snapshot !== undefined) {
     // Entries written in an earlier term may have been replaced since, but a snapshot is valid in any term.
     snapshotApplied(raft, message.snapshot);
-  } else if (type === MessageType.Snap && isKnownToLeader(raft, message)) {
+  } else if (type === MessageType.Snap && isSnapshotKnownToLeader(raft, message)) {
     handleSnapshot(raft, { ...message, from: raft.leader });
   }
 }

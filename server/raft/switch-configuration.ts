@@ -11,8 +11,8 @@ import { abortTransfer, becomeFollower } from "./roles.ts";
 
 /** Applies a committed membership change. */
 export function applyConfChange(raft: RaftState, change: AnyConfChange): ConfState {
-  const before = raft.membersBeforeSnapshot ?? raft.tracker.members;
-  const members = changeMembers(before, change, raft.tracker.newMemberOptions(raft.log.lastIndex));
+  const previousMembers = raft.membersBeforeSnapshot ?? raft.tracker.members;
+  const members = changeMembers(previousMembers, change, raft.tracker.newMemberOptions(raft.log.lastIndex));
   if (raft.membersBeforeSnapshot === undefined) return switchToConfiguration(raft, members);
   raft.membersBeforeSnapshot = members;
   return confStateOf(members.configuration);

@@ -22,7 +22,7 @@ export class AppliedIndex {
   }
 
   /** Resolves once everything up to `index` is applied. */
-  async atLeast(index: Index): Promise<void> {
+  async waitFor(index: Index): Promise<void> {
     if (this.#index >= index) return;
     await new Promise<void>((resolve, reject) => {
       this.#waiters.push({ index, resolve, reject });
@@ -30,7 +30,7 @@ export class AppliedIndex {
   }
 
   /** Like `atLeast`, but resolves with true, or with false if the timeout expires first. */
-  async atLeastWithin(index: Index, timeoutMs: number, clock: Clock): Promise<boolean> {
+  async waitForWithTimeout(index: Index, timeoutMs: number, clock: Clock): Promise<boolean> {
     if (this.#index >= index) return true;
     return new Promise<boolean>((resolve, reject) => {
       const timer = clock.after(timeoutMs, () => {

@@ -1,6 +1,6 @@
 import { hexId, type NodeId } from "../base/ids.ts";
-import { isBefore, parseStoredVersion } from "../base/minor-version.ts";
-import type { Fact } from "../apply/outcome.ts";
+import { isOlderVersion, parseStoredVersion } from "../base/minor-version.ts";
+import type { ApplyEvent } from "../apply/outcome.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -36,35 +36,35 @@ export class ApplyEffects {
     this.#options = options;
   }
 
-  onFacts(facts: readonly Fact[]): void {
-    for (const fact of facts) this.#handleFact(fact);
+  onApplyEvents(applyEvents: readonly ApplyEvent[]): void {
+    for (const event of applyEvents) this.#handleApplyEvent(event);
   }
 
-  #handleFact(fact: Fact): void {
+  #handleApplyEvent(event: ApplyEvent): void {
     const { selfId, replica, log, compactor, logins, logger, onClusterVersion } = this.#options;
-    switch (fact.kind) {
+    switch (event.kind) {
       case "member-added":
-        log.addMember(fact.member);
+        log.addMember(event.member);
         break;
       case "member-updated":
-        log.updateMember(fact.member);
+        log.updateMember(event.member);
         break;
       case "member-removed":
-        this.#onMemberRemoved(fact.id);
+        this.#onMemberRemoved(event.id);
         break;
       case "compaction-scheduled":
         compactor.start();
         break;
       case "quota-exceeded":
-        this.#options.spaceAlarm.onExceeded(fact.costBytes, fact.isCurrent);
+        this.#options.spaceAlarm.onExceeded(event.costBytes, event.isSizeCurrent);
         break;
       case "alarm-cleared":
-        if (fact.alarm.memberID === selfId && fact.alarm.alarm === AlarmType.NOSPACE)
-          replica.machine.indexMemory.setCausedAlarm(false);
+        if (event.alarm.memberID === selfId && event.alarm.alarm === AlarmType.NOSPACE)
+          replica.machine.indexMemory.setCausedNoSpaceAlarm(false);
         break;
       case "cluster-version-changed":
-        logger.info("updated cluster version", { from: fact.previous, to: fact.version });
-        onClusterVersion(isDowngrade(fact.version, fact.previous));
+        logger.info("updated cluster version", { from: event.previous, to: event.version });
+        onClusterVersion(isDowngrade(event.version, event.previous));
         break;
       case "auth-enabled":
         logger.info("enabled authentication");
@@ -74,10 +74,10 @@ export class ApplyEffects {
         logger.info("disabled authentication");
         break;
       case "logged-in":
-        logins.add(fact.username, fact.token);
+        logins.add(event.username, event.token);
         break;
       case "tokens-invalidated":
-        logins.revokeUser(fact.username);
+        logins.revokeUser(event.username);
         break;
       case "member-promoted":
       case "member-attributes-changed":
@@ -100,5 +100,5 @@ export class ApplyEffects {
 
 function isDowngrade(version: string, previous: string | undefined): boolean {
   const [to, from] = [parseStoredVersion(version), parseStoredVersion(previous ?? "")];
-  return to !== undefined && from !== undefined && isBefore(to, from);
+  return to !== undefined && from !== undefined && isOlderVersion(to, from);
 }

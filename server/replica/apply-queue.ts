@@ -1,5 +1,5 @@
 import { EntryFailure } from "../apply/entry-failure.ts";
-import type { ConfOutcome, Fact, Outcome } from "../apply/outcome.ts";
+import type { ConfOutcome, ApplyEvent, Outcome } from "../apply/outcome.ts";
 import type { Fetching, FetchRequest } from "../mvcc/fetching.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 import { must } from "../base/assert.ts";
@@ -51,7 +51,7 @@ export interface ApplyQueueOptions {
   /** Reports the outcome of a configuration change to Raft. Called before any later entry is applied. */
   readonly onConfOutcome: (outcome: ConfOutcome, change: ConfChange | ConfChangeV2) => void;
   /** Reports the effects of an applied entry to which other components must react. */
-  readonly onFacts: (facts: readonly Fact[]) => void;
+  readonly onApplyEvents: (applyEvents: readonly ApplyEvent[]) => void;
   readonly onBatchApplied: () => void;
   /**
    * Called when an entry fails to apply. Resolves if the entry is to be skipped, and rejects if this member must exit.
@@ -117,7 +117,7 @@ export class ApplyQueue {
   async #drain(): Promise<void> {
     const { clock, flusher, applied, onBatchApplied } = this.#options;
     this.#batchSlice.start();
-    let sinceClockCheck = 0;
+    let entriesSinceClockCheck = 0;
     for (let batch = this.#batches.peek(); batch !== undefined; batch = this.#batches.peek()) {
       for (const entry of batch.entries) {
         if (entry.index > applied.value) {
@@ -128,8 +128,8 @@ export class ApplyQueue {
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
         if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush) await flusher.flush();
-        if (++sinceClockCheck < ENTRIES_PER_CLOCK_CHECK) continue;
-        sinceClockCheck = 0;
+        if (++entriesSinceClockCheck < ENTRIES_PER_CLOCK_CHECK) continue;
+        entriesSinceClockCheck = 0;
         if (this.#batchSlice.isOver) await this.#batchSlice.next();
       }
       this.#batches.take();
@@ -163,22 +163,25 @@ export class ApplyQueue {
   }
 
   /** Applies one request. Synchronous unless the entry is large or needs values that are not in memory. */
-  #applyRequest(work: PendingEntry): Promise<void> | undefined {
-    const { entry, request, nowMs } = work;
-    const applying = this.#options.replica.machine.apply(entry, request, { nowMs, isWaiting: this.#isWaiting(work) });
+  #applyRequest(pendingEntry: PendingEntry): Promise<void> | undefined {
+    const { entry, request, nowMs } = pendingEntry;
+    const applying = this.#options.replica.machine.apply(entry, request, {
+      nowMs,
+      hasWaitingRequest: this.#hasWaitingProposal(pendingEntry),
+    });
     let step: IteratorResult<FetchRequest, Outcome>;
     try {
       step = applying.next();
     } catch (error) {
-      return this.#skipFailedEntry(work, error);
+      return this.#skipFailedEntry(pendingEntry, error);
     }
-    if (!step.done) return this.#continueApplying(work, applying, step);
-    return this.#finish(work, step.value);
+    if (!step.done) return this.#continueApplying(pendingEntry, applying, step);
+    return this.#finish(pendingEntry, step.value);
   }
 
   /** Finishes an entry that has yielded: fetches the records that it needs, and yields after each time slice. */
   async #continueApplying(
-    work: PendingEntry,
+    pendingEntry: PendingEntry,
     applying: Fetching<Outcome>,
     first: IteratorResult<FetchRequest, Outcome>,
   ): Promise<void> {
@@ -186,15 +189,15 @@ export class ApplyQueue {
     let step = first;
     while (!step.done) {
       // Responses are built later, so applying never waits for the response memory budget.
-      const records = typeof step.value === "object" ? await this.#fetch(work, step.value) : undefined;
+      const records = typeof step.value === "object" ? await this.#fetch(pendingEntry, step.value) : undefined;
       if (!records && this.#entrySlice.isOver) await this.#entrySlice.next();
       try {
         step = applying.next(records);
       } catch (error) {
-        return this.#skipFailedEntry(work, error);
+        return this.#skipFailedEntry(pendingEntry, error);
       }
     }
-    await this.#finish(work, step.value);
+    await this.#finish(pendingEntry, step.value);
   }
 
   async #fetch({ entry }: PendingEntry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
@@ -207,30 +210,30 @@ export class ApplyQueue {
   }
 
   /** Handles an entry that a bug keeps from applying. Later entries wait until the members agree to skip it. */
-  async #skipFailedEntry(work: PendingEntry, error: unknown): Promise<void> {
+  async #skipFailedEntry(pendingEntry: PendingEntry, error: unknown): Promise<void> {
     if (!(error instanceof EntryFailure)) throw error;
-    await this.#options.onEntryFailed(work.entry.index, error.cause);
-    await this.#finish(work, this.#options.replica.machine.skipFailedEntry(work.entry));
+    await this.#options.onEntryFailed(pendingEntry.entry.index, error.cause);
+    await this.#finish(pendingEntry, this.#options.replica.machine.skipFailedEntry(pendingEntry.entry));
   }
 
-  #isWaiting({ request }: PendingEntry): boolean {
+  #hasWaitingProposal({ request }: PendingEntry): boolean {
     const id = requestId(request);
-    return id !== 0n && this.#options.proposals.isWaiting(id);
+    return id !== 0n && this.#options.proposals.hasWaiter(id);
   }
 
-  #finish(work: PendingEntry, outcome: Outcome): Promise<void> | undefined {
+  #finish(pendingEntry: PendingEntry, outcome: Outcome): Promise<void> | undefined {
     const { replica, clock } = this.#options;
-    const { request, nowMs } = work;
+    const { request, nowMs } = pendingEntry;
     const { changes, revision } = outcome;
     if (request) this.#stats.apply.onApplied(request, outcome.fault, clock.monotonicMs() - nowMs);
     const { watchHub } = replica.machine;
     if (watchHub.needsSlices(changes)) {
       return this.#runInSlices(watchHub.notifyInSlices(changes, revision)).then(() => {
-        this.#respond(work, outcome);
+        this.#respond(pendingEntry, outcome);
       });
     }
     watchHub.notify(changes, revision);
-    this.#respond(work, outcome);
+    this.#respond(pendingEntry, outcome);
     return undefined;
   }
 
@@ -243,13 +246,13 @@ export class ApplyQueue {
     const { proposals } = this.#options;
     const id = requestId(request);
     if (id !== 0n) proposals.settle(id, outcome);
-    this.#reportFacts(outcome.facts);
+    this.#reportApplyEvents(outcome.applyEvents);
   }
 
-  #reportFacts(facts: readonly Fact[]): void {
-    if (facts.length === 0) return;
-    this.#stats.onFacts(facts);
-    this.#options.onFacts(facts);
+  #reportApplyEvents(applyEvents: readonly ApplyEvent[]): void {
+    if (applyEvents.length === 0) return;
+    this.#stats.onApplyEvents(applyEvents);
+    this.#options.onApplyEvents(applyEvents);
   }
 
   #applyConfChange(entry: Entry): void {

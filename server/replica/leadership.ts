@@ -3,7 +3,10 @@ import type { PauseDetector } from "../consensus/pause-detector.ts";
 import type { RequestContext } from "./proposals.ts";
 
 /** The default for tests: a pause detector that never detects a pause. */
-const ALWAYS_CURRENT: Pick<PauseDetector, "isCurrent" | "check"> = { isCurrent: true, check: () => undefined };
+const ALWAYS_CONFIRMED: Pick<PauseDetector, "isLeaderConfirmed" | "check"> = {
+  isLeaderConfirmed: true,
+  check: () => undefined,
+};
 
 /** Tracks the leader as this member sees it, and notifies listeners of changes. */
 export class Leadership {
@@ -12,15 +15,15 @@ export class Leadership {
    * so that such work does not start.
    */
   readonly context: RequestContext;
-  readonly #pauseDetector: Pick<PauseDetector, "isCurrent" | "check">;
+  readonly #pauseDetector: Pick<PauseDetector, "isLeaderConfirmed" | "check">;
   #leader: NodeId = NO_NODE;
   #isLeader = false;
-  #changes = 0;
+  #leaderChanges = 0;
   readonly #listeners = new Set<() => void>();
   /** The monotonic time since which there has been no leader, or undefined while there is one. */
   #leaderlessSinceMs: number | undefined;
 
-  constructor(pauseDetector = ALWAYS_CURRENT) {
+  constructor(pauseDetector = ALWAYS_CONFIRMED) {
     this.#pauseDetector = pauseDetector;
     const isConfirmedLeader = (): boolean => this.isConfirmedLeader;
     this.context = {
@@ -43,12 +46,12 @@ export class Leadership {
    * pause. A leader does timed work (lease expiry, compaction, checks) only while this is true.
    */
   get isConfirmedLeader(): boolean {
-    return this.#isLeader && this.#pauseDetector.isCurrent;
+    return this.#isLeader && this.#pauseDetector.isLeaderConfirmed;
   }
 
   /** The number of leader changes that this member has seen. */
-  get changes(): number {
-    return this.#changes;
+  get leaderChanges(): number {
+    return this.#leaderChanges;
   }
 
   get leaderlessSinceMs(): number | undefined {
@@ -75,7 +78,7 @@ export class Leadership {
 
   update(leader: NodeId, isLeader: boolean, nowMs: number): void {
     if (leader === this.#leader && isLeader === this.#isLeader) return;
-    if (leader !== NO_NODE && leader !== this.#leader) this.#changes++;
+    if (leader !== NO_NODE && leader !== this.#leader) this.#leaderChanges++;
     if (leader === NO_NODE) this.#leaderlessSinceMs ??= nowMs;
     else this.#leaderlessSinceMs = undefined;
     this.#leader = leader;

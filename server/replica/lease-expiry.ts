@@ -35,14 +35,14 @@ const POLL_MS = 50;
 const EXPIRED_RETRY_MS = 500;
 
 /** Faults for which a retry would change nothing, or would make matters worse. */
-const FINAL_FAULTS: ReadonlySet<Fault> = new Set(["lease-not-found", "too-many-requests"]);
+const NON_RETRYABLE_FAULTS: ReadonlySet<Fault> = new Set(["lease-not-found", "too-many-requests"]);
 
 export interface LeaseExpiryOptions {
   readonly replica: Replica;
   readonly leadership: Leadership;
   readonly applied: AppliedIndex;
   /** Returns the commit index that this member knows. */
-  readonly committed: () => Index;
+  readonly commitIndex: () => Index;
   /** Resolves once this member has applied everything that the cluster had committed when it was called. */
   readonly catchUp: () => Promise<void>;
   readonly clock: Clock;
@@ -69,7 +69,7 @@ export class LeaseExpiry {
     this.#options = options;
     this.#stats = options.stats ?? new NodeStats();
     options.leadership.onChange(() => {
-      this.onLeadership();
+      this.updateLessorRole();
     });
     this.#timer = options.clock.every(EXPIRY_TICK_MS, () => {
       this.#revokeExpired();
@@ -85,7 +85,7 @@ export class LeaseExpiry {
    * Promotes or demotes the lessor to match this member's role. A new leader gives every lease its full TTL plus an
    * election timeout, because clients could not renew during the election.
    */
-  onLeadership(): void {
+  updateLessorRole(): void {
     const { leadership, replica, clock, electionTimeoutMs } = this.#options;
     const { lessor } = replica.machine;
     if (leadership.isLeader && !lessor.isPrimary) {
@@ -114,7 +114,7 @@ export class LeaseExpiry {
   async renew(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#runOnLeader(
       context,
-      () => this.#renewNow(id, context, () => pause(this.#options.clock, POLL_MS)),
+      () => this.#renewLocally(id, context, () => pause(this.#options.clock, POLL_MS)),
       (urls, timeoutMs) => this.#options.calls.renewLease(urls, id, timeoutMs),
     );
   }
@@ -125,11 +125,11 @@ export class LeaseExpiry {
    * not-primary-lessor, timeout-wait-applied.
    */
   async renewAsLeader(id: LeaseId, context: RequestContext): Promise<number> {
-    return this.#renewNow(id, context, () => Promise.reject(new DomainError("timeout-wait-applied")));
+    return this.#renewLocally(id, context, () => Promise.reject(new DomainError("timeout-wait-applied")));
   }
 
   /** Renews a lease on the leader. If the lease has expired, it awaits `onExpired` and then checks again. */
-  async #renewNow(id: LeaseId, context: RequestContext, onExpired: () => Promise<void>): Promise<number> {
+  async #renewLocally(id: LeaseId, context: RequestContext, onExpired: () => Promise<void>): Promise<number> {
     const { replica, clock, propose, leadership, hasCheckpoints, hasFastKeepAlive } = this.#options;
     for (;;) {
       if (context.isCancelled) throw new DomainError("canceled");
@@ -155,11 +155,11 @@ export class LeaseExpiry {
     }
   }
 
-  async timeToLive(id: LeaseId, keys: boolean, context: RequestContext): Promise<LeaseTimeToLive> {
+  async timeToLive(id: LeaseId, withKeys: boolean, context: RequestContext): Promise<LeaseTimeToLive> {
     return this.#runOnLeader(
       context,
-      () => this.timeToLiveAsLeader(id, keys),
-      (urls, timeoutMs) => this.#options.calls.leaseTimeToLive(urls, id, keys, timeoutMs),
+      () => this.timeToLiveAsLeader(id, withKeys),
+      (urls, timeoutMs) => this.#options.calls.leaseTimeToLive(urls, id, withKeys, timeoutMs),
     );
   }
 
@@ -191,17 +191,17 @@ export class LeaseExpiry {
    * an election timeout, a partitioned leader does not know that another leader is granting leases.
    */
   async #waitUntilAuthoritative(id: LeaseId): Promise<void> {
-    const { leadership, applied, committed, catchUp, clock, replica } = this.#options;
+    const { leadership, applied, commitIndex, catchUp, clock, replica } = this.#options;
     while (!leadership.isConfirmedLeader) {
       if (!leadership.isLeader) throw new DomainError("not-primary-lessor");
       await pause(clock, POLL_MS);
     }
-    const isApplied = await applied.atLeastWithin(committed(), APPLY_TIMEOUT_MS, clock);
+    const isApplied = await applied.waitForWithTimeout(commitIndex(), APPLY_TIMEOUT_MS, clock);
     if (!isApplied) throw new DomainError("timeout-wait-applied");
-    const isKnown = (): boolean => replica.machine.lessor.lookup(id) !== undefined;
-    if (isKnown()) return;
+    const leaseExists = (): boolean => replica.machine.lessor.lookup(id) !== undefined;
+    if (leaseExists()) return;
     await catchUp();
-    if (!isKnown()) throw new DomainError("lease-not-found");
+    if (!leaseExists()) throw new DomainError("lease-not-found");
   }
 
   /**
@@ -230,7 +230,7 @@ export class LeaseExpiry {
         // A retry may get a different response, from another leader or from the same one. An error that is neither a
         // fault nor a failed peer call is a bug.
         const isTransient =
-          error instanceof DomainError ? !FINAL_FAULTS.has(error.fault) : error instanceof PeerCallError;
+          error instanceof DomainError ? !NON_RETRYABLE_FAULTS.has(error.fault) : error instanceof PeerCallError;
         if (!isTransient) throw error;
         if (error instanceof DomainError && error.fault === "timeout-wait-applied") waitMs = EXPIRED_RETRY_MS;
       }

@@ -6,7 +6,7 @@ import type { AppliedIndex } from "./applied-index.ts";
  * The maximum number of calls that may wait for this member to apply a login. The limit is needed because a caller can
  * forge a token that names a future index.
  */
-const MAX_WAITING = 1000;
+const MAX_WAITING_CALLS = 1000;
 
 export interface LoginsOptions {
   readonly clock: Clock;
@@ -20,7 +20,7 @@ export interface LoginsOptions {
 export class Logins {
   readonly #options: LoginsOptions;
   readonly #tokens: SimpleTokens;
-  #waiting = 0;
+  #waitingCalls = 0;
   /** The total duration of process pauses, during which no token could be used. */
   #pausedMs = 0;
 
@@ -56,22 +56,22 @@ export class Logins {
     const index = tokenIndex(token);
     if (index === undefined) return undefined;
     const { applied } = this.#options;
-    return applied.value >= index ? this.#tokens.use(token, this.#nowMs()) : this.#whenApplied(token, index);
+    return applied.value >= index ? this.#tokens.use(token, this.#nowMs()) : this.#lookUpWhenApplied(token, index);
   }
 
   #nowMs(): number {
     return this.#options.clock.monotonicMs() - this.#pausedMs;
   }
 
-  async #whenApplied(token: string, index: number): Promise<string | undefined> {
-    if (this.#waiting >= MAX_WAITING) return undefined;
+  async #lookUpWhenApplied(token: string, index: number): Promise<string | undefined> {
+    if (this.#waitingCalls >= MAX_WAITING_CALLS) return undefined;
     const { applied, clock, timeoutMs } = this.#options;
-    this.#waiting++;
+    this.#waitingCalls++;
     try {
-      const isApplied = await applied.atLeastWithin(index, timeoutMs, clock);
+      const isApplied = await applied.waitForWithTimeout(index, timeoutMs, clock);
       return isApplied ? this.#tokens.use(token, this.#nowMs()) : undefined;
     } finally {
-      this.#waiting--;
+      this.#waitingCalls--;
     }
   }
 }

@@ -1,5 +1,5 @@
 import { Distribution, doublingBounds } from "../base/distribution.ts";
-import type { Fact } from "../apply/outcome.ts";
+import type { ApplyEvent } from "../apply/outcome.ts";
 import { MvccStats } from "../mvcc/mvcc-stats.ts";
 import { ConsensusStats } from "../consensus/consensus-stats.ts";
 import { DISK_BOUNDS_S, LogStats } from "../consensus/log-stats.ts";
@@ -82,18 +82,18 @@ export class NodeStats {
   }
 
   /** Runs a task, and records its duration in seconds unless it fails. */
-  async timed<T>(seconds: Distribution, task: () => Promise<T>): Promise<T> {
-    const stop = this.start(seconds);
+  async timed<T>(histogram: Distribution, task: () => Promise<T>): Promise<T> {
+    const stop = this.start(histogram);
     const result = await task();
     stop();
     return result;
   }
 
   /** Starts a measurement. The returned function stops it and records the duration in seconds. */
-  start(seconds: Distribution): () => void {
+  start(histogram: Distribution): () => void {
     const startMs = this.#nowMs();
     return () => {
-      seconds.observe((this.#nowMs() - startMs) / 1000);
+      histogram.observe((this.#nowMs() - startMs) / 1000);
     };
   }
 
@@ -110,12 +110,12 @@ export class NodeStats {
   }
 
   /** Updates the lease counters from the events that an applied entry produced. */
-  onFacts(facts: readonly Fact[]): void {
-    for (const fact of facts) {
-      if (fact.kind === "lease-granted") {
+  onApplyEvents(applyEvents: readonly ApplyEvent[]): void {
+    for (const event of applyEvents) {
+      if (event.kind === "lease-granted") {
         this.leases.granted++;
-        this.leases.ttlSeconds.observe(fact.ttlSeconds);
-      } else if (fact.kind === "lease-revoked") this.leases.revoked++;
+        this.leases.ttlSeconds.observe(event.ttlSeconds);
+      } else if (event.kind === "lease-revoked") this.leases.revoked++;
     }
   }
 
@@ -124,7 +124,7 @@ export class NodeStats {
     else this.health.failures++;
   }
 
-  onCheck(probe: string, name: string, isHealthy: boolean): void {
+  onHealthCheck(probe: string, name: string, isHealthy: boolean): void {
     const { checks } = this.health;
     const key = `${probe}/${name}`;
     const check = checks.get(key) ?? { probe, name, isHealthy, successes: 0, failures: 0 };

@@ -27,7 +27,7 @@ export interface RequestContext {
   /** The consumer of the response, if the request came from a client. */
   readonly consumer?: ResponseConsumer | undefined;
   /** Whether the request has already taken effect. If so, its response does not wait for memory. */
-  readonly isDone?: boolean;
+  readonly isWriteApplied?: boolean;
 }
 
 /** The context of the member's own work, which is never canceled. */
@@ -77,7 +77,7 @@ export class Proposals<Outcome> implements ProposalSource {
   readonly #stats: ConsensusStats;
   #queue: Waiter<Outcome>[] = [];
   #queuedBytes = 0;
-  #sweep: Timer | undefined;
+  #sweepTimer: Timer | undefined;
   /** The fault with which all proposals are rejected after `fail`. */
   #failure: Fault | undefined;
 
@@ -112,7 +112,7 @@ export class Proposals<Outcome> implements ProposalSource {
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
       // Checked here as well, because merely calling `armSweep` allocates its closure's context.
-      if (!this.#sweep) this.#armSweep();
+      if (!this.#sweepTimer) this.#armSweep();
       if (this.#queue.length === 1) this.#options.onQueued();
     });
   }
@@ -145,7 +145,7 @@ export class Proposals<Outcome> implements ProposalSource {
   }
 
   /** Whether a request on this member is waiting for the outcome of the entry with this ID. */
-  isWaiting(id: bigint): boolean {
+  hasWaiter(id: bigint): boolean {
     return this.#waiters.has(id);
   }
 
@@ -153,7 +153,7 @@ export class Proposals<Outcome> implements ProposalSource {
     const waiter = this.#waiters.get(id);
     if (!waiter) return;
     this.#waiters.delete(id);
-    this.#observe(waiter, true);
+    this.#recordDuration(waiter, true);
     waiter.resolve(outcome);
   }
 
@@ -164,11 +164,11 @@ export class Proposals<Outcome> implements ProposalSource {
     this.#waiters = new ChurnMap();
     this.#queue = [];
     this.#queuedBytes = 0;
-    this.#sweep?.cancel();
-    this.#sweep = undefined;
+    this.#sweepTimer?.cancel();
+    this.#sweepTimer = undefined;
   }
 
-  #observe({ operation, deadlineMs }: Waiter<Outcome>, isApplied: boolean): void {
+  #recordDuration({ operation, deadlineMs }: Waiter<Outcome>, isApplied: boolean): void {
     const { durations, clock, timeoutMs } = this.#options;
     durations?.observe(operation, isApplied, clock.monotonicMs() - (deadlineMs - timeoutMs));
   }
@@ -206,14 +206,14 @@ export class Proposals<Outcome> implements ProposalSource {
   #reject(waiter: Waiter<Outcome>, fault: Fault): void {
     if (!this.#waiters.delete(waiter.id)) return;
     this.#stats.failedProposals++;
-    this.#observe(waiter, false);
+    this.#recordDuration(waiter, false);
     waiter.reject(new DomainError(fault));
   }
 
   /** One timer serves all waiters. They have the same timeout, so the map is ordered by deadline. */
   #armSweep(): void {
-    this.#sweep ??= this.#options.clock.after(SWEEP_MS, () => {
-      this.#sweep = undefined;
+    this.#sweepTimer ??= this.#options.clock.after(SWEEP_MS, () => {
+      this.#sweepTimer = undefined;
       this.#rejectStaleQueued();
       const countBefore = this.#waiters.size;
       this.#rejectStaleAccepted();

@@ -12,13 +12,13 @@ import type { StoreFlusher } from "./store/store-flusher.ts";
 /** The longest time for which a member that is over a limit defers the alarm. */
 const MAX_DEFERRAL_MS = 60_000;
 /** A member that has caught up may grow by this share of a limit while it waits for its compactions. */
-const MAX_GROWTH_SHARE = 1 / 2;
+const MAX_GROWTH_FRACTION = 1 / 2;
 const POLL_MS = 20;
 
 export interface SpaceAlarmOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
-  readonly compactor: Pick<Compactor, "isWaitingForView">;
+  readonly compactor: Pick<Compactor, "isWaitingForScan">;
   readonly flusher: Pick<StoreFlusher, "flushForRequest">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,7 +39,7 @@ export class SpaceAlarm {
   /** The check in progress, which all writes that do not fit share. */
   #check: Promise<void> | undefined;
   /** The cost of the largest of those writes. */
-  #uncheckedBytes = 0;
+  #largestWriteBytes = 0;
   /** How many applied writes have been passed to a check. */
   #deferredWrites = 0;
   #isStopped = false;
@@ -56,13 +56,13 @@ export class SpaceAlarm {
     const { requestTimeoutMs, replica } = this.#options;
     if (!(await this.#completesWithin(requestTimeoutMs, this.#joinCheck(costBytes)))) throw new DomainError("timeout");
     if (replica.machine.quota.fits(costBytes)) return;
-    this.#raise();
+    this.#raiseAlarm();
     throw new DomainError("no-space");
   }
 
   /** Handles an applied write that did not fit. `isCurrent` means that the member's size is known to be up to date. */
-  onExceeded(costBytes: number, isCurrent: boolean): void {
-    if (isCurrent) return this.#raise();
+  onExceeded(costBytes: number, isSizeCurrent: boolean): void {
+    if (isSizeCurrent) return this.#raiseAlarm();
     this.#deferredWrites++;
     void this.#joinCheck(costBytes);
   }
@@ -72,7 +72,7 @@ export class SpaceAlarm {
   }
 
   #joinCheck(costBytes: number): Promise<void> {
-    this.#uncheckedBytes = Math.max(this.#uncheckedBytes, costBytes);
+    this.#largestWriteBytes = Math.max(this.#largestWriteBytes, costBytes);
     if (!this.#check) {
       this.#check = this.#checkAgain();
       // The next write that does not fit starts another check.
@@ -86,13 +86,14 @@ export class SpaceAlarm {
     const deadlineMs = clock.monotonicMs() + MAX_DEFERRAL_MS;
     try {
       await this.#catchUp(deadlineMs);
-      const maxShare = Math.max(1, replica.machine.quota.usedShare) + MAX_GROWTH_SHARE;
-      while (clock.monotonicMs() < deadlineMs && this.#isWorthWaiting(maxShare)) await pause(clock, POLL_MS);
+      const maxUsedFraction = Math.max(1, replica.machine.quota.usedShare) + MAX_GROWTH_FRACTION;
+      while (clock.monotonicMs() < deadlineMs && this.#shouldWaitForCompaction(maxUsedFraction))
+        await pause(clock, POLL_MS);
       if (this.#isStopped) throw new DomainError("stopped");
-      if (!replica.machine.quota.fits(this.#uncheckedBytes)) this.#raise();
+      if (!replica.machine.quota.fits(this.#largestWriteBytes)) this.#raiseAlarm();
     } finally {
       this.#check = undefined;
-      this.#uncheckedBytes = 0;
+      this.#largestWriteBytes = 0;
     }
   }
 
@@ -110,12 +111,12 @@ export class SpaceAlarm {
     }
   }
 
-  #isWorthWaiting(maxShare: number): boolean {
+  #shouldWaitForCompaction(maxUsedFraction: number): boolean {
     const { replica, compactor } = this.#options;
     const { mvcc, alarms, quota } = replica.machine;
-    if (this.#isStopped || mvcc.compactionJobs.length === 0 || compactor.isWaitingForView) return false;
+    if (this.#isStopped || mvcc.compactionJobs.length === 0 || compactor.isWaitingForScan) return false;
     // While an alarm is active, the write fails whatever a compaction frees.
-    return !alarms.has(AlarmType.NOSPACE) && !quota.fits(this.#uncheckedBytes) && quota.usedShare < maxShare;
+    return !alarms.has(AlarmType.NOSPACE) && !quota.fits(this.#largestWriteBytes) && quota.usedShare < maxUsedFraction;
   }
 
   #completesWithin(timeoutMs: number, work: Promise<void>): Promise<boolean> {
@@ -126,17 +127,17 @@ export class SpaceAlarm {
     return Promise.race([work.then(() => true), timeout]).finally(() => timer?.cancel());
   }
 
-  #raise(): void {
+  #raiseAlarm(): void {
     const { selfId, replica, flusher, logger, propose } = this.#options;
     const { indexMemory, alarms, mvcc } = replica.machine;
     // Another member's alarm cut the wait for a compaction short, so this member's size is not final.
     if (mvcc.compactionJobs.length > 0 && alarms.has(AlarmType.NOSPACE)) return;
-    if (indexMemory.isFull && !indexMemory.hasCausedAlarm) {
-      indexMemory.setCausedAlarm(true);
+    if (indexMemory.isFull && !indexMemory.hasCausedNoSpaceAlarm) {
+      indexMemory.setCausedNoSpaceAlarm(true);
       // The log does not hold the cause, so only the store can keep it through a crash.
       flusher.flushForRequest().catch(this.#warn);
       logger.warn("the key index has reached its memory limit; raising NOSPACE", {
-        "index-memory-bytes": indexMemory.bytes,
+        "index-memory-bytes": indexMemory.usedBytes,
         "index-memory-limit-bytes": indexMemory.limitBytes,
         remedy: "raise the member's memory limit, or delete keys and compact; then run etcdctl alarm disarm",
       });

@@ -139,9 +139,9 @@ function bindMethod(
     decodeInSlices:
       decodeInSlices &&
       ((bytes) => {
-        const outline = scanMessage(input, bytes);
-        if (outline.hasTooManyObjects) throw new DomainError("request-too-large");
-        return { decodedBytes: outline.decodedBytes, slices: decodeInSlices(bytes) };
+        const scan = scanMessage(input, bytes);
+        if (scan.hasTooManyObjects) throw new DomainError("request-too-large");
+        return { decodedBytes: scan.decodedBytes, slices: decodeInSlices(bytes) };
       }),
     encode: overrides[path]?.encode ?? ((message) => toBinary(output, message as MessageShape<typeof output>)),
     encodeShared: overrides[path]?.encodeShared,

@@ -1,8 +1,8 @@
 import type { LoopClock } from "../ports/clock.ts";
-import { ALL_INPUT_MS } from "./limits.ts";
+import { TOTAL_INPUT_MS } from "./limits.ts";
 
 /** A connection that has unparsed input. */
-export interface InputOwner {
+export interface ScheduledConnection {
   /** Whether it used all of its time when it last read. */
   readonly isExpensive: boolean;
   /** Called when its wait is over. */
@@ -16,8 +16,8 @@ export interface InputOwner {
  */
 export class InputScheduler {
   readonly #clock: LoopClock;
-  readonly #cheap = new Set<InputOwner>();
-  readonly #expensive = new Set<InputOwner>();
+  readonly #cheap = new Set<ScheduledConnection>();
+  readonly #expensive = new Set<ScheduledConnection>();
   /** Undefined until a connection reads in this iteration. */
   #deadlineMs: number | undefined;
 
@@ -28,17 +28,17 @@ export class InputScheduler {
   /** Whether a connection may read now. If not, it must call `wait`. */
   hasTime(nowMs: number): boolean {
     if (this.#deadlineMs === undefined) {
-      this.#deadlineMs = nowMs + ALL_INPUT_MS;
-      this.#clock.nextIteration(this.#nextIteration);
+      this.#deadlineMs = nowMs + TOTAL_INPUT_MS;
+      this.#clock.nextIteration(this.#onNextIteration);
     }
     return nowMs < this.#deadlineMs;
   }
 
-  wait(owner: InputOwner): void {
-    (owner.isExpensive ? this.#expensive : this.#cheap).add(owner);
+  wait(connection: ScheduledConnection): void {
+    (connection.isExpensive ? this.#expensive : this.#cheap).add(connection);
   }
 
-  readonly #nextIteration = (): void => {
+  readonly #onNextIteration = (): void => {
     this.#deadlineMs = undefined;
     if (this.#cheap.size + this.#expensive.size === 0) return;
     this.#serve(this.#cheap);
@@ -46,11 +46,11 @@ export class InputScheduler {
   };
 
   /** Always serves the first connection, so that neither queue starves. Serves the others while there is time. */
-  #serve(queue: Set<InputOwner>): void {
+  #serve(queue: Set<ScheduledConnection>): void {
     this.hasTime(this.#clock.monotonicMs());
-    for (const owner of queue) {
-      queue.delete(owner);
-      owner.readNow();
+    for (const connection of queue) {
+      queue.delete(connection);
+      connection.readNow();
       if (!this.hasTime(this.#clock.monotonicMs())) return;
     }
   }

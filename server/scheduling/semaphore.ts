@@ -13,15 +13,15 @@ type Waiter = (() => void) | CancellableWaiter;
 export class Semaphore {
   /** A waiter that leaves stays here as an empty entry, so that leaving and releasing both take constant time. */
   readonly #queue = new Fifo<Waiter>();
-  #waiting = 0;
-  #free: number;
+  #waiterCount = 0;
+  #freeSlots: number;
 
   constructor(limit: number) {
-    this.#free = limit;
+    this.#freeSlots = limit;
   }
 
   get waiting(): number {
-    return this.#waiting;
+    return this.#waiterCount;
   }
 
   /** Runs an operation as soon as a slot is free. */
@@ -36,25 +36,25 @@ export class Semaphore {
 
   /** Takes a slot if one is free. */
   tryAcquire(): boolean {
-    if (this.#free === 0) return false;
-    this.#free--;
+    if (this.#freeSlots === 0) return false;
+    this.#freeSlots--;
     return true;
   }
 
   /** Waits for a slot. Resolves with false, and without a slot, if the deadline passes first. */
   acquireBy(deadlineMs: number, clock: Clock): Promise<boolean> {
-    return this.#acquire((leave) => {
-      const timer = clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), leave);
+    return this.#acquire((cancel) => {
+      const timer = clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), cancel);
       return () => timer.cancel();
     });
   }
 
   /** Waits for a slot. Resolves with false, and without a slot, if the signal aborts first. */
-  acquireUnless(signal: AbortSignal): Promise<boolean> {
+  acquireUnlessAborted(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return Promise.resolve(false);
-    return this.#acquire((leave) => {
-      signal.addEventListener("abort", leave, { once: true });
-      return () => signal.removeEventListener("abort", leave);
+    return this.#acquire((cancel) => {
+      signal.addEventListener("abort", cancel, { once: true });
+      return () => signal.removeEventListener("abort", cancel);
     });
   }
 
@@ -63,26 +63,26 @@ export class Semaphore {
     for (let next = this.#queue.take(); next; next = this.#queue.take()) {
       const grant = typeof next === "function" ? next : next.grant;
       if (!grant) continue;
-      this.#waiting--;
+      this.#waiterCount--;
       return grant();
     }
-    this.#free++;
+    this.#freeSlots++;
   }
 
   /** `watch` arranges for `leave` to be called, and returns the function that undoes this. */
-  #acquire(watch: (leave: () => void) => () => void): Promise<boolean> {
+  #acquire(subscribe: (cancel: () => void) => () => void): Promise<boolean> {
     if (this.tryAcquire()) return Promise.resolve(true);
     return new Promise((resolve) => {
       const waiter: CancellableWaiter = {
         grant: () => {
-          unwatch();
+          unsubscribe();
           resolve(true);
         },
       };
       this.#enqueue(waiter);
-      const unwatch = watch(() => {
+      const unsubscribe = subscribe(() => {
         waiter.grant = undefined;
-        this.#waiting--;
+        this.#waiterCount--;
         resolve(false);
       });
     });
@@ -90,6 +90,6 @@ export class Semaphore {
 
   #enqueue(waiter: Waiter): void {
     this.#queue.push(waiter);
-    this.#waiting++;
+    this.#waiterCount++;
   }
 }

@@ -20,7 +20,7 @@ export class WorkQueue {
   readonly #limits: QueueLimits;
   readonly #waiting: Waiters;
   /** Steps that are scheduled and have not run yet. */
-  #steps = 0;
+  #scheduledSteps = 0;
   #deadlineMs: number | undefined;
 
   constructor(clock: LoopClock, limits: QueueLimits) {
@@ -33,7 +33,7 @@ export class WorkQueue {
   next(owner?: Cancellable, key = ""): Promise<void> {
     return new Promise((resume) => {
       this.#waiting.push(owner ? { resume, owner } : resume, key);
-      if (this.#steps === 0) this.#schedule();
+      if (this.#scheduledSteps === 0) this.#schedule();
     });
   }
 
@@ -47,13 +47,13 @@ export class WorkQueue {
   /** Callbacks that are scheduled together run in one iteration, and each resumed waiter runs before the next callback. */
   #schedule(): void {
     this.#deadlineMs = undefined;
-    this.#steps = Math.min(this.#waiting.length, this.#limits.waiters);
-    for (let i = 0; i < this.#steps; i++) this.#clock.nextIteration(this.#step);
+    this.#scheduledSteps = Math.min(this.#waiting.length, this.#limits.maxWaiters);
+    for (let i = 0; i < this.#scheduledSteps; i++) this.#clock.nextIteration(this.#step);
   }
 
   readonly #step = (): void => {
     if (this.#hasTime()) this.#resumeOne();
-    if (--this.#steps === 0) this.#schedule();
+    if (--this.#scheduledSteps === 0) this.#schedule();
   };
 
   #hasTime(): boolean {

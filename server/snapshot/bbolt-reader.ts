@@ -24,7 +24,7 @@ const MAX_DEPTH = 32;
 /** The pages of a tree are often consecutive. While reads are sequential, the read-ahead doubles up to this size. */
 const MAX_READ_AHEAD_BYTES = 1024 * 1024;
 /** Rows are returned in slices of about this size, because a promise per page costs more than its rows do. */
-const SLICE_BYTES = 128 * 1024;
+const BATCH_BYTES = 128 * 1024;
 
 /**
  * Reads the buckets of a bbolt file in key order. It visits only pages that are reachable from the root, because the
@@ -38,7 +38,7 @@ export class BboltReader {
   readonly #file: DiskFile;
   readonly #meta: Meta;
   #readAhead: { start: number; bytes: Uint8Array } = { start: 0, bytes: new Uint8Array() };
-  #hasJumped = false;
+  #wasLastReadNonSequential = false;
 
   private constructor(file: DiskFile, meta: Meta) {
     this.#file = file;
@@ -79,7 +79,7 @@ export class BboltReader {
         for await (const leaf of this.#bucketLeaves(bucket.value)) {
           this.#addRows(leaf, rows);
           bytes += leaf.sizeBytes;
-          if (bytes < SLICE_BYTES) continue;
+          if (bytes < BATCH_BYTES) continue;
           yield rows;
           [rows, bytes] = [[], 0];
         }
@@ -168,8 +168,8 @@ export class BboltReader {
     }
   }
 
-  #checkAscending(leaf: Page, before: Uint8Array | undefined): Uint8Array | undefined {
-    let last = before;
+  #checkAscending(leaf: Page, previousKey: Uint8Array | undefined): Uint8Array | undefined {
+    let last = previousKey;
     for (let i = 0; i < leaf.count; i++) {
       const key = leaf.row(i)[0];
       if (last !== undefined && compareBytes(last, key) >= 0) throw this.#formatError("keys are out of order");
@@ -204,13 +204,13 @@ export class BboltReader {
     if (position < start || position + length > start + bytes.length) {
       const isSequential = position >= start && position <= start + bytes.length + this.pageBytes;
       const aheadBytes = isSequential ? Math.min(2 * bytes.length, MAX_READ_AHEAD_BYTES) : 0;
-      const isSingleJump = !isSequential && !this.#hasJumped && length === this.pageBytes;
-      this.#hasJumped = !isSequential;
+      const isIsolatedRead = !isSequential && !this.#wasLastReadNonSequential && length === this.pageBytes;
+      this.#wasLastReadNonSequential = !isSequential;
       start = position;
       bytes = await this.#file.read(position, Math.max(length, aheadBytes));
       if (bytes.length < length) throw this.#formatError("the file was truncated while it was being read");
-      if (!isSingleJump) this.#readAhead = { start, bytes };
-    } else this.#hasJumped = false;
+      if (!isIsolatedRead) this.#readAhead = { start, bytes };
+    } else this.#wasLastReadNonSequential = false;
     return bytes.subarray(position - start, position - start + length);
   }
 

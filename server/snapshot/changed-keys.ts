@@ -24,9 +24,9 @@ export interface NewestRow {
 export class ChangedKeys {
   #size = 0;
   #fingerprints = new Uint32Array(INITIAL_SLOTS * FINGERPRINT_WORDS);
-  #mains = new Float64Array(INITIAL_SLOTS);
+  #mainRevisions = new Float64Array(INITIAL_SLOTS);
   /** The sub revision and, in the lowest bit, whether the row is a tombstone. */
-  #subs = new Uint32Array(INITIAL_SLOTS);
+  #packedSubRevisions = new Uint32Array(INITIAL_SLOTS);
 
   get size(): number {
     return this.#size;
@@ -34,15 +34,15 @@ export class ChangedKeys {
 
   /** Sets a key's newest row, replacing any earlier one. A key's rows must be added in revision order. */
   set(key: Uint8Array, { main, sub, isTombstone }: NewestRow): void {
-    if (this.#size >= this.#mains.length * MAX_LOAD_FACTOR) this.#grow();
+    if (this.#size >= this.#mainRevisions.length * MAX_LOAD_FACTOR) this.#grow();
     this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
   }
 
   /** Sets the row unless the key already has one, for rows that arrive newest first. Returns whether it was set. */
   setIfAbsent(key: Uint8Array, { main, sub, isTombstone }: NewestRow): boolean {
-    if (this.#size >= this.#mains.length * MAX_LOAD_FACTOR) this.#grow();
+    if (this.#size >= this.#mainRevisions.length * MAX_LOAD_FACTOR) this.#grow();
     const fingerprint = fingerprintOf(key);
-    if (this.#mains[this.#findSlot(...fingerprint)] !== 0) return false;
+    if (this.#mainRevisions[this.#findSlot(...fingerprint)] !== 0) return false;
     this.#put(fingerprint, main, sub * 2 + Number(isTombstone));
     return true;
   }
@@ -50,39 +50,39 @@ export class ChangedKeys {
   get(key: Uint8Array): NewestRow | undefined {
     if (this.#size === 0) return undefined;
     const slot = this.#findSlot(...fingerprintOf(key));
-    const main = this.#mains[slot] ?? 0;
+    const main = this.#mainRevisions[slot] ?? 0;
     if (main === 0) return undefined;
-    const sub = this.#subs[slot] ?? 0;
+    const sub = this.#packedSubRevisions[slot] ?? 0;
     return { main, sub: sub >>> 1, isTombstone: (sub & 1) === 1 };
   }
 
   /** The number of keys whose newest row is not a tombstone. */
   countLive(): number {
-    return this.#mains.reduce(
-      (count, main, slot) => count + Number(main !== 0 && ((this.#subs[slot] ?? 0) & 1) === 0),
+    return this.#mainRevisions.reduce(
+      (count, main, slot) => count + Number(main !== 0 && ((this.#packedSubRevisions[slot] ?? 0) & 1) === 0),
       0,
     );
   }
 
   #put([first, second, third]: Fingerprint, main: number, sub: number): void {
     const slot = this.#findSlot(first, second, third);
-    if (this.#mains[slot] === 0) this.#size++;
+    if (this.#mainRevisions[slot] === 0) this.#size++;
     const offset = slot * FINGERPRINT_WORDS;
     this.#fingerprints[offset] = first;
     this.#fingerprints[offset + 1] = second;
     this.#fingerprints[offset + 2] = third;
-    this.#mains[slot] = main;
-    this.#subs[slot] = sub;
+    this.#mainRevisions[slot] = main;
+    this.#packedSubRevisions[slot] = sub;
   }
 
   /**
    * Returns the fingerprint's slot, or the free slot where it belongs. Revisions start at 1, so 0 marks a free slot.
    */
   #findSlot(first: number, second: number, third: number): number {
-    const slots = this.#mains.length;
+    const slots = this.#mainRevisions.length;
     const fingerprints = this.#fingerprints;
     for (let slot = first % slots; ; slot = (slot + 1) % slots) {
-      if (this.#mains[slot] === 0) return slot;
+      if (this.#mainRevisions[slot] === 0) return slot;
       const offset = slot * FINGERPRINT_WORDS;
       if (fingerprints[offset] === first && fingerprints[offset + 1] === second && fingerprints[offset + 2] === third)
         return slot;
@@ -90,11 +90,11 @@ export class ChangedKeys {
   }
 
   #grow(): void {
-    const [fingerprints, mains, subs] = [this.#fingerprints, this.#mains, this.#subs];
+    const [fingerprints, mains, subs] = [this.#fingerprints, this.#mainRevisions, this.#packedSubRevisions];
     const slots = 2 * mains.length;
     this.#fingerprints = new Uint32Array(slots * FINGERPRINT_WORDS);
-    this.#mains = new Float64Array(slots);
-    this.#subs = new Uint32Array(slots);
+    this.#mainRevisions = new Float64Array(slots);
+    this.#packedSubRevisions = new Uint32Array(slots);
     this.#size = 0;
     for (const [slot, main] of mains.entries()) {
       if (main === 0) continue;

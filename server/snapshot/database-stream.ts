@@ -8,7 +8,7 @@ import type { SnapshotRow } from "./snapshot-file.ts";
 const CHUNK_BYTES = 256 * 1024;
 
 /** Slices of rows, ordered by bucket and then by key. */
-export type RowSlices = AsyncIterable<readonly SnapshotRow[]>;
+export type RowBatches = AsyncIterable<readonly SnapshotRow[]>;
 
 /**
  * Reads the rows once to compute the database's size and the values for its meta pages. The database includes all of
@@ -16,12 +16,12 @@ export type RowSlices = AsyncIterable<readonly SnapshotRow[]>;
  */
 export async function layOutDatabase(
   buckets: readonly string[],
-  slices: RowSlices,
+  batches: RowBatches,
   minRecordLeafBytes = 0,
 ): Promise<DatabaseLayout> {
   const writer = new BboltWriter();
   const rows = new RowSequence(buckets, writer, minRecordLeafBytes);
-  for await (const slice of slices) rows.add(slice);
+  for await (const batch of batches) rows.add(batch);
   rows.finish();
   return { ...writer.finish(), ...(minRecordLeafBytes > 0 && { minRecordLeafBytes }) };
 }
@@ -38,7 +38,7 @@ export function databaseBytes({ pages }: DatabaseLayout): number {
 export async function* databaseChunks(
   layout: DatabaseLayout,
   buckets: readonly string[],
-  slices: RowSlices,
+  batches: RowBatches,
 ): AsyncGenerator<Uint8Array> {
   yield encodeMetas(layout);
   const buffer = new PageBuffer();
@@ -47,8 +47,8 @@ export async function* databaseChunks(
   const checkFit = (): void => {
     if (writer.nextPage > layout.root) throw new LayoutOverflowError();
   };
-  for await (const slice of slices) {
-    rows.add(slice);
+  for await (const batch of batches) {
+    rows.add(batch);
     checkFit();
     if (buffer.length >= CHUNK_BYTES) yield* buffer.drain();
   }
@@ -72,7 +72,7 @@ class RowSequence {
   readonly #names: readonly string[];
   readonly #writer: BboltWriter;
   readonly #minRecordLeafBytes: number;
-  #begunCount = 0;
+  #startedBucketCount = 0;
 
   constructor(names: readonly string[], writer: BboltWriter, minRecordLeafBytes = 0) {
     this.#minRecordLeafBytes = minRecordLeafBytes;
@@ -93,8 +93,8 @@ class RowSequence {
   }
 
   #advanceTo(name: string): void {
-    while (this.#names[this.#begunCount - 1] !== name) {
-      const next = this.#names[this.#begunCount++];
+    while (this.#names[this.#startedBucketCount - 1] !== name) {
+      const next = this.#names[this.#startedBucketCount++];
       assert(next !== undefined, `bucket ${name} is listed and arrives in order`);
       this.#writer.beginBucket(next, next === "key" ? this.#minRecordLeafBytes : 0);
     }

@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
  * abandoned messages could still reach the peer. Node cannot reset a TLS socket, so such a socket is only closed.
  */
 export function abortConnection(socket: Socket): void {
-  const isPlain = !("encrypted" in socket);
-  if (isPlain && !socket.destroyed) socket.resetAndDestroy();
+  const isPlaintext = !("encrypted" in socket);
+  if (isPlaintext && !socket.destroyed) socket.resetAndDestroy();
   else socket.destroy();
 }

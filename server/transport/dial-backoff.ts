@@ -27,11 +27,11 @@ export interface DialBackoffOptions {
  */
 export class DialBackoff {
   readonly #options: DialBackoffOptions;
-  readonly #waiting = new Set<() => void>();
+  readonly #queuedDials = new Set<() => void>();
   #isReachable = false;
   /** The number of attempts in progress. */
   #pendingDials = 0;
-  #streams = 0;
+  #openStreams = 0;
   #lastDialMs = Number.NEGATIVE_INFINITY;
   #waitMs = 0;
   #shouldSkipWait = false;
@@ -51,10 +51,10 @@ export class DialBackoff {
    * `onFailure`. Returns a function that removes `dial` from the queue.
    */
   enqueue(dial: () => void): () => void {
-    this.#waiting.add(dial);
+    this.#queuedDials.add(dial);
     this.#startDials();
     return () => {
-      this.#waiting.delete(dial);
+      this.#queuedDials.delete(dial);
     };
   }
 
@@ -73,20 +73,20 @@ export class DialBackoff {
   /** Records that an attempt got no response. `isRefused` means that the port is closed. */
   onFailure(isRefused = false): void {
     this.#pendingDials--;
-    this.#isReachable = this.#streams > 0;
+    this.#isReachable = this.#openStreams > 0;
     this.#waitMs = Math.min(Math.max(2 * this.#waitMs, FIRST_WAIT_MS), isRefused ? MAX_REFUSED_WAIT_MS : MAX_WAIT_MS);
     if (!this.#isReachable) this.#options.onFailed();
     this.#startDials();
   }
 
   onStreamOpened(): void {
-    this.#streams++;
+    this.#openStreams++;
   }
 
   /** Records a closed stream. After the last one, the peer is not known to be reachable. */
   onStreamClosed(): void {
-    this.#streams--;
-    if (this.#streams === 0) this.#isReachable = false;
+    this.#openStreams--;
+    if (this.#openStreams === 0) this.#isReachable = false;
   }
 
   /**
@@ -103,14 +103,14 @@ export class DialBackoff {
 
   close(): void {
     this.#timer?.cancel();
-    this.#waiting.clear();
+    this.#queuedDials.clear();
   }
 
   #startDials(): void {
-    for (const dial of this.#waiting) {
+    for (const dial of this.#queuedDials) {
       if (!this.#isReachable && !this.#shouldSkipWait && (this.#pendingDials > 0 || this.#mustWait())) return;
       this.#shouldSkipWait = false;
-      this.#waiting.delete(dial);
+      this.#queuedDials.delete(dial);
       this.#pendingDials++;
       this.#lastDialMs = this.#options.clock.monotonicMs();
       dial();

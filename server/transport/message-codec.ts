@@ -23,7 +23,7 @@ const APPEND_ENTRIES = 1;
 const WHOLE_MESSAGE = 2;
 
 /** Frames share a slab, because a separate allocation would cost more than encoding a small frame. */
-const frames = new Slab();
+const frameSlab = new Slab();
 
 /** Keeps an idle msgappv2 stream alive. */
 export const MSGAPP_LINK_HEARTBEAT: Uint8Array = Uint8Array.of(LINK_HEARTBEAT);
@@ -55,16 +55,16 @@ export function encodeMessageFrame(message: Message): Uint8Array {
  * Entries are compared by object identity, because the log returns the same objects for every follower.
  */
 export class EncodedEntries {
-  readonly #byLast = new Map<Entry, { readonly first: Entry | undefined; readonly bytes: Uint8Array }>();
+  readonly #byLastEntry = new Map<Entry, { readonly first: Entry | undefined; readonly bytes: Uint8Array }>();
 
   /** Returns the frame for these entries, without the trailing commit index. */
   encode(entries: readonly Entry[]): Uint8Array {
     const [first] = entries;
     const last = entries.at(-1);
-    const cached = last && this.#byLast.get(last);
+    const cached = last && this.#byLastEntry.get(last);
     if (cached && cached.first === first) return cached.bytes;
     const bytes = encodeEntries(entries);
-    if (last) this.#byLast.set(last, { first, bytes });
+    if (last) this.#byLastEntry.set(last, { first, bytes });
     return bytes;
   }
 }
@@ -90,18 +90,18 @@ export class MsgAppEncoder {
   #index: Index = 0;
 
   /** Returns the frame in parts. Do not modify them, because some may be shared with other streams. */
-  encode(message: Message, shared: EncodedEntries): readonly Uint8Array[] {
+  encode(message: Message, entryCache: EncodedEntries): readonly Uint8Array[] {
     assert(message.type === MessageType.App, "the msgappv2 stream carries appends only");
     const { index, logTerm, term, entries, commit } = message;
     const isPredictable = index === this.#index && logTerm === this.#term && logTerm === term;
-    if (!isPredictable) return [this.#encodeWhole(message)];
+    if (!isPredictable) return [this.#encodeWholeMessage(message)];
     this.#index += entries.length;
     const end = frameWriter(8);
     writeLength(end, commit);
-    return [shared.encode(entries), end.buffer];
+    return [entryCache.encode(entries), end.buffer];
   }
 
-  #encodeWhole(message: Message): Uint8Array {
+  #encodeWholeMessage(message: Message): Uint8Array {
     const size = messageSize(message);
     const frame = frameWriter(1 + 8 + size);
     frame.byte(WHOLE_MESSAGE);
@@ -125,22 +125,22 @@ type FrameResult =
 class FrameBuffer {
   #chunks: Uint8Array[] = [];
   #length = 0;
-  #needed = 1;
+  #neededBytes = 1;
 
   /** Adds a chunk and returns the messages that are now complete. They may hold views of the chunks. */
   push(chunk: Uint8Array, read: (buffer: Uint8Array, start: number) => FrameResult): Message[] {
     this.#chunks.push(chunk);
     this.#length += chunk.length;
     const messages: Message[] = [];
-    if (this.#length < this.#needed) return messages;
+    if (this.#length < this.#neededBytes) return messages;
     const buffer = this.#chunks.length === 1 ? chunk : concatBytes(this.#chunks);
     let position = 0;
-    this.#needed = 1;
+    this.#neededBytes = 1;
     while (position < buffer.length) {
       const result = read(buffer, position);
       if (result.end === undefined) {
         if (result.needed > MAX_FRAME_BYTES) throw new WireError(`a frame exceeds ${MAX_FRAME_BYTES} bytes`);
-        this.#needed = result.needed;
+        this.#neededBytes = result.needed;
         break;
       }
       if (result.message !== undefined) messages.push(result.message);
@@ -202,7 +202,7 @@ export class MsgAppDecoder {
       case APPEND_ENTRIES:
         return this.#readEntries(buffer, start);
       case WHOLE_MESSAGE:
-        return this.#readWhole(buffer, start);
+        return this.#readWholeMessage(buffer, start);
       default:
         throw new WireError(`unknown frame kind ${kind} in a msgappv2 stream`);
     }
@@ -247,7 +247,7 @@ export class MsgAppDecoder {
     };
   }
 
-  #readWhole(buffer: Uint8Array, start: number): FrameResult {
+  #readWholeMessage(buffer: Uint8Array, start: number): FrameResult {
     const body = readBody(buffer, start, start + 1);
     if (typeof body === "number") return { end: undefined, needed: body };
     const message = decodeMessage(body);
@@ -258,7 +258,7 @@ export class MsgAppDecoder {
 }
 
 function frameWriter(size: number): WireWriter {
-  return new WireWriter(frames.take(size));
+  return new WireWriter(frameSlab.take(size));
 }
 
 function writeLength(writer: WireWriter, value: number): void {

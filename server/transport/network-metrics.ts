@@ -25,8 +25,8 @@ export function networkMetrics(metrics: Metrics | undefined): NetworkMetrics {
   if (!metrics) return NOOP_METRICS;
   const counter = (name: string, help: string, ...labels: string[]) =>
     metrics.counter(`etcd_network_${name}`, help, labels);
-  const sent = byteCounts(metrics, "peer_sent_bytes_total", "The total number of bytes sent to peers.", "To");
-  const received = byteCounts(
+  const sent = registerByteCounter(metrics, "peer_sent_bytes_total", "The total number of bytes sent to peers.", "To");
+  const received = registerByteCounter(
     metrics,
     "peer_received_bytes_total",
     "The total number of bytes received from peers.",
@@ -74,7 +74,7 @@ export function networkMetrics(metrics: Metrics | undefined): NetworkMetrics {
  * Registers a byte counter per peer. It is updated for every message, so it keeps plain numbers and builds the labels
  * only at a scrape.
  */
-function byteCounts(
+function registerByteCounter(
   metrics: Metrics,
   name: string,
   help: string,
@@ -90,7 +90,11 @@ function byteCounts(
 }
 
 /** Registers a gauge of the snapshots in flight per peer. */
-function inflightGauge(metrics: Metrics, direction: "send" | "receive", label: string): (peer: NodeId) => () => void {
+function registerInflightGauge(
+  metrics: Metrics,
+  direction: "send" | "receive",
+  label: string,
+): (peer: NodeId) => () => void {
   const counts = new Map<NodeId, number>();
   metrics.gaugeFunc(
     `etcd_network_snapshot_${direction}_inflights_total`,
@@ -131,17 +135,18 @@ function snapshotMetrics(
   });
   const sends = createMetrics("send", "To");
   const receives = createMetrics("receive", "From");
-  const count = ({ successes, failures, durations }: typeof sends, labels: Record<string, string>) => ({
+  const withLabels = ({ successes, failures, durations }: typeof sends, labels: Record<string, string>) => ({
     add(isSuccess: boolean, seconds: number): void {
       (isSuccess ? successes : failures).add(1, labels);
       if (isSuccess) durations.observe(seconds, labels);
     },
   });
   return {
-    sendingSnapshot: inflightGauge(metrics, "send", "To"),
-    receivingSnapshot: inflightGauge(metrics, "receive", "From"),
-    snapshotSent: (to, isDelivered, seconds) => count(sends, { To: hexId(to) }).add(isDelivered, seconds),
-    snapshotReceived: (from, isAccepted, seconds) => count(receives, { From: hexId(from) }).add(isAccepted, seconds),
+    sendingSnapshot: registerInflightGauge(metrics, "send", "To"),
+    receivingSnapshot: registerInflightGauge(metrics, "receive", "From"),
+    snapshotSent: (to, isDelivered, seconds) => withLabels(sends, { To: hexId(to) }).add(isDelivered, seconds),
+    snapshotReceived: (from, isAccepted, seconds) =>
+      withLabels(receives, { From: hexId(from) }).add(isAccepted, seconds),
   };
 }
 

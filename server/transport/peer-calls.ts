@@ -29,7 +29,7 @@ export interface PeerCallsOptions {
 /** Creates the client for requests to other members' peer ports. It reuses connections. */
 export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerCalls {
   const send = makeSender(client, clock);
-  const protobuf = { "Content-Type": "application/protobuf" };
+  const protobufHeaders = { "Content-Type": "application/protobuf" };
   return {
     version: (urls, timeoutMs) =>
       send(urls, timeoutMs, { path: "/version" }, ({ body }) => parseVersion(decodeUtf8(body))),
@@ -47,7 +47,13 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
       send(
         urls,
         timeoutMs,
-        { method: "POST", path: "/leases", headers: protobuf, body: encodeRenewRequest(id), faultOf: leaseFault },
+        {
+          method: "POST",
+          path: "/leases",
+          headers: protobufHeaders,
+          body: encodeRenewRequest(id),
+          toFault: leaseFault,
+        },
         ({ body }) => decodeRenewResponse(body, id),
       ),
     leaseTimeToLive(urls, id, keys, timeoutMs) {
@@ -55,9 +61,9 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
       const request = {
         method: "POST",
         path: "/leases/internal",
-        headers: protobuf,
+        headers: protobufHeaders,
         body,
-        faultOf: leaseFault,
+        toFault: leaseFault,
       } as const;
       return send(urls, timeoutMs, request, (response) => decodeTimeToLiveResponse(response.body, id));
     },
@@ -65,7 +71,7 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
       send(
         urls,
         timeoutMs,
-        { method: "POST", path: `/members/promote/${String(id)}`, faultOf: promoteFault },
+        { method: "POST", path: `/members/promote/${String(id)}`, toFault: promoteFault },
         ({ body }) => parseMembers(decodeUtf8(body)),
       ),
     hashKv(urls, revision, timeoutMs) {
@@ -74,12 +80,12 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         ...(clusterId !== undefined && { "X-Etcd-Cluster-Id": hexId(clusterId) }),
       };
       const body = JSON.stringify(revision === 0 ? {} : { revision });
-      const request = { path: "/members/hashkv", headers, body, faultOf: hashFault };
+      const request = { path: "/members/hashkv", headers, body, toFault: hashFault };
       return send(urls, timeoutMs, request, (response) => parseHashKv(decodeUtf8(response.body)));
     },
     async entryOutcome(urls, index, timeoutMs) {
       try {
-        const request = { path: `${ENTRY_PREFIX}${String(index)}`, faultOf: entryFault };
+        const request = { path: `${ENTRY_PREFIX}${String(index)}`, toFault: entryFault };
         return await send(urls, timeoutMs, request, ({ body }) => parseEntryOutcome(decodeUtf8(body)));
       } catch (error) {
         // etcd does not have this endpoint. It exits if it cannot apply an entry, so a running etcd counts as having
@@ -97,7 +103,7 @@ interface CallSpec {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | string;
   /** Maps a response with a status other than 200 to a fault. Undefined means that this URL failed. */
-  readonly faultOf?: (response: PeerResponse) => DomainError | undefined;
+  readonly toFault?: (response: PeerResponse) => DomainError | undefined;
 }
 
 /**
@@ -118,7 +124,7 @@ function makeSender(client: PeerClient, clock: Clock) {
   return async <T>(
     urls: readonly string[],
     timeoutMs: number,
-    { method = "GET", path, headers = {}, body, faultOf }: CallSpec,
+    { method = "GET", path, headers = {}, body, toFault }: CallSpec,
     read: (response: PeerResponse) => T,
   ): Promise<T> => {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
@@ -126,11 +132,11 @@ function makeSender(client: PeerClient, clock: Clock) {
     const call = { method, path, headers, body, isIdempotent: true };
     let failure = new PeerCallError(`${method} ${path}: the peer has no URL`);
     for (const [i, url] of urls.entries()) {
-      const shareMs = (deadlineMs - clock.monotonicMs()) / (urls.length - i);
+      const attemptTimeoutMs = (deadlineMs - clock.monotonicMs()) / (urls.length - i);
       try {
-        const response = await limitedCall({ ...call, url, timeoutMs: Math.ceil(shareMs) });
+        const response = await limitedCall({ ...call, url, timeoutMs: Math.ceil(attemptTimeoutMs) });
         if (response.status === 200) return parseResponse(response, read, `${method} ${url}${path}`);
-        const fault = faultOf?.(response);
+        const fault = toFault?.(response);
         if (fault) throw fault;
         const bodyText = decodeUtf8(response.body).trim().slice(0, 200);
         failure = new PeerCallError(`${method} ${url}${path}: HTTP status ${String(response.status)}: ${bodyText}`);

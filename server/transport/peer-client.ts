@@ -67,8 +67,8 @@ export class PeerClient {
     this.#options = options;
     this.#schemes = new DialSchemes(options.security ?? "by-url-scheme");
     const poolOptions = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxFreeSockets: MAX_IDLE_CONNECTIONS };
-    this.#pooledAgents = agents(poolOptions, options.tls);
-    this.#dedicatedAgents = agents({ keepAlive: false }, options.tls);
+    this.#pooledAgents = createAgents(poolOptions, options.tls);
+    this.#dedicatedAgents = createAgents({ keepAlive: false }, options.tls);
   }
 
   /** Starts a long-running request on a dedicated connection. The caller must end it. */
@@ -80,15 +80,15 @@ export class PeerClient {
   async call(call: PeerCall): Promise<PeerResponse> {
     const deadlineMs = this.#options.clock.monotonicMs() + call.timeoutMs;
     // Without a length Node sends the body of a GET as if it were the next request.
-    const length = call.body === undefined ? {} : { "Content-Length": String(Buffer.byteLength(call.body)) };
+    const lengthHeader = call.body === undefined ? {} : { "Content-Length": String(Buffer.byteLength(call.body)) };
     let hasSwitchedScheme = false;
     for (;;) {
       const { request, attempt } = this.#start(
-        { ...call, headers: { ...call.headers, ...length } },
+        { ...call, headers: { ...call.headers, ...lengthHeader } },
         this.#pooledAgents,
       );
       try {
-        return await this.#complete(request, call, deadlineMs - this.#options.clock.monotonicMs());
+        return await this.#sendAndAwaitResponse(request, call, deadlineMs - this.#options.clock.monotonicMs());
       } catch (error) {
         // The peer closed the pooled connection just as it was reused.
         if (call.isIdempotent && request.reusedSocket && isReset(error)) continue;
@@ -145,14 +145,14 @@ export class PeerClient {
     return attempt;
   }
 
-  #setDialTimeout(request: ClientRequest, connected: "connect" | "secureConnect"): void {
+  #setDialTimeout(request: ClientRequest, connectEvent: "connect" | "secureConnect"): void {
     const { clock, dialTimeoutMs } = this.#options;
     request.once("socket", (socket) => {
       if (!socket.connecting) return;
       const timer = clock.after(dialTimeoutMs, () => {
         request.destroy(timeoutError(`no connection within ${String(dialTimeoutMs)} ms`));
       });
-      socket.once(connected, () => {
+      socket.once(connectEvent, () => {
         timer.cancel();
         socket.setNoDelay(true);
         socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
@@ -163,7 +163,11 @@ export class PeerClient {
     });
   }
 
-  #complete(request: ClientRequest, { body, timeoutMs }: PeerCall, remainingMs: number): Promise<PeerResponse> {
+  #sendAndAwaitResponse(
+    request: ClientRequest,
+    { body, timeoutMs }: PeerCall,
+    remainingMs: number,
+  ): Promise<PeerResponse> {
     return new Promise((resolve, reject) => {
       const timer = this.#options.clock.after(Math.max(remainingMs, 1), () => {
         request.destroy(timeoutError(`no response within ${String(timeoutMs)} ms`));
@@ -235,7 +239,7 @@ interface Agents {
  * Creates the HTTP and HTTPS agents. TLS sessions are not resumed, so that each connection presents the certificate
  * that is currently on disk.
  */
-function agents(options: HttpAgentOptions, tls: PeerTls | undefined): Agents {
+function createAgents(options: HttpAgentOptions, tls: PeerTls | undefined): Agents {
   const https = new HttpsAgent({ ...options, maxCachedSessions: 0 });
   if (tls)
     https.createConnection = (connection) => tls({ ...connection, ALPNProtocols: ["http/1.1"] } as ConnectionOptions);

@@ -13,14 +13,14 @@ export function membersJson(members: readonly RemoteMember[]): string {
 }
 
 function memberJson({ id, peerUrls, isLearner, name, clientUrls }: RemoteMember): string {
-  const fields = [`"id":${String(id)}`, `"peerURLs":${list(peerUrls)}`];
+  const fields = [`"id":${String(id)}`, `"peerURLs":${stringArrayJson(peerUrls)}`];
   if (isLearner) fields.push(`"isLearner":true`);
   if (name !== "") fields.push(`"name":${goJsonString(name)}`);
-  if (clientUrls.length > 0) fields.push(`"clientURLs":${list(clientUrls)}`);
+  if (clientUrls.length > 0) fields.push(`"clientURLs":${stringArrayJson(clientUrls)}`);
   return `{${fields.join(",")}}`;
 }
 
-function list(values: readonly string[]): string {
+function stringArrayJson(values: readonly string[]): string {
   return `[${values.map(goJsonString).join(",")}]`;
 }
 
@@ -35,8 +35,8 @@ export function parseMembers(text: string): readonly RemoteMember[] {
     return {
       id,
       name: typeof name === "string" ? name : "",
-      peerUrls: strings(member["peerURLs"]),
-      clientUrls: strings(member["clientURLs"]),
+      peerUrls: parseStringArray(member["peerURLs"]),
+      clientUrls: parseStringArray(member["clientURLs"]),
       isLearner: isLearner === true,
     };
   });
@@ -90,7 +90,7 @@ function requireObject(value: unknown): Readonly<Record<string, unknown>> {
   return value as Readonly<Record<string, unknown>>;
 }
 
-function strings(value: unknown): readonly string[] {
+function parseStringArray(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((item): item is string => typeof item === "string") : [];
 }
 

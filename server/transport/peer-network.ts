@@ -19,7 +19,7 @@ import { Peer } from "./peer.ts";
 import type { StreamKind } from "./stream-writer.ts";
 
 /** As in etcd, the dial timeout is one second plus the election timeout. */
-const DIAL_MS = 1000;
+const BASE_DIAL_TIMEOUT_MS = 1000;
 /** A third of the silence after which a stream counts as dead. Deadlines are checked twice per interval. */
 const LINK_HEARTBEAT_MS = 5000 / 3;
 /**
@@ -74,7 +74,7 @@ export class PeerNetwork implements Network {
         handlers.onRejoined(id);
       },
     });
-    const dialTimeoutMs = DIAL_MS + options.electionTimeoutMs;
+    const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + options.electionTimeoutMs;
     this.#client = new PeerClient({ tls, security, localAddress, clock, dialTimeoutMs });
     this.metrics = networkMetrics(options.metrics);
     for (const peer of options.peers) this.addPeer(peer);
@@ -89,15 +89,15 @@ export class PeerNetwork implements Network {
   }
 
   send(messages: readonly Message[]): void {
-    const shared = new EncodedEntries();
-    const touched = new Set<Peer>();
+    const entryCache = new EncodedEntries();
+    const peersToFlush = new Set<Peer>();
     for (const message of messages) {
       const peer = this.#peers.get(message.to);
       if (!peer) continue;
-      peer.queue(message, shared);
-      touched.add(peer);
+      peer.queue(message, entryCache);
+      peersToFlush.add(peer);
     }
-    for (const peer of touched) peer.flush();
+    for (const peer of peersToFlush) peer.flush();
   }
 
   sendSnapshot(message: Message, body: SnapshotBody): void {
@@ -175,11 +175,11 @@ export class PeerNetwork implements Network {
   addRemote(id: NodeId, peerUrls: readonly string[]): void {
     const { handlers, logger } = this.#options;
     if (this.#isClosed || id === this.identity.selfId || this.#peers.has(id) || handlers.isRemoved(id)) return;
-    const usable = peerUrls.filter((url) => URL.canParse(url));
+    const validUrls = peerUrls.filter((url) => URL.canParse(url));
     const remotes = [...this.#peers.values()].filter((peer) => !peer.isStarted);
-    if (usable.length === 0 || remotes.length >= MAX_REMOTES) return;
-    this.#peers.set(id, this.#makePeer({ id, peerUrls: usable }));
-    logger.info("added new remote peer", { "remote-peer-id": hexId(id), "remote-peer-urls": usable });
+    if (validUrls.length === 0 || remotes.length >= MAX_REMOTES) return;
+    this.#peers.set(id, this.#makePeer({ id, peerUrls: validUrls }));
+    logger.info("added new remote peer", { "remote-peer-id": hexId(id), "remote-peer-urls": validUrls });
   }
 
   /**

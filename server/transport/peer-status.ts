@@ -20,7 +20,7 @@ export interface PeerStatusOptions {
  */
 export class PeerStatus {
   readonly #options: PeerStatusOptions;
-  #streams = 0;
+  #openStreams = 0;
   #activeSinceMs: number | undefined;
   /** The reasons that have been logged since the peer was last active. */
   readonly #loggedReasons = new Set<string>();
@@ -34,17 +34,17 @@ export class PeerStatus {
   }
 
   /** Records that a stream from the peer has opened. Call the returned function when it closes. */
-  streamUp(): (reason: string) => void {
-    this.#streams++;
-    this.up();
+  onStreamOpened(): (reason: string) => void {
+    this.#openStreams++;
+    this.markActive();
     return (reason) => {
-      this.#streams--;
-      this.down(reason);
+      this.#openStreams--;
+      this.recordFailure(reason);
     };
   }
 
   /** Records a successful exchange with the peer. */
-  up(): void {
+  markActive(): void {
     if (this.#activeSinceMs !== undefined) return;
     const { selfId, peerId, clock, logger, metrics } = this.#options;
     this.#activeSinceMs = clock.monotonicMs();
@@ -54,10 +54,10 @@ export class PeerStatus {
   }
 
   /** Records a failure to reach the peer. Each reason is logged once. */
-  down(reason: string): void {
+  recordFailure(reason: string): void {
     const { selfId, peerId, logger, metrics } = this.#options;
     const fields = { "peer-id": hexId(peerId), error: reason };
-    if (this.#streams > 0) {
+    if (this.#openStreams > 0) {
       logger.debug("failed to reach peer on one of its channels", fields);
     } else if (this.#activeSinceMs !== undefined) {
       this.#activeSinceMs = undefined;

@@ -181,14 +181,14 @@ export class Peer {
    * Queues a message on the best available channel, for `flush` to send. A proposal is dropped unless it can be sent
    * immediately, because it may be abandoned later and could not be removed from this queue.
    */
-  queue(message: Message, shared: EncodedEntries): void {
+  queue(message: Message, entryCache: EncodedEntries): void {
     const { msgapp, message: messageWriter } = this.#writers;
     const isProposal = message.type === MessageType.Prop;
     if (isProposal) this.#lastProposalMs = this.#options.clock.monotonicMs();
     let isAccepted: boolean;
     if (isProposal && !this.canSendNow) isAccepted = false;
-    else if (message.type === MessageType.App && msgapp.isAttached) isAccepted = msgapp.push(message, shared);
-    else if (messageWriter.isAttached) isAccepted = messageWriter.push(message, shared);
+    else if (message.type === MessageType.App && msgapp.isAttached) isAccepted = msgapp.push(message, entryCache);
+    else if (messageWriter.isAttached) isAccepted = messageWriter.push(message, entryCache);
     else isAccepted = this.#pipeline.push(message);
     if (!isAccepted) this.#hasDroppedMessages = true;
   }
@@ -293,10 +293,10 @@ export class Peer {
       "snapshot-size": body.sizeBytes,
     };
     let isDelivered = false;
-    const done = metrics.sendingSnapshot(this.id);
+    const endInFlight = metrics.sendingSnapshot(this.id);
     try {
       logger.info("sending database snapshot", fields);
-      await this.#post(message, body, signal);
+      await this.#postSnapshot(message, body, signal);
       isDelivered = true;
       logger.info("sent database snapshot", fields);
     } catch (error) {
@@ -307,12 +307,12 @@ export class Peer {
     } catch (error) {
       logger.warn("failed to release database snapshot", { ...fields, error: (error as Error).message });
     }
-    done();
+    endInFlight();
     metrics.snapshotSent(this.id, isDelivered, (clock.monotonicMs() - startMs) / 1000);
     this.#options.onSnapshotSent(isDelivered);
   }
 
-  async #post(message: Message, body: SnapshotBody, signal: AbortSignal): Promise<void> {
+  async #postSnapshot(message: Message, body: SnapshotBody, signal: AbortSignal): Promise<void> {
     const { identity, dataCheck, client, clock, metrics, onRemoved } = this.#options;
     const url = this.#urls.pick();
     const onSent = (bytes: number): void => {
@@ -334,10 +334,10 @@ export class Peer {
       });
       if (isRemovalReport(response, message, identity)) onRemoved();
       if (response.status !== 204) throw new Error(describeRejection(response));
-      this.#status.up();
+      this.#status.markActive();
     } catch (error) {
       this.#urls.markUnreachable(url);
-      this.#status.down((error as Error).message);
+      this.#status.recordFailure((error as Error).message);
       throw error;
     }
   }

@@ -39,9 +39,9 @@ export interface PipelineOptions {
  */
 export class Pipeline {
   readonly #options: PipelineOptions;
-  readonly #waiting = new Fifo<{ readonly message: Message; readonly bytes: number }>();
-  #waitingBytes = 0;
-  #requests = 0;
+  readonly #queue = new Fifo<{ readonly message: Message; readonly bytes: number }>();
+  #queuedBytes = 0;
+  #activeRequests = 0;
 
   constructor(options: PipelineOptions) {
     this.#options = options;
@@ -49,28 +49,28 @@ export class Pipeline {
 
   /** Whether the next message would be posted immediately. */
   get isIdle(): boolean {
-    return this.#waiting.length === 0 && this.#requests < MAX_REQUESTS && this.#options.mayPost();
+    return this.#queue.length === 0 && this.#activeRequests < MAX_REQUESTS && this.#options.mayPost();
   }
 
   /** Queues a message. Returns false if the queue is full. */
   push(message: Message): boolean {
-    if (this.#waiting.length >= MAX_PIPELINED_MESSAGES || this.#waitingBytes >= MAX_PIPELINED_BYTES) return false;
+    if (this.#queue.length >= MAX_PIPELINED_MESSAGES || this.#queuedBytes >= MAX_PIPELINED_BYTES) return false;
     const bytes = payloadBytes(message);
-    this.#waiting.push({ message, bytes });
-    this.#waitingBytes += bytes;
+    this.#queue.push({ message, bytes });
+    this.#queuedBytes += bytes;
     this.resume();
     return true;
   }
 
   /** Sends queued messages, up to the limit on concurrent requests, if the peer is reachable. */
   resume(): void {
-    while (this.#requests < MAX_REQUESTS && this.#options.mayPost()) {
-      const next = this.#waiting.take();
+    while (this.#activeRequests < MAX_REQUESTS && this.#options.mayPost()) {
+      const next = this.#queue.take();
       if (!next) return;
-      this.#waitingBytes -= next.bytes;
-      this.#requests++;
+      this.#queuedBytes -= next.bytes;
+      this.#activeRequests++;
       void this.#post(next.message).finally(() => {
-        this.#requests--;
+        this.#activeRequests--;
         this.resume();
       });
     }
@@ -78,14 +78,14 @@ export class Pipeline {
 
   /** Drops the queued messages and reports them as lost. */
   drop(): void {
-    const hadQueuedMessages = this.#waiting.length > 0;
+    const hadQueuedMessages = this.#queue.length > 0;
     this.close();
     if (hadQueuedMessages) this.#options.onLost();
   }
 
   close(): void {
-    this.#waiting.clear();
-    this.#waitingBytes = 0;
+    this.#queue.clear();
+    this.#queuedBytes = 0;
   }
 
   async #post(message: Message): Promise<void> {
@@ -103,11 +103,11 @@ export class Pipeline {
       });
       if (isRemovalReport(response, message, identity)) onRemoved();
       if (response.status !== 204) throw new Error(describeRejection(response));
-      status.up();
+      status.markActive();
       onSent(body.length);
     } catch (error) {
       urls.markUnreachable(url);
-      status.down((error as Error).message);
+      status.recordFailure((error as Error).message);
       onLost();
     }
   }

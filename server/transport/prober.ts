@@ -6,7 +6,7 @@ import type { PeerClient } from "./peer-client.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
 /** The probe interval, as in etcd. */
-const PROBE_MS = 4000;
+const PROBE_INTERVAL_MS = 4000;
 /** A larger difference between the clocks of two members is logged as a warning. */
 const MAX_CLOCK_DIFFERENCE_MS = 1000;
 
@@ -29,7 +29,7 @@ export class Prober {
 
   constructor(options: ProberOptions) {
     this.#options = options;
-    this.#timer = options.clock.every(PROBE_MS, () => {
+    this.#timer = options.clock.every(PROBE_INTERVAL_MS, () => {
       if (!this.#isProbing && options.isReachable()) void this.#probe();
     });
   }
@@ -44,8 +44,8 @@ export class Prober {
     const startMs = clock.monotonicMs();
     try {
       const request = { method: "GET", url: urls.pick(), path: "/raft/probing", headers: {} } as const;
-      const { status, body } = await client.call({ ...request, timeoutMs: PROBE_MS, isIdempotent: true });
-      const peerTimeMs = status === 200 ? probedTimeMs(body.toString("utf8")) : undefined;
+      const { status, body } = await client.call({ ...request, timeoutMs: PROBE_INTERVAL_MS, isIdempotent: true });
+      const peerTimeMs = status === 200 ? parsePeerTimeMs(body.toString("utf8")) : undefined;
       if (peerTimeMs === undefined) return;
       const roundTripMs = clock.monotonicMs() - startMs;
       metrics.roundTrip(peerId, roundTripMs / 1000);
@@ -65,7 +65,7 @@ export class Prober {
   }
 }
 
-function probedTimeMs(body: string): number | undefined {
+function parsePeerTimeMs(body: string): number | undefined {
   const now = /"Now":"([^"]+)"/.exec(body)?.[1];
   const ms = now === undefined ? Number.NaN : Date.parse(now);
   return Number.isNaN(ms) ? undefined : ms;

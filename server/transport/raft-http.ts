@@ -19,30 +19,30 @@ const MAX_POST_BYTES = 64 * 1024 * 1024;
  */
 export class RaftHttp {
   readonly #options: PeerPortOptions;
-  readonly #snapshots: SnapshotReceiver;
+  readonly #snapshotReceiver: SnapshotReceiver;
 
   constructor(options: PeerPortOptions) {
     this.#options = options;
-    this.#snapshots = new SnapshotReceiver(options);
+    this.#snapshotReceiver = new SnapshotReceiver(options);
   }
 
   /** Serves a request. Returns false if its path is not a Raft endpoint. */
   async serve(exchange: Exchange): Promise<boolean> {
     const { path } = exchange;
-    if (path === "/raft") await this.#post(exchange);
-    else if (path === "/raft/snapshot") await this.#snapshot(exchange);
-    else if (path === "/raft/probing") this.#probe(exchange);
-    else if (path.startsWith("/raft/stream/")) this.#stream(exchange);
+    if (path === "/raft") await this.#serveMessage(exchange);
+    else if (path === "/raft/snapshot") await this.#serveSnapshot(exchange);
+    else if (path === "/raft/probing") this.#serveProbe(exchange);
+    else if (path.startsWith("/raft/stream/")) this.#serveStream(exchange);
     else return false;
     return true;
   }
 
-  async #post(exchange: Exchange): Promise<void> {
-    if (!requireMethod(exchange, "POST") || !this.#isCompatible(exchange)) return;
+  async #serveMessage(exchange: Exchange): Promise<void> {
+    if (!requireMethod(exchange, "POST") || !this.#checkCompatibility(exchange)) return;
     this.#rememberSender(exchange);
     const body = await readBody(exchange, MAX_POST_BYTES).catch(() => undefined);
     if (!body) return sendError(exchange, 400, "error reading raft message");
-    const message = decode(body);
+    const message = tryDecodeMessage(body);
     if (!message) return sendError(exchange, 400, "error unmarshalling raft message");
     const { network, handlers, onMemberConnection } = this.#options;
     network.metrics.receivedBytes(message.from, body.length);
@@ -54,19 +54,19 @@ export class RaftHttp {
     exchange.response.writeHead(204).end();
   }
 
-  async #snapshot(exchange: Exchange): Promise<void> {
-    if (!requireMethod(exchange, "POST") || !this.#isCompatible(exchange)) return;
+  async #serveSnapshot(exchange: Exchange): Promise<void> {
+    if (!requireMethod(exchange, "POST") || !this.#checkCompatibility(exchange)) return;
     this.#rememberSender(exchange);
-    await this.#snapshots.receive(exchange);
+    await this.#snapshotReceiver.receive(exchange);
   }
 
-  #stream(exchange: Exchange): void {
+  #serveStream(exchange: Exchange): void {
     if (!requireMethod(exchange, "GET")) return;
     const { handlers, network, onMemberConnection } = this.#options;
     const { request, response, path } = exchange;
     // Without this header, the peer assumes etcd 2.0 and disconnects.
     response.setHeader("X-Server-Version", network.identity.etcdVersion);
-    if (!this.#isCompatible(exchange)) return;
+    if (!this.#checkCompatibility(exchange)) return;
     const [, kind, fromText = ""] = /^\/raft\/stream\/(msgapp|message)\/([^/]*)$/.exec(path) ?? [];
     if (kind !== "msgapp" && kind !== "message") return sendError(exchange, 404, "invalid path");
     const from = parseHexId(fromText);
@@ -88,7 +88,7 @@ export class RaftHttp {
   }
 
   /** Responds with the current time. etcd's prober parses the body regardless of the content type. */
-  #probe(exchange: Exchange): void {
+  #serveProbe(exchange: Exchange): void {
     const now = new Date(this.#options.clock.unixMs()).toISOString();
     sendBody(exchange, "text/plain; charset=utf-8", `{"OK":true,"Now":"${now}"}\n`);
   }
@@ -97,7 +97,7 @@ export class RaftHttp {
    * Checks that the sender's version, cluster ID and data are compatible with this member's. If they are not, it sends
    * an error response and returns false.
    */
-  #isCompatible(exchange: Exchange): boolean {
+  #checkCompatibility(exchange: Exchange): boolean {
     const { handlers, logger } = this.#options;
     const { identity, dataCheck } = this.#options.network;
     const { headers } = exchange.request;
@@ -151,7 +151,7 @@ export class RaftHttp {
   }
 }
 
-function decode(body: Uint8Array): Message | undefined {
+function tryDecodeMessage(body: Uint8Array): Message | undefined {
   try {
     return decodeMessage(body);
   } catch (error) {

@@ -26,10 +26,10 @@ interface IncomingTransfer {
  */
 export class SnapshotReceiver {
   readonly #options: PeerPortOptions;
-  #current: IncomingTransfer | undefined;
-  #next: IncomingTransfer | undefined;
+  #currentTransfer: IncomingTransfer | undefined;
+  #waitingTransfer: IncomingTransfer | undefined;
   /** Resolves when the current transfer is over. It never rejects. */
-  #done: Promise<void> = Promise.resolve();
+  #currentTransferDone: Promise<void> = Promise.resolve();
 
   constructor(options: PeerPortOptions) {
     this.#options = options;
@@ -42,25 +42,25 @@ export class SnapshotReceiver {
     if (!message) return;
     if (handlers.isKnown(message.from)) onMemberConnection(exchange.request.socket);
     const transfer = { exchange, message, body };
-    if (this.#next && this.#next.message.term > message.term) {
+    if (this.#waitingTransfer && this.#waitingTransfer.message.term > message.term) {
       exchange.request.destroy();
       return;
     }
-    this.#next?.exchange.request.destroy();
-    this.#next = transfer;
-    if (this.#current && !handlers.isSnapshotStillUseful(this.#current.message, message)) {
-      this.#current.exchange.request.destroy();
+    this.#waitingTransfer?.exchange.request.destroy();
+    this.#waitingTransfer = transfer;
+    if (this.#currentTransfer && !handlers.isSnapshotStillUseful(this.#currentTransfer.message, message)) {
+      this.#currentTransfer.exchange.request.destroy();
     }
-    while (this.#current && this.#next === transfer) await this.#done;
-    if (this.#next !== transfer) return;
-    this.#next = undefined;
+    while (this.#currentTransfer && this.#waitingTransfer === transfer) await this.#currentTransferDone;
+    if (this.#waitingTransfer !== transfer) return;
+    this.#waitingTransfer = undefined;
     if (exchange.request.destroyed) return;
-    this.#current = transfer;
+    this.#currentTransfer = transfer;
     const importing = this.#importSnapshot(transfer);
-    this.#done = importing
+    this.#currentTransferDone = importing
       .catch(() => undefined)
       .then(() => {
-        this.#current = undefined;
+        this.#currentTransfer = undefined;
       });
     await importing;
   }
@@ -74,7 +74,7 @@ export class SnapshotReceiver {
     let failure: string | undefined;
     const endInFlight = network.metrics.receivingSnapshot(from);
     try {
-      await handlers.onSnapshot(message, body.rest(), snapshotProgress(exchange, clock));
+      await handlers.onSnapshot(message, body.readData(), snapshotProgress(exchange, clock));
     } catch (error) {
       failure = messageOf(error);
     }
@@ -98,7 +98,7 @@ export class SnapshotReceiver {
     const { network, logger } = this.#options;
     let message: Message;
     try {
-      message = decodeMessage(await body.envelope());
+      message = decodeMessage(await body.readEnvelope());
     } catch (error) {
       sendError(exchange, 400, `failed to decode raft message (${(error as Error).message})`);
       return undefined;
@@ -133,17 +133,17 @@ class SnapshotStream {
     this.#chunks = (exchange.request as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
   }
 
-  async envelope(): Promise<Uint8Array> {
+  async readEnvelope(): Promise<Uint8Array> {
     const length = (await this.#readExactly(8)).readBigUInt64BE();
     if (length > MAX_ENVELOPE_BYTES) throw new Error(`the message exceeds ${String(MAX_ENVELOPE_BYTES)} bytes`);
     return this.#readExactly(Number(length));
   }
 
   /** Yields the data after the Raft message. Throws if it is truncated. */
-  async *rest(): AsyncGenerator<Uint8Array> {
+  async *readData(): AsyncGenerator<Uint8Array> {
     if (this.#buffered.length > 0) yield this.#buffered;
     for (;;) {
-      const chunk = await this.#next();
+      const chunk = await this.#readChunk();
       if (!chunk) return;
       yield chunk;
     }
@@ -153,7 +153,7 @@ class SnapshotStream {
     const chunks = [this.#buffered];
     let bufferedBytes = this.#buffered.length;
     while (bufferedBytes < length) {
-      const chunk = await this.#next();
+      const chunk = await this.#readChunk();
       if (!chunk) throw new Error("unexpected EOF");
       chunks.push(chunk);
       bufferedBytes += chunk.length;
@@ -163,7 +163,7 @@ class SnapshotStream {
     return all.subarray(0, length);
   }
 
-  async #next(): Promise<Buffer | undefined> {
+  async #readChunk(): Promise<Buffer | undefined> {
     const timer = this.#clock.after(SILENCE_DEADLINE_MS, () => {
       this.#exchange.request.destroy(new Error(`no data received for ${String(SILENCE_DEADLINE_MS)} ms`));
     });

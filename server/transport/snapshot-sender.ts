@@ -12,7 +12,7 @@ import { PROGRESS_HEADER } from "./snapshot-progress.ts";
  * A transfer is aborted if the peer accepts no data for this long. A peer that is otherwise active gets more time,
  * because it may be busy with another snapshot.
  */
-const STALL_MS = 30_000;
+const STALL_TIMEOUT_MS = 30_000;
 const MAX_STALLS_WHILE_ACTIVE = 20;
 /** How long a peer that has received the whole snapshot may take without responding or reporting progress. */
 const INSTALL_TIMEOUT_MS = 10 * 60 * 1000;
@@ -76,14 +76,14 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerResp
 
 /** Waits for the peer's response. Each progress report restarts the timeout. */
 function awaitImport(request: ClientRequest, response: Promise<PeerResponse>, clock: Clock): Promise<PeerResponse> {
-  const start = (): Timer =>
+  const startTimer = (): Timer =>
     clock.after(INSTALL_TIMEOUT_MS, () => {
       request.destroy(new Error(`no response within ${String(INSTALL_TIMEOUT_MS)} ms`));
     });
-  let timer = start();
+  let timer = startTimer();
   request.on("information", () => {
     timer.cancel();
-    timer = start();
+    timer = startTimer();
   });
   return response.finally(() => {
     timer.cancel();
@@ -122,9 +122,9 @@ async function writeSnapshotChunk(
   { clock, isPeerActive }: SnapshotTransfer,
 ): Promise<void> {
   let stalls = 0;
-  const timer = clock.every(STALL_MS, () => {
+  const timer = clock.every(STALL_TIMEOUT_MS, () => {
     if (++stalls <= MAX_STALLS_WHILE_ACTIVE && isPeerActive()) return;
-    request.destroy(new Error(`the peer accepted no data for ${String(stalls * STALL_MS)} ms`));
+    request.destroy(new Error(`the peer accepted no data for ${String(stalls * STALL_TIMEOUT_MS)} ms`));
   });
   const onClose = Promise.withResolvers<void>();
   request.once("close", onClose.resolve);

@@ -17,7 +17,7 @@ import type { UrlPicker } from "./url-picker.ts";
 /** A stream that delivers nothing for this long is dead. Link heartbeats are sent three times per deadline. */
 const SILENCE_DEADLINE_MS = 5000;
 /** The minimum interval between two attempts to open this stream. */
-const REDIAL_MS = 100;
+const MIN_REDIAL_INTERVAL_MS = 100;
 
 export interface StreamReaderOptions {
   readonly kind: StreamKind;
@@ -50,7 +50,7 @@ interface Attempt {
 export class StreamReader {
   readonly #options: StreamReaderOptions;
   #attempt: Attempt | undefined;
-  #redial: Timer | undefined;
+  #redialTimer: Timer | undefined;
   #cancelDial: (() => void) | undefined;
   #lastDialMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
@@ -79,7 +79,7 @@ export class StreamReader {
 
   close(): void {
     this.#isClosed = true;
-    this.#redial?.cancel();
+    this.#redialTimer?.cancel();
     this.#cancelDial?.();
     if (this.#attempt) this.#fail(this.#attempt, "stopped");
   }
@@ -159,7 +159,7 @@ export class StreamReader {
 
   #readStream(attempt: Attempt, response: IncomingMessage): void {
     const { kind, identity, dataCheck, peerId, clock, status, dialBackoff, onMessages } = this.#options;
-    const end = status.streamUp();
+    const end = status.onStreamOpened();
     dialBackoff.onStreamOpened();
     const stopTracking = kind === "message" ? dataCheck.processes.trackResponder(peerId, response.headers) : undefined;
     attempt.end = (reason) => {
@@ -199,10 +199,10 @@ export class StreamReader {
     const { urls, clock, status } = this.#options;
     if (unreachableUrl !== undefined) {
       urls.markUnreachable(unreachableUrl);
-      status.down(reason);
+      status.recordFailure(reason);
     }
-    const waitMs = Math.max(0, this.#lastDialMs + REDIAL_MS - clock.monotonicMs());
-    this.#redial = clock.after(waitMs, () => {
+    const waitMs = Math.max(0, this.#lastDialMs + MIN_REDIAL_INTERVAL_MS - clock.monotonicMs());
+    this.#redialTimer = clock.after(waitMs, () => {
       this.#queueDial();
     });
   }

@@ -30,7 +30,7 @@ const WRITE_DEADLINE_MS = 5000;
 
 interface Connection {
   readonly response: ServerResponse;
-  readonly appends: MsgAppEncoder;
+  readonly appendEncoder: MsgAppEncoder;
   /** Called when the kernel has accepted data. */
   readonly onWritten: () => void;
 }
@@ -84,27 +84,29 @@ export class StreamWriter {
    * Starts writing to the response to a new stream request, and closes the previous one. The framing state is reset.
    */
   attach(response: ServerResponse): void {
-    this.#drop();
+    this.#closeConnection();
     const onWritten = (): void => {
       if (this.#connection?.response !== response) return;
       this.#busySinceMs = response.writableLength > 0 ? this.#clock.monotonicMs() : undefined;
       if (this.#isBackedUp) this.flush();
     };
-    this.#connection = { response, appends: new MsgAppEncoder(), onWritten };
+    this.#connection = { response, appendEncoder: new MsgAppEncoder(), onWritten };
     response.on("error", () => undefined);
     response.on("close", () => {
-      if (this.#connection?.response === response) this.#drop();
+      if (this.#connection?.response === response) this.#closeConnection();
     });
     response.socket?.setNoDelay(true);
     response.flushHeaders();
   }
 
   /** Queues a message for the next flush. Returns false if the queue is full or no stream is attached. */
-  push(message: Message, shared: EncodedEntries): boolean {
+  push(message: Message, entryCache: EncodedEntries): boolean {
     if (!this.#connection) return false;
     if (this.#queue.length >= MAX_QUEUED_MESSAGES || this.#queuedBytes >= MAX_QUEUED_BYTES) return false;
     const parts =
-      this.#kind === "msgapp" ? this.#connection.appends.encode(message, shared) : [encodeMessageFrame(message)];
+      this.#kind === "msgapp"
+        ? this.#connection.appendEncoder.encode(message, entryCache)
+        : [encodeMessageFrame(message)];
     this.#queue.push(parts);
     this.#queuedBytes += sizeOf(parts);
     return true;
@@ -121,7 +123,7 @@ export class StreamWriter {
       writeChunk(response, batch, onWritten);
     }
     this.#isBackedUp = this.#queue.length > 0;
-    this.#trackBusy(response);
+    this.#startWriteDeadline(response);
     if (written > 0) this.#onSent(written);
   }
 
@@ -132,7 +134,7 @@ export class StreamWriter {
     const { response, onWritten } = this.#connection;
     const frame = this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : encodeLinkHeartbeat(applied);
     writeChunk(response, { parts: [frame], bytes: frame.length }, onWritten);
-    this.#trackBusy(response);
+    this.#startWriteDeadline(response);
   }
 
   /** Restarts the write deadline after a process pause. */
@@ -143,14 +145,14 @@ export class StreamWriter {
   /** Closes the stream if the peer has not read for too long. */
   checkDeadline(): void {
     if (this.#busySinceMs !== undefined && this.#clock.monotonicMs() - this.#busySinceMs > WRITE_DEADLINE_MS)
-      this.#drop();
+      this.#closeConnection();
   }
 
   close(): void {
-    this.#drop();
+    this.#closeConnection();
   }
 
-  #drop(): void {
+  #closeConnection(): void {
     const { response } = this.#connection ?? {};
     if (!response) return;
     const hadQueue = this.pendingBytes > 0;
@@ -178,7 +180,7 @@ export class StreamWriter {
     return { parts, bytes };
   }
 
-  #trackBusy(response: ServerResponse): void {
+  #startWriteDeadline(response: ServerResponse): void {
     if (response.writableLength > 0) this.#busySinceMs ??= this.#clock.monotonicMs();
   }
 }

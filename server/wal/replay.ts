@@ -112,15 +112,15 @@ function readFrame(window: ReadWindow, offset: number, isLast: boolean): Frame |
     throw new WalError("a record is truncated", window.path, offset);
   };
   if (remainingBytes < FRAME_HEADER_BYTES) return reportTruncation();
-  const at = offset - window.start;
-  if (at + FRAME_HEADER_BYTES > window.bytes.length) return FRAME_HEADER_BYTES;
-  const { recordBytes, padBytes } = frameSize(window.bytes, at);
+  const windowOffset = offset - window.start;
+  if (windowOffset + FRAME_HEADER_BYTES > window.bytes.length) return FRAME_HEADER_BYTES;
+  const { recordBytes, padBytes } = frameSize(window.bytes, windowOffset);
   if (recordBytes === 0 && padBytes === 0) return "end";
-  const total = FRAME_HEADER_BYTES + recordBytes + padBytes;
-  if (total > remainingBytes) return reportTruncation();
-  if (at + total > window.bytes.length) return total;
-  const from = at + FRAME_HEADER_BYTES;
-  return { bytes: window.bytes, from, to: from + recordBytes, padBytes, offset, end: offset + total };
+  const frameBytes = FRAME_HEADER_BYTES + recordBytes + padBytes;
+  if (frameBytes > remainingBytes) return reportTruncation();
+  if (windowOffset + frameBytes > window.bytes.length) return frameBytes;
+  const from = windowOffset + FRAME_HEADER_BYTES;
+  return { bytes: window.bytes, from, to: from + recordBytes, padBytes, offset, end: offset + frameBytes };
 }
 
 /**

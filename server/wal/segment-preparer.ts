@@ -30,11 +30,15 @@ export class SegmentPreparer {
    * Returns the next segment under its temporary name. It is preallocated only if `start` was called and the disk had
    * enough free space at that time.
    */
-  async take(): Promise<{ readonly file: DiskFile; readonly path: string; readonly isReserved: boolean }> {
+  async take(): Promise<{ readonly file: DiskFile; readonly path: string; readonly isPreallocated: boolean }> {
     const next = this.#next;
     this.#next = undefined;
-    const reserved = await next;
-    return { file: reserved ?? (await this.#createFile(false)), path: this.#path, isReserved: reserved !== undefined };
+    const preallocatedFile = await next;
+    return {
+      file: preallocatedFile ?? (await this.#createFile(false)),
+      path: this.#path,
+      isPreallocated: preallocatedFile !== undefined,
+    };
   }
 
   /** Removes the prepared file, including one left by an earlier process. */
@@ -59,11 +63,11 @@ export class SegmentPreparer {
     }
   }
 
-  async #createFile(isReserved: boolean): Promise<DiskFile> {
+  async #createFile(shouldPreallocate: boolean): Promise<DiskFile> {
     const file = await this.#disk.open(this.#path, "write");
     try {
       await file.truncate(0);
-      if (isReserved) await file.allocate(this.#segmentBytes);
+      if (shouldPreallocate) await file.allocate(this.#segmentBytes);
       else await file.truncate(this.#segmentBytes);
       return file;
     } catch (error) {

@@ -37,8 +37,8 @@ const LARGE_BATCH_BYTES = 32 * 1024;
 /** The weight of the latest batch in that average. */
 const LATEST_BATCH_WEIGHT = 1 / 8;
 /** Each allocation costs a sync. It therefore covers many batches. */
-const FILL_BATCHES = 64;
-const MIN_FILL_BYTES = 256 * 1024;
+const ZERO_FILL_BATCHES = 64;
+const MIN_ZERO_FILL_BYTES = 256 * 1024;
 
 /** How many bytes of a segment are copied at a time. */
 const COPY_STEP_BYTES = 1024 * 1024;
@@ -110,15 +110,15 @@ export class Wal {
   #file: DiskFile;
   #offset: number;
   /** The offset up to which the segment's blocks are allocated. */
-  #filledEnd = 0;
+  #allocatedEnd = 0;
   #averageBatchBytes = 0;
   /** Whether data may have been written since the last sync. */
-  #hasUnsynced = true;
+  #hasUnsyncedWrites = true;
   #hardState: HardState;
-  #deferred: HardState | undefined;
+  #deferredHardState: HardState | undefined;
   #lastIndex: Index;
-  #waiting: PendingAppend[] = [];
-  #running: Promise<void> | undefined;
+  #pendingAppends: PendingAppend[] = [];
+  #writeLoop: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   private constructor(disk: Disk, folder: string, initialState: InitialState, options: WalOptions) {
@@ -203,8 +203,8 @@ export class Wal {
   append(append: WalAppend): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#failure) return reject(this.#failure.error);
-      this.#waiting.push({ append, resolve, reject });
-      this.#running ??= this.#run();
+      this.#pendingAppends.push({ append, resolve, reject });
+      this.#writeLoop ??= this.#runWriteLoop();
     });
   }
 
@@ -219,7 +219,7 @@ export class Wal {
 
   /** Waits for the pending appends, syncs them and closes the files. */
   async close(): Promise<void> {
-    while (this.#running) await this.#running;
+    while (this.#writeLoop) await this.#writeLoop;
     const failure = this.#failure;
     this.#failure = { error: new WalError("the WAL is closed", this.#folder) };
     if (!failure) await this.#file.datasync();
@@ -227,20 +227,20 @@ export class Wal {
     await this.#preparer.discard();
   }
 
-  async #run(): Promise<void> {
+  async #runWriteLoop(): Promise<void> {
     // Wait one microtask, so that everything the caller appends synchronously joins one batch.
     await Promise.resolve();
     let batch: PendingAppend[] = [];
     try {
-      while (this.#waiting.length > 0) {
+      while (this.#pendingAppends.length > 0) {
         batch = this.#nextBatch();
         await this.#write(batch);
       }
     } catch (error) {
       this.#failure = { error };
-      for (const { reject } of [...batch, ...this.#waiting.splice(0)]) reject(error);
+      for (const { reject } of [...batch, ...this.#pendingAppends.splice(0)]) reject(error);
     } finally {
-      this.#running = undefined;
+      this.#writeLoop = undefined;
     }
   }
 
@@ -248,18 +248,18 @@ export class Wal {
   #nextBatch(): PendingAppend[] {
     let count = 0;
     this.#writer.clear();
-    while (count < this.#waiting.length && this.#writer.length < MAX_BATCH_BYTES)
-      this.#encode(must(this.#waiting[count++]).append);
-    return this.#waiting.splice(0, count);
+    while (count < this.#pendingAppends.length && this.#writer.length < MAX_BATCH_BYTES)
+      this.#encode(must(this.#pendingAppends[count++]).append);
+    return this.#pendingAppends.splice(0, count);
   }
 
   #encode({ snapshot, entries, hardState, isDeferred }: WalAppend): void {
     if (isDeferred) {
-      this.#deferred = hardState ?? this.#deferred;
+      this.#deferredHardState = hardState ?? this.#deferredHardState;
       return;
     }
     // The deferred hard state goes first: a snapshot marker is valid only if the log shows its index as committed.
-    if (this.#deferred) this.#encodeState(this.#deferred);
+    if (this.#deferredHardState) this.#encodeState(this.#deferredHardState);
     if (snapshot) {
       this.#writer.snapshot(snapshot);
       this.#lastIndex = Math.max(this.#lastIndex, snapshot.index);
@@ -272,51 +272,51 @@ export class Wal {
   #encodeState(hardState: HardState): void {
     this.#writer.hardState(hardState);
     this.#hardState = hardState;
-    this.#deferred = undefined;
+    this.#deferredHardState = undefined;
   }
 
   async #write(batch: readonly PendingAppend[]): Promise<void> {
     const { bytes } = this.#writer;
     const position = this.#offset;
     this.#offset += bytes.length;
-    const isFull = this.#offset >= this.#segmentBytes;
-    const isSynced = isFull || batch.some(({ append }) => append.sync);
-    if (isSynced && !isFull && !this.#hasUnsynced) await this.#file.writeSynced(bytes, position);
+    const isSegmentFull = this.#offset >= this.#segmentBytes;
+    const shouldSync = isSegmentFull || batch.some(({ append }) => append.sync);
+    if (shouldSync && !isSegmentFull && !this.#hasUnsyncedWrites) await this.#file.writeSynced(bytes, position);
     else {
       if (bytes.length > 0) await this.#file.write([bytes], position);
-      if (isFull) await this.#file.truncate(this.#offset);
-      if (isSynced) await this.#file.datasync();
-      this.#hasUnsynced = !isSynced && (this.#hasUnsynced || bytes.length > 0);
+      if (isSegmentFull) await this.#file.truncate(this.#offset);
+      if (shouldSync) await this.#file.datasync();
+      this.#hasUnsyncedWrites = !shouldSync && (this.#hasUnsyncedWrites || bytes.length > 0);
     }
     for (const { resolve } of batch) resolve();
-    if (isFull) return this.#cut();
+    if (isSegmentFull) return this.#startNextSegment();
     // Also under large batches: a preallocated segment keeps the log writable when the disk fills up.
     if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
-    if (isSynced) this.#averageBatchBytes += (bytes.length - this.#averageBatchBytes) * LATEST_BATCH_WEIGHT;
+    if (shouldSync) this.#averageBatchBytes += (bytes.length - this.#averageBatchBytes) * LATEST_BATCH_WEIGHT;
     if (this.#averageBatchBytes >= LARGE_BATCH_BYTES) return;
-    if (this.#filledEnd - this.#offset < LARGE_BATCH_BYTES) await this.#fill();
+    if (this.#allocatedEnd - this.#offset < LARGE_BATCH_BYTES) await this.#zeroFillAhead();
   }
 
-  async #fill(): Promise<void> {
-    const from = Math.max(this.#filledEnd, this.#offset);
-    const bytes = Math.max(MIN_FILL_BYTES, Math.ceil(this.#averageBatchBytes) * FILL_BATCHES);
-    this.#filledEnd = Math.min(from + bytes, this.#segmentBytes);
-    if (this.#filledEnd > from) await this.#file.fillHole(from, this.#filledEnd - from);
+  async #zeroFillAhead(): Promise<void> {
+    const from = Math.max(this.#allocatedEnd, this.#offset);
+    const bytes = Math.max(MIN_ZERO_FILL_BYTES, Math.ceil(this.#averageBatchBytes) * ZERO_FILL_BATCHES);
+    this.#allocatedEnd = Math.min(from + bytes, this.#segmentBytes);
+    if (this.#allocatedEnd > from) await this.#file.fillHole(from, this.#allocatedEnd - from);
   }
 
   /**
    * Starts a new segment. It is renamed into place only after its header is synced, so a crash leaves it complete or
    * invisible.
    */
-  async #cut(): Promise<void> {
+  async #startNextSegment(): Promise<void> {
     await this.#file.close();
     const name = segmentName(must(this.#segments.at(-1)).sequence + 1, this.#lastIndex + 1);
     const writer = this.#writer;
     writer.clear();
     writer.crcRecord();
     writer.metadata(this.#metadata);
-    if (!isEmpty(this.#hardState)) writer.hardState(this.#hardState);
-    const { file, path, isReserved } = await this.#preparer.take();
+    if (!isEmptyHardState(this.#hardState)) writer.hardState(this.#hardState);
+    const { file, path, isPreallocated } = await this.#preparer.take();
     await file.write([writer.bytes], 0);
     await file.datasync();
     await file.close();
@@ -325,7 +325,7 @@ export class Wal {
     await this.#disk.syncFolder(this.#folder);
     this.#file = await this.#disk.open(finalPath, "existing");
     this.#offset = writer.length;
-    this.#filledEnd = isReserved ? this.#segmentBytes : 0;
+    this.#allocatedEnd = isPreallocated ? this.#segmentBytes : 0;
     this.#segments = [...this.#segments, name];
   }
 }
@@ -359,6 +359,6 @@ async function openTail(disk: Disk, path: string, end: LogEnd, segmentBytes: num
   return file;
 }
 
-function isEmpty({ term, vote, commit }: HardState): boolean {
+function isEmptyHardState({ term, vote, commit }: HardState): boolean {
   return term === 0 && vote === 0n && commit === 0;
 }

@@ -52,13 +52,13 @@ function run(onFlush: (operations: readonly StoreOperation[]) => void): void {
     const requests = Array.from({ length: BATCH_SIZE }, (_, i) => request(index + i));
     const start = performance.now();
     for (const putRequest of requests)
-      machine.apply({ index: ++index, term: 2 }, putRequest, { nowMs: 0, isWaiting: true }).next();
+      machine.apply({ index: ++index, term: 2 }, putRequest, { nowMs: 0, hasWaitingRequest: true }).next();
     const elapsedMs = performance.now() - start;
     applyMs += elapsedMs;
     slowestMs = Math.max(slowestMs, elapsedMs);
     if (index % (10 * BATCH_SIZE) !== 0) continue;
     onFlush(runToCompletion(machine.buffer.seal({ index, term: 2, confState: undefined })));
-    machine.buffer.flushed();
+    machine.buffer.onFlushed();
   }
   const perPut = ((applyMs * 1000) / puts).toFixed(2);
   print(`apply: ${perPut} µs per put, slowest batch of ${BATCH_SIZE}: ${slowestMs.toFixed(1)} ms`);
@@ -75,7 +75,7 @@ const before = process.memoryUsage();
 const start = performance.now();
 const reloaded = new StateMachine(options);
 const loader = reloaded.loader();
-for (const { key, value } of rows) if (value) loader.row(key, value);
+for (const { key, value } of rows) if (value) loader.loadRow(key, value);
 runToCompletion(loader.finish());
 const loadMs = performance.now() - start;
 global.gc?.();

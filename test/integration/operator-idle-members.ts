@@ -91,7 +91,9 @@ export class MemberEndpoints {
 
   #handler(ip: string, service: string, method: DescMethod): handleUnaryCall<unknown, unknown> {
     return (call, callback) => {
-      const client = this.#members.clients.of(`http://${ip}:${String(PORTS.client)}`) as unknown as ClientServices;
+      const client = this.#members.clients.clientFor(
+        `http://${ip}:${String(PORTS.client)}`,
+      ) as unknown as ClientServices;
       const result = client[service]?.[method.localName]?.(call.request) ?? Promise.resolve({});
       result.then(
         (response) => callback(null, response),

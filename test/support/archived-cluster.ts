@@ -81,7 +81,7 @@ export class ArchivedCluster {
       feed,
       store,
       periodMs: 50,
-      keepMs: 3_600_000,
+      retentionMs: 3_600_000,
       scanIntervalMs: 200,
       log() {},
     };

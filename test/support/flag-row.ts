@@ -7,7 +7,7 @@ type Rows<Row extends keyof Compatibility> = Row;
  * running member.
  */
 export type FlagRow = Rows<
-  "removedFlags" | "refusesBothNames" | "bootstrapFlags" | "unknownGates" | "advertisesSockets"
+  "removedFlags" | "rejectsFlagWithAlias" | "bootstrapFlags" | "unsupportedFeatureGates" | "canAdvertiseUnixSockets"
 >;
 
 /** The differences that are visible in the log. */

@@ -24,7 +24,7 @@ export interface HealthServerOptions {
 
 /** Serves gRPC health checks on a free port until the test finishes. Returns the port. */
 export async function serveHealth(options: HealthServerOptions): Promise<number> {
-  const { tls, alsoPlain = false, onCheck, onPlainRequest } = options;
+  const { tls, alsoPlain: acceptsPlaintext = false, onCheck, onPlainRequest } = options;
   const methods = bindService(Health, {
     check: (_request, call) => {
       onCheck?.(call);
@@ -47,7 +47,7 @@ export async function serveHealth(options: HealthServerOptions): Promise<number>
     http2: (socket: Parameters<GrpcServer["serve"]>[0]) => server.serve(socket),
     onRejected: () => undefined,
   };
-  const listener = new SharedListener(protocols, tls, { alsoPlain });
+  const listener = new SharedListener(protocols, tls, { acceptsPlaintext });
   await listener.listen({ host: "127.0.0.1", port: 0 });
   onTestFinished(async () => {
     listener.stopAccepting();

@@ -58,7 +58,7 @@ export class TestMachine {
     const loader = this.machine.loader();
     for (const [key, value] of rows) {
       this.store.set(byteString(key), value);
-      loader.row(key, value);
+      loader.loadRow(key, value);
     }
     runToCompletion(loader.finish());
   }
@@ -73,13 +73,13 @@ export class TestMachine {
   }
 
   /** Like `apply`, but returns a generator that applies the request step by step. It does not notify watchers. */
-  begin(init: RequestInit, isWaiting = true): Fetching<Outcome> {
+  begin(init: RequestInit, hasWaitingRequest = true): Fetching<Outcome> {
     const request = fromBinary(
       InternalRaftRequestSchema,
       toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, init)),
     );
     const entry = { index: this.machine.consistentIndex + 1, term: this.term };
-    return this.machine.apply(entry, request, { nowMs: this.nowMs, isWaiting });
+    return this.machine.apply(entry, request, { nowMs: this.nowMs, hasWaitingRequest });
   }
 
   /** Applies a large write until its keys have begun to change leases. Returns a function that applies the rest. */
@@ -160,7 +160,7 @@ export class TestMachine {
   flush(): void {
     const { buffer, consistentIndex, term } = this.machine;
     this.write(runToCompletion(this.machine.seal({ index: consistentIndex, term, confState: undefined })));
-    buffer.flushed();
+    buffer.onFlushed();
   }
 
   write(operations: readonly StoreOperation[]): void {

@@ -1,5 +1,5 @@
 import type { Disk } from "../../server/ports/disk.ts";
-import { databaseChunks, layOutDatabase, type RowSlices } from "../../server/snapshot/database-stream.ts";
+import { databaseChunks, layOutDatabase, type RowBatches } from "../../server/snapshot/database-stream.ts";
 import { reservedLayout } from "../../server/snapshot/reserved-layout.ts";
 import { gather, slicesOf } from "./snapshot-rows.ts";
 import { hashFilePrefix } from "../../server/snapshot/snapshot-file.ts";
@@ -12,7 +12,7 @@ export async function writeDatabase(
   disk: Disk,
   path: string,
   buckets: readonly string[],
-  slices: () => RowSlices,
+  slices: () => RowBatches,
   layOut = layOutDatabase,
 ): Promise<{ readonly databaseBytes: number }> {
   const layout = await layOut(buckets, slices());

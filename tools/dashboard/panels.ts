@@ -33,13 +33,13 @@ export interface Row {
   readonly panels: readonly (Stat | Graph)[];
 }
 
-const MEMBERS = 'job="etcd/$namespace/$cluster"';
-const CLUSTER = 'namespace="$namespace", cluster="$cluster"';
+const MEMBER_MATCHERS = 'job="etcd/$namespace/$cluster"';
+const CLUSTER_MATCHERS = 'namespace="$namespace", cluster="$cluster"';
 const DAY_SECONDS = 86_400;
 
-const member = (metric: string): string => `${metric}{${MEMBERS}}`;
-const operator = (metric: string): string => `${metric}{${CLUSTER}}`;
-const rate = (metric: string): string => `rate(${member(metric)}[$__rate_interval])`;
+const memberMetric = (metric: string): string => `${metric}{${MEMBER_MATCHERS}}`;
+const operatorMetric = (metric: string): string => `${metric}{${CLUSTER_MATCHERS}}`;
+const rate = (metric: string): string => `rate(${memberMetric(metric)}[$__rate_interval])`;
 const perPod = (expr: string, legendSuffix = ""): Query => ({
   expr: `sum by (pod) (${expr})`,
   legend: `{{pod}} ${legendSuffix}`.trim(),
@@ -65,15 +65,15 @@ function labelStat(title: string, description: string, query: Query, colors: Sta
   return { kind: "stat", title, unit: "none", description, query, colors, showsLegend: true };
 }
 
-const SHARE_COLORS: Stat["colors"] = ["green", [0.8, "orange"], [0.95, "red"]];
-const READY = `${CLUSTER}, type="Ready"`;
+const USAGE_COLORS: Stat["colors"] = ["green", [0.8, "orange"], [0.95, "red"]];
+const READY_MATCHERS = `${CLUSTER_MATCHERS}, type="Ready"`;
 
 const OVERVIEW: readonly Stat[] = [
   labelStat(
     "State",
     "The reason of the condition Ready. Green means that the condition is True.",
     {
-      expr: `max by (reason) (kvorum_cluster_condition_reason{${READY}}) * scalar(max(kvorum_cluster_condition{${READY}}))`,
+      expr: `max by (reason) (kvorum_cluster_condition_reason{${READY_MATCHERS}}) * scalar(max(kvorum_cluster_condition{${READY_MATCHERS}}))`,
       legend: "{{reason}}",
     },
     ["orange", [1, "green"]],
@@ -81,52 +81,56 @@ const OVERVIEW: readonly Stat[] = [
   labelStat(
     "Leader",
     "The member that is the leader.",
-    { expr: `max by (pod) (${member("etcd_server_is_leader")}) == 1`, legend: "{{pod}}" },
+    { expr: `max by (pod) (${memberMetric("etcd_server_is_leader")}) == 1`, legend: "{{pod}}" },
     ["red", [1, "green"]],
   ),
-  stat("Ready members", "none", "Members whose pod is ready.", `max(${operator("kvorum_cluster_ready_members")})`, [
-    "text",
-  ]),
-  stat("Keys", "short", "Keys in the index.", `max(${member("etcd_debugging_mvcc_keys_total")})`, ["text"]),
+  stat(
+    "Ready members",
+    "none",
+    "Members whose pod is ready.",
+    `max(${operatorMetric("kvorum_cluster_ready_members")})`,
+    ["text"],
+  ),
+  stat("Keys", "short", "Keys in the index.", `max(${memberMetric("etcd_debugging_mvcc_keys_total")})`, ["text"]),
   stat(
     "Quota used",
     "percentunit",
     "The fullest member's database, as a share of its quota. At 100%, the cluster rejects writes.",
-    `max(${member("etcd_mvcc_db_total_size_in_bytes")} / (${member("etcd_server_quota_backend_bytes")} > 0))`,
-    SHARE_COLORS,
+    `max(${memberMetric("etcd_mvcc_db_total_size_in_bytes")} / (${memberMetric("etcd_server_quota_backend_bytes")} > 0))`,
+    USAGE_COLORS,
   ),
   stat(
     "Index memory used",
     "percentunit",
     "The fullest member's key index, as a share of its memory limit. At 100%, the cluster rejects writes.",
-    `max(${member("kvorum_index_memory_bytes")} / ${member("kvorum_index_memory_limit_bytes")})`,
-    SHARE_COLORS,
+    `max(${memberMetric("kvorum_index_memory_bytes")} / ${memberMetric("kvorum_index_memory_limit_bytes")})`,
+    USAGE_COLORS,
   ),
   stat(
     "Last backup",
     "s",
     "The age of the newest verified backup.",
-    `time() - max(${operator("kvorum_cluster_last_backup_timestamp_seconds")})`,
+    `time() - max(${operatorMetric("kvorum_cluster_last_backup_timestamp_seconds")})`,
     ["text"],
   ),
   stat(
     "Certificates expire in",
     "s",
     "The time until the first certificate expires, unless it is renewed.",
-    `min(${operator("kvorum_cluster_certificate_expiry_timestamp_seconds")}) - time()`,
+    `min(${operatorMetric("kvorum_cluster_certificate_expiry_timestamp_seconds")}) - time()`,
     ["red", [28 * DAY_SECONDS, "green"]],
   ),
 ];
 
-const FAULTS = 'grpc_code=~"Unknown|DeadlineExceeded|ResourceExhausted|Internal|Unavailable|DataLoss"';
+const SERVER_ERROR_MATCHER = 'grpc_code=~"Unknown|DeadlineExceeded|ResourceExhausted|Internal|Unavailable|DataLoss"';
 
 const REQUESTS: readonly Graph[] = [
   graph("Calls", "reqps", "Unary gRPC calls, by method.", {
-    expr: `sum by (grpc_method) (rate(grpc_server_started_total{${MEMBERS}, grpc_type="unary"}[$__rate_interval])) > 0`,
+    expr: `sum by (grpc_method) (rate(grpc_server_started_total{${MEMBER_MATCHERS}, grpc_type="unary"}[$__rate_interval])) > 0`,
     legend: "{{grpc_method}}",
   }),
   graph("Failed calls", "reqps", "Unary calls that failed for a reason other than an invalid or canceled request.", {
-    expr: `sum by (grpc_code) (rate(grpc_server_handled_total{${MEMBERS}, grpc_type="unary", ${FAULTS}}[$__rate_interval]))`,
+    expr: `sum by (grpc_code) (rate(grpc_server_handled_total{${MEMBER_MATCHERS}, grpc_type="unary", ${SERVER_ERROR_MATCHER}}[$__rate_interval]))`,
     legend: "{{grpc_code}}",
   }),
   graph(
@@ -146,8 +150,8 @@ const REQUESTS: readonly Graph[] = [
     "Watchers",
     "short",
     "A slow watcher reads the history, because it started in the past or its client reads slowly.",
-    total(member("etcd_debugging_mvcc_watcher_total"), "all"),
-    total(member("etcd_debugging_mvcc_slow_watcher_total"), "slow"),
+    total(memberMetric("etcd_debugging_mvcc_watcher_total"), "all"),
+    total(memberMetric("etcd_debugging_mvcc_slow_watcher_total"), "slow"),
   ),
   graph(
     "Value cache",
@@ -163,10 +167,10 @@ const RAFT: readonly Graph[] = [
     "Leader changes",
     "short",
     "In the last 15 minutes. Frequent changes point to a slow disk, network or CPU.",
-    highest(`increase(${member("etcd_server_leader_changes_seen_total")}[15m])`, "changes"),
+    highest(`increase(${memberMetric("etcd_server_leader_changes_seen_total")}[15m])`, "changes"),
   ),
   graph("Lag", "short", "Entries that a member has not applied, of those that the cluster has committed.", {
-    expr: `clamp_min(scalar(max(${member("etcd_server_proposals_committed_total")})) - max by (pod) (${member("etcd_server_proposals_applied_total")}), 0)`,
+    expr: `clamp_min(scalar(max(${memberMetric("etcd_server_proposals_committed_total")})) - max by (pod) (${memberMetric("etcd_server_proposals_applied_total")}), 0)`,
     legend: "{{pod}}",
   }),
   graph(
@@ -189,9 +193,9 @@ const STORAGE: readonly Graph[] = [
     "Database",
     "bytes",
     "Of the largest member. Compaction lowers the size in use, and defragmentation lowers the size to match it.",
-    highest(member("etcd_mvcc_db_total_size_in_bytes"), "size"),
-    highest(member("etcd_mvcc_db_total_size_in_use_in_bytes"), "in use"),
-    { expr: `min(${member("etcd_server_quota_backend_bytes")} > 0)`, legend: "quota" },
+    highest(memberMetric("etcd_mvcc_db_total_size_in_bytes"), "size"),
+    highest(memberMetric("etcd_mvcc_db_total_size_in_use_in_bytes"), "in use"),
+    { expr: `min(${memberMetric("etcd_server_quota_backend_bytes")} > 0)`, legend: "quota" },
   ),
 ];
 
@@ -200,13 +204,13 @@ const RESOURCES: readonly Graph[] = [
     "Memory",
     "bytes",
     "Resident memory includes the store's files that are mapped into memory, which the kernel can reclaim.",
-    perPod(member("process_resident_memory_bytes"), "resident"),
-    highest(member("kvorum_index_memory_bytes"), "key index"),
-    highest(member("kvorum_value_cache_bytes"), "value cache"),
+    perPod(memberMetric("process_resident_memory_bytes"), "resident"),
+    highest(memberMetric("kvorum_index_memory_bytes"), "key index"),
+    highest(memberMetric("kvorum_value_cache_bytes"), "value cache"),
   ),
   graph("CPU", "none", "In cores.", perPod(rate("process_cpu_seconds_total"))),
   graph("Longest event-loop delay", "s", "A delay near the election timeout causes elections.", {
-    expr: `max by (pod) (kvorum_event_loop_delay_seconds{${MEMBERS}, quantile="1"})`,
+    expr: `max by (pod) (kvorum_event_loop_delay_seconds{${MEMBER_MATCHERS}, quantile="1"})`,
     legend: "{{pod}}",
   }),
 ];
@@ -216,9 +220,9 @@ const OPERATOR: readonly Graph[] = [
     "Members",
     "none",
     "As the operator last observed them.",
-    highest(operator("kvorum_cluster_wanted_members"), "desired"),
-    highest(operator("kvorum_cluster_ready_members"), "ready"),
-    highest(operator("kvorum_cluster_learners"), "learners"),
+    highest(operatorMetric("kvorum_cluster_wanted_members"), "desired"),
+    highest(operatorMetric("kvorum_cluster_ready_members"), "ready"),
+    highest(operatorMetric("kvorum_cluster_learners"), "learners"),
   ),
   graph("Reconciles", "ops", "Of all clusters, by result.", {
     expr: "sum by (result) (rate(kvorum_operator_reconcile_total{}[$__rate_interval]))",

@@ -6,7 +6,13 @@ import { readChartExample } from "./manifests.ts";
 import { demoNamespace, requireOwnNamespaces } from "./namespaces.ts";
 import { PortForward } from "./port-forward.ts";
 import { KVORUM, printHeading, runCommand } from "./shell.ts";
-import { prepareTarget, programsForContext, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
+import {
+  prepareTarget,
+  programsForContext,
+  removeThrowawayCluster,
+  type Target,
+  type TargetOptions,
+} from "./target.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
@@ -54,7 +60,7 @@ export async function runDemo(options: DemoOptions): Promise<void> {
  */
 export async function tearDown(options: DemoOptions): Promise<void> {
   if (options.context === undefined) {
-    await removeThrowaway(options);
+    await removeThrowawayCluster(options);
     return;
   }
   const { kubectl, helm } = programsForContext(options.context);

@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { shellQuote } from "../../server/cli/io/shell-quote.ts";
-import { kubernetesBinary, useQuickestKubernetes } from "../kubernetes/binaries.ts";
+import { kubernetesBinary, preferPrebuiltKubernetes } from "../kubernetes/binaries.ts";
 import { chooseHost, parseHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
 import { imageContextFolder, writeImageContext } from "./image-context.ts";
@@ -42,7 +42,7 @@ export async function prepareTarget({ context, image, on }: TargetOptions): Prom
 }
 
 /** Removes the throwaway Kubernetes from both hosts, or only from the one that `--on` names. */
-export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
+export async function removeThrowawayCluster({ on }: TargetOptions): Promise<void> {
   const host = parseHost(on);
   rmSync(imageContextFolder, { recursive: true, force: true });
   const wasInKind = host !== "machine" && (await kindDown());
@@ -86,17 +86,17 @@ async function startMachineTarget(requestedImage: string | undefined): Promise<T
   printHeading("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
   const { hostChanges } = await import("../kubernetes/host-changes.ts");
   console.log(hostChanges());
-  useQuickestKubernetes();
+  preferPrebuiltKubernetes();
   const { builtImageId, loadImage, runningStore, up } = await import("../kubernetes/cluster.ts");
   await up({ store: runningStore() ?? "kvorum" });
   if (requestedImage !== undefined)
-    return { ...(await throwawayPrograms()), image: requestedImage, pullPolicy: "IfNotPresent" };
+    return { ...(await programsForMachineCluster()), image: requestedImage, pullPolicy: "IfNotPresent" };
   printHeading("Build the image from this package's files");
   const image = await loadImage({ folder: writeImageContext() });
-  return { ...(await throwawayPrograms()), image, imageId: builtImageId(), pullPolicy: "Never" };
+  return { ...(await programsForMachineCluster()), image, imageId: builtImageId(), pullPolicy: "Never" };
 }
 
-async function throwawayPrograms(): Promise<Pick<Target, "kubectl" | "helm">> {
+async function programsForMachineCluster(): Promise<Pick<Target, "kubectl" | "helm">> {
   const { helmPath, kubeconfigPath, kubectlPath } = await import("../kubernetes/cluster.ts");
   useKubeconfig(kubeconfigPath);
   return {
@@ -113,7 +113,7 @@ async function contextTarget(context: string, image: string | undefined): Promis
 
 /** Returns kubectl and Helm, configured for one context. Programs on the PATH are preferred over those in the cache. */
 export function programsForContext(context: string): Pick<Target, "kubectl" | "helm"> {
-  if (findOnPath("kubectl") === undefined) useQuickestKubernetes("kubectl");
+  if (findOnPath("kubectl") === undefined) preferPrebuiltKubernetes("kubectl");
   const kubectl = { displayName: "kubectl", path: findOnPath("kubectl") ?? kubernetesBinary("kubectl") };
   const helm = { displayName: "helm", path: findOnPath("helm") ?? kubernetesBinary("helm") };
   return {

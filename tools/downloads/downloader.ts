@@ -8,9 +8,9 @@ const MAX_ATTEMPTS = 3;
 const CONNECT_TIMEOUT_SECONDS = 5;
 const STALL_LIMIT_SECONDS = 15;
 /** A transfer that is slower than this has stalled. */
-const BYTES_PER_SECOND_MIN = 20_000;
+const MIN_BYTES_PER_SECOND = 20_000;
 const TRANSFER_TIMEOUT_SECONDS = 900;
-const FILE_BYTES_MAX = 1 << 30;
+const MAX_FILE_BYTES = 1 << 30;
 /**
  * curl's exit codes for an interrupted transfer: HTTP/2 error, partial file, empty reply, send error, receive error and
  * HTTP/2 stream error.
@@ -48,20 +48,21 @@ export class Downloader {
    * programs need no second download. Nothing is extracted or made executable before its checksum has been verified.
    */
   fetchProgram(file: ReleasedFile, folder: string): string {
-    const verified = join(folder, basename(file.url));
-    if (!existsSync(verified)) this.#fetchVerified(file, verified);
-    const program = file.member === undefined ? verified : extract(verified, file.member, folder);
+    const verifiedPath = join(folder, basename(file.url));
+    if (!existsSync(verifiedPath)) this.#fetchVerified(file, verifiedPath);
+    const program = file.member === undefined ? verifiedPath : extract(verifiedPath, file.member, folder);
     chmodSync(program, 0o755);
     return program;
   }
 
   #fetchVerified({ url, checksumUrl }: ReleasedFile, path: string): void {
     this.#fetch(checksumUrl, `${path}.sums`);
-    const published = findChecksum(basename(url), readFileSync(`${path}.sums`, "utf8"));
-    if (published === undefined) throw new DownloadError(`${checksumUrl} has no checksum of ${basename(url)}`);
+    const publishedChecksum = findChecksum(basename(url), readFileSync(`${path}.sums`, "utf8"));
+    if (publishedChecksum === undefined) throw new DownloadError(`${checksumUrl} has no checksum of ${basename(url)}`);
     this.#fetch(url, `${path}.part`);
-    const actual = fileSha256(`${path}.part`);
-    if (actual !== published) throw new DownloadError(`WRONG CHECKSUM: ${url} has ${actual}, not ${published}`);
+    const actualChecksum = fileSha256(`${path}.part`);
+    if (actualChecksum !== publishedChecksum)
+      throw new DownloadError(`WRONG CHECKSUM: ${url} has ${actualChecksum}, not ${publishedChecksum}`);
     renameSync(`${path}.part`, path);
   }
 
@@ -86,10 +87,10 @@ export class Downloader {
       // forbidden.
       "proto-redir": source.startsWith("http://") ? "=http,https" : "=https",
       "connect-timeout": CONNECT_TIMEOUT_SECONDS,
-      "speed-limit": BYTES_PER_SECOND_MIN,
+      "speed-limit": MIN_BYTES_PER_SECOND,
       "speed-time": stallLimitSeconds,
       "max-time": TRANSFER_TIMEOUT_SECONDS,
-      "max-filesize": FILE_BYTES_MAX,
+      "max-filesize": MAX_FILE_BYTES,
       "write-out": "%{http_code}",
       output: path,
       url: source,

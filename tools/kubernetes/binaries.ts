@@ -50,7 +50,7 @@ export function kubernetesModule(minor: string): GoModule {
     require: [`k8s.io/kubernetes@${release}`],
     staging: `k8s.io/kubernetes@${release}`,
     ldflags: `-s -w -X ${VERSION}.gitVersion=${release} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=${minor.slice(2)}`,
-    released: kubernetesRelease(release),
+    releaseLayout: kubernetesRelease(release),
     ...(KUBERNETES_MINORS.indexOf(minor) <= KUBERNETES_MINORS.indexOf(NEWEST_ON_CONDA) && {
       conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${release.slice(1)}`),
     }),
@@ -69,7 +69,7 @@ const ADD_ONS: readonly GoModule[] = [
   {
     name: "coredns",
     require: [`github.com/coredns/coredns@${COREDNS}`],
-    released: corednsRelease(COREDNS),
+    releaseLayout: corednsRelease(COREDNS),
     // An older version, which has every feature that a throwaway cluster needs.
     conda: ["coredns=1.8.4"],
     builds: [{ name: "coredns", path: "github.com/coredns/coredns", seconds: 300 }],
@@ -77,7 +77,7 @@ const ADD_ONS: readonly GoModule[] = [
   {
     name: "helm",
     require: [`helm.sh/helm/v3@${HELM}`],
-    released: helmRelease(HELM),
+    releaseLayout: helmRelease(HELM),
     conda: [`kubernetes-helm=${HELM.slice(1)}`],
     builds: [{ name: "helm", path: "helm.sh/helm/v3/cmd/helm", seconds: 60 }],
   },
@@ -86,7 +86,7 @@ const ADD_ONS: readonly GoModule[] = [
 const S3_GATEWAY: GoModule = {
   name: "versitygw",
   require: [`github.com/versity/versitygw@${VERSITYGW}`],
-  released: versitygwRelease(VERSITYGW),
+  releaseLayout: versitygwRelease(VERSITYGW),
   builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw", seconds: 150 }],
 };
 
@@ -109,7 +109,7 @@ export function kubernetesBinaries(): string {
  * Selects a Kubernetes that needs no build, if there is one, unless KVORUM_KUBERNETES names a version. Call it before
  * importing `cluster.ts`, whose modules compute their programs' paths when they load.
  */
-export function useQuickestKubernetes(onlyProgram?: string): void {
+export function preferPrebuiltKubernetes(onlyProgram?: string): void {
   if (process.env["KVORUM_KUBERNETES"] !== undefined) return;
   const requiredModule = (minor: string): GoModule => {
     const module = kubernetesModule(minor);

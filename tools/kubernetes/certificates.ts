@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { addresses, apiUrl, kubeconfigPath, nodeName, pkiFolder } from "./layout.ts";
 
-const DAYS = "365";
+const VALIDITY_DAYS = "365";
 const openssl = (...args: readonly string[]): void => {
   execFileSync("openssl", args, { cwd: pkiFolder, stdio: ["ignore", "ignore", "pipe"] });
 };
@@ -30,7 +30,17 @@ export type Client = keyof typeof CLIENTS;
 /** Creates the CA, the certificates and the kubeconfigs of one cluster. */
 export function makeCertificates(): void {
   mkdirSync(pkiFolder, { recursive: true, mode: 0o700 });
-  openssl("req", "-x509", ...newKeyFlags("ca"), "-days", DAYS, "-subj", "/CN=kvorum-throwaway-ca", "-out", "ca.crt");
+  openssl(
+    "req",
+    "-x509",
+    ...newKeyFlags("ca"),
+    "-days",
+    VALIDITY_DAYS,
+    "-subj",
+    "/CN=kvorum-throwaway-ca",
+    "-out",
+    "ca.crt",
+  );
   openssl("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", "sa.key");
   openssl("pkey", "-in", "sa.key", "-pubout", "-out", "sa.pub");
   const { node, apiService } = addresses;
@@ -54,7 +64,7 @@ function issueCertificate(name: string, subject: string, alternativeNames: reado
   if (alternativeNames.length > 0) extensions.push(`subjectAltName=${alternativeNames.join(",")}`);
   writeFileSync(join(pkiFolder, `${name}.ext`), `${extensions.join("\n")}\n`);
   openssl("req", ...newKeyFlags(name), "-subj", subject, "-out", `${name}.csr`);
-  const signer = ["-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-days", DAYS];
+  const signer = ["-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-days", VALIDITY_DAYS];
   openssl("x509", "-req", "-in", `${name}.csr`, ...signer, "-extfile", `${name}.ext`, "-out", `${name}.crt`);
 }
 

@@ -6,10 +6,10 @@ export const PROVISIONER = "kvorum.io/folder";
 
 /** Returns the objects to create in a new cluster: cluster DNS and the storage classes. */
 export function clusterObjects(): readonly object[] {
-  return [...storage(), ...dnsAccess(), ...dns()];
+  return [...storageClasses(), ...dnsRbacObjects(), ...dnsObjects()];
 }
 
-function storage(): readonly object[] {
+function storageClasses(): readonly object[] {
   const common = {
     apiVersion: "storage.k8s.io/v1",
     kind: "StorageClass",
@@ -26,15 +26,15 @@ function storage(): readonly object[] {
   ];
 }
 
-const system = { name: "coredns", namespace: "kube-system" } as const;
+const corednsMetadata = { name: "coredns", namespace: "kube-system" } as const;
 const labels = { "k8s-app": "kube-dns" } as const;
 
-function dnsAccess(): readonly object[] {
+function dnsRbacObjects(): readonly object[] {
   const rbac = "rbac.authorization.k8s.io";
   const verbs = ["list", "watch"];
   const role = { apiGroup: rbac, kind: "ClusterRole", name: "system:coredns" };
   return [
-    { apiVersion: "v1", kind: "ServiceAccount", metadata: system },
+    { apiVersion: "v1", kind: "ServiceAccount", metadata: corednsMetadata },
     {
       apiVersion: `${rbac}/v1`,
       kind: role.kind,
@@ -49,7 +49,7 @@ function dnsAccess(): readonly object[] {
       kind: "ClusterRoleBinding",
       metadata: { name: role.name },
       roleRef: role,
-      subjects: [{ kind: "ServiceAccount", ...system }],
+      subjects: [{ kind: "ServiceAccount", ...corednsMetadata }],
     },
   ];
 }
@@ -70,7 +70,7 @@ const COREFILE = `.:53 {
 }
 `;
 
-function dns(): readonly object[] {
+function dnsObjects(): readonly object[] {
   const container = {
     name: "coredns",
     image: COREDNS_IMAGE,
@@ -81,25 +81,25 @@ function dns(): readonly object[] {
     volumeMounts: [{ name: "config", mountPath: "/etc/coredns" }],
   };
   const spec = {
-    serviceAccountName: system.name,
+    serviceAccountName: corednsMetadata.name,
     dnsPolicy: "Default",
     priorityClassName: "system-cluster-critical",
     containers: [container],
-    volumes: [{ name: "config", configMap: { name: system.name } }],
+    volumes: [{ name: "config", configMap: { name: corednsMetadata.name } }],
   };
   const port = { port: 53, targetPort: 53 };
   return [
-    { apiVersion: "v1", kind: "ConfigMap", metadata: system, data: { Corefile: COREFILE } },
+    { apiVersion: "v1", kind: "ConfigMap", metadata: corednsMetadata, data: { Corefile: COREFILE } },
     {
       apiVersion: "apps/v1",
       kind: "Deployment",
-      metadata: system,
+      metadata: corednsMetadata,
       spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
     },
     {
       apiVersion: "v1",
       kind: "Service",
-      metadata: { name: "kube-dns", namespace: system.namespace },
+      metadata: { name: "kube-dns", namespace: corednsMetadata.namespace },
       spec: {
         clusterIP: addresses.dnsService,
         selector: labels,

@@ -4,7 +4,7 @@ import { restoreKernelSettings } from "./kernel-settings.ts";
 import { stopMachine } from "./machine.ts";
 import { withFileLock } from "./file-lock.ts";
 import { linkName, stateFolder } from "./layout.ts";
-import { podCgroupsAreBusy, removePodCgroups } from "./pod-cgroups.ts";
+import { podCgroupsHaveProcesses, removePodCgroups } from "./pod-cgroups.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 
 /** Options for removing the cluster. */
@@ -29,7 +29,7 @@ export async function removeCluster({ log = console.log }: DownOptions = {}): Pr
   const startMs = performance.now();
   const wasRunning = await stopMachine();
   removeLink();
-  if (!podCgroupsAreBusy()) removePodCgroups();
+  if (!podCgroupsHaveProcesses()) removePodCgroups();
   restoreKernelSettings();
   unmountLeftovers();
   rmSync(stateFolder, { recursive: true, force: true });

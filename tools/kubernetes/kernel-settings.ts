@@ -11,22 +11,22 @@ export const SETTINGS = [
   "kernel/keys/root_maxkeys",
   "kernel/keys/root_maxbytes",
 ] as const;
-const file = join(stateFolder, "kernel-settings.json");
-const path = (name: string): string => join("/proc/sys", name);
+const savedSettingsFile = join(stateFolder, "kernel-settings.json");
+const settingPath = (name: string): string => join("/proc/sys", name);
 
 /** Saves the current values. Call it before kubelet starts. */
 export function saveKernelSettings(): void {
-  const values = SETTINGS.filter((name) => existsSync(path(name))).map((name) => [
+  const values = SETTINGS.filter((name) => existsSync(settingPath(name))).map((name) => [
     name,
-    readFileSync(path(name), "utf8"),
+    readFileSync(settingPath(name), "utf8"),
   ]);
-  writeFileSync(file, JSON.stringify(Object.fromEntries(values)));
+  writeFileSync(savedSettingsFile, JSON.stringify(Object.fromEntries(values)));
 }
 
 /** Restores the saved values, if there are any. */
 export function restoreKernelSettings(): void {
-  if (!existsSync(file)) return;
-  const saved = JSON.parse(readFileSync(file, "utf8")) as Readonly<Record<string, string>>;
+  if (!existsSync(savedSettingsFile)) return;
+  const saved = JSON.parse(readFileSync(savedSettingsFile, "utf8")) as Readonly<Record<string, string>>;
   for (const [name, value] of Object.entries(saved))
-    if (readFileSync(path(name), "utf8") !== value) writeFileSync(path(name), value);
+    if (readFileSync(settingPath(name), "utf8") !== value) writeFileSync(settingPath(name), value);
 }

@@ -23,7 +23,7 @@ export const addresses = {
   rangePrefix: "10.250.",
   host: "10.250.0.254",
   node: "10.250.0.1",
-  linkBits: 24,
+  linkPrefixLength: 24,
   pods: "10.250.64.0/20",
   services: "10.250.128.0/20",
   apiService: "10.250.128.1",

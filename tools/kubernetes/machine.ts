@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PAUSE } from "./packages.ts";
+import { PAUSE_COMMAND } from "./packages.ts";
 import { addresses, linkName, logFolder, nodeName, stateFolder } from "./layout.ts";
 import { pidIfRunning, processIdentity } from "./process-identity.ts";
 import { pollUntil } from "./poll-until.ts";
@@ -18,7 +18,7 @@ const pidFile = join(stateFolder, "machine.pid");
 /** Folders in which programs leave files. The machine mounts a private tmpfs on each. */
 const PRIVATE_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers", "/var/log/pods"] as const;
 
-const SETUP = `set -e
+const SETUP_SCRIPT = `set -e
 mount --make-rshared /
 for folder in ${PRIVATE_FOLDERS.join(" ")}; do mount -t tmpfs tmpfs "$folder"; done
 hostname ${nodeName}
@@ -28,8 +28,8 @@ exec "$0" "$@"
 
 /** Returns the host PID of the machine's init process, or undefined if no machine is running. */
 export function machinePid(): number | undefined {
-  const parent = parentPid();
-  return parent === undefined ? undefined : onlyChild(parent);
+  const parent = unsharePid();
+  return parent === undefined ? undefined : onlyChildPid(parent);
 }
 
 /** Creates the machine and connects it to the host with a veth pair. */
@@ -38,25 +38,29 @@ export async function startMachine(): Promise<void> {
   for (const folder of [...PRIVATE_FOLDERS, logFolder]) mkdirSync(folder, { recursive: true });
   const namespaces = ["--pid", "--net", "--mount", "--uts", "--ipc", "--mount-proc", "--propagation", "slave"];
   const log = openSync(join(logFolder, "machine.log"), "a");
-  const parent = spawn("unshare", [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP, ...PAUSE], {
-    detached: true,
-    stdio: ["ignore", log, log],
-  });
+  const parent = spawn(
+    "unshare",
+    [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP_SCRIPT, ...PAUSE_COMMAND],
+    {
+      detached: true,
+      stdio: ["ignore", log, log],
+    },
+  );
   closeSync(log);
   parent.unref();
   if (parent.pid === undefined) throw new Error("unshare, of Debian's package util-linux, does not start");
   writeFileSync(pidFile, processIdentity(parent.pid) ?? "");
-  connect(await pollUntil("the machine's init process is running", START_TIMEOUT_MS, readyInitPid));
+  connectToHost(await pollUntil("the machine's init process is running", START_TIMEOUT_MS, readyInitPid));
 }
 
 /** Kills the machine and all its processes. Returns whether a machine was running. */
 export async function stopMachine(): Promise<boolean> {
-  const parent = parentPid();
+  const parent = unsharePid();
   if (parent === undefined) return false;
-  const pid = onlyChild(parent);
+  const pid = onlyChildPid(parent);
   process.kill(pid ?? parent, "SIGKILL");
   await pollUntil("the machine has stopped", COMMAND_TIMEOUT_MS, () =>
-    parentPid() === undefined && (pid === undefined || processIdentity(pid) === undefined) ? true : undefined,
+    unsharePid() === undefined && (pid === undefined || processIdentity(pid) === undefined) ? true : undefined,
   );
   return true;
 }
@@ -82,12 +86,12 @@ function run(program: string, ...args: readonly string[]): string {
   });
 }
 
-function connect(pid: number): void {
-  const { host, node, linkBits, range } = addresses;
+function connectToHost(pid: number): void {
+  const { host, node, linkPrefixLength, range } = addresses;
   run("ip", "link", "add", linkName, "type", "veth", "peer", "name", "eth0", "netns", String(pid));
-  run("ip", "address", "add", `${host}/${String(linkBits)}`, "dev", linkName);
+  run("ip", "address", "add", `${host}/${String(linkPrefixLength)}`, "dev", linkName);
   run("ip", "link", "set", linkName, "up");
-  runInMachine("ip", "address", "add", `${node}/${String(linkBits)}`, "dev", "eth0");
+  runInMachine("ip", "address", "add", `${node}/${String(linkPrefixLength)}`, "dev", "eth0");
   runInMachine("ip", "link", "set", "eth0", "up");
   runInMachine("ip", "route", "add", "default", "via", host);
   runInMachine("sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward");
@@ -113,15 +117,15 @@ function readyInitPid(): number | undefined {
   const pid = machinePid();
   if (pid === undefined) throw new Error(`see ${join(logFolder, "machine.log")}`);
   const command = readFileSync(`/proc/${String(pid)}/cmdline`, "utf8").split("\0")[0];
-  return command === PAUSE[0] ? pid : undefined;
+  return command === PAUSE_COMMAND[0] ? pid : undefined;
 }
 
 /** Returns the PID of the `unshare` process, which created the namespaces and waits for their init process. */
-function parentPid(): number | undefined {
+function unsharePid(): number | undefined {
   return existsSync(pidFile) ? pidIfRunning(readFileSync(pidFile, "utf8")) : undefined;
 }
 
-function onlyChild(parent: number): number | undefined {
+function onlyChildPid(parent: number): number | undefined {
   const id = String(parent);
   const children = readFileSync(`/proc/${id}/task/${id}/children`, "utf8").trim();
   return children === "" ? undefined : Number(children);

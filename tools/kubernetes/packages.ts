@@ -3,13 +3,13 @@ import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
 /** The init process of each pod and of the machine: a static program that only reaps its children. */
-export const PAUSE = ["/usr/bin/catatonit", "-P"] as const;
+export const PAUSE_COMMAND = ["/usr/bin/catatonit", "-P"] as const;
 
 /** The required Debian packages, each with a file whose presence shows that it is installed. */
 const PACKAGES = {
   containerd: "containerd",
   runc: "runc",
-  catatonit: PAUSE[0],
+  catatonit: PAUSE_COMMAND[0],
   "containernetworking-plugins": "/usr/lib/cni/ptp",
   iproute2: "ip",
   iptables: "iptables",

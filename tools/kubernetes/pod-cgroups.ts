@@ -9,8 +9,8 @@ const ROOT = "/sys/fs/cgroup";
 const NAME = "kubepods";
 
 /** Checks whether the pod cgroups contain processes, which means that another kubelet is running pods on this host. */
-export function podCgroupsAreBusy(): boolean {
-  return podCgroups().some((folder) => isBusy(folder));
+export function podCgroupsHaveProcesses(): boolean {
+  return podCgroups().some((folder) => hasProcesses(folder));
 }
 
 /** Removes the pod cgroups. They are empty once all of the machine's processes have exited. */
@@ -29,8 +29,10 @@ function children(folder: string): readonly string[] {
     .map(({ name }) => join(folder, name));
 }
 
-function isBusy(folder: string): boolean {
-  return readFileSync(join(folder, "cgroup.procs"), "utf8") !== "" || children(folder).some((child) => isBusy(child));
+function hasProcesses(folder: string): boolean {
+  return (
+    readFileSync(join(folder, "cgroup.procs"), "utf8") !== "" || children(folder).some((child) => hasProcesses(child))
+  );
 }
 
 function remove(folder: string): void {

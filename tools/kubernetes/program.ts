@@ -30,14 +30,14 @@ export function startProgram({ name, command }: Program): void {
  */
 export function isRunning(name: string): boolean {
   const pid = readPid(name);
-  return pid !== undefined && signal(pid, "0");
+  return pid !== undefined && sendSignal(pid, "0");
 }
 
 /** Stops a program with SIGTERM or SIGKILL, and waits until it has exited. */
 export async function stopProgram(name: string, signalName: "TERM" | "KILL" = "TERM"): Promise<void> {
   const pid = readPid(name);
-  if (pid === undefined || !signal(pid, signalName)) return;
-  await pollUntil(`${name} exits`, STOP_TIMEOUT_MS, () => (signal(pid, "0") ? undefined : true));
+  if (pid === undefined || !sendSignal(pid, signalName)) return;
+  await pollUntil(`${name} exits`, STOP_TIMEOUT_MS, () => (sendSignal(pid, "0") ? undefined : true));
 }
 
 /** Returns the path of a program's log. */
@@ -50,7 +50,7 @@ function readPid(name: string): number | undefined {
   return existsSync(file) ? Number(readFileSync(file, "utf8")) : undefined;
 }
 
-function signal(pid: number, name: string): boolean {
+function sendSignal(pid: number, name: string): boolean {
   try {
     runInMachine("sh", "-c", 'kill "-$0" "$1"', name, String(pid));
     return true;

@@ -22,6 +22,7 @@ export function startClusterProgram(name: string): void {
 function findProgram(name: string): Program {
   const all = programs(runningStore() ?? "etcd");
   const program = all.find((candidate) => candidate.name === name);
-  if (program === undefined) throw new Error(`${name} is not one of ${all.map((known) => known.name).join(", ")}`);
+  if (program === undefined)
+    throw new Error(`${name} is not one of ${all.map((candidate) => candidate.name).join(", ")}`);
   return program;
 }

@@ -18,7 +18,7 @@ import { shouldReclaim, volumeFor, pendingExpansionSize, pendingVolumeName } fro
  * The provisioner of the storage classes `standard` and `expandable`. It creates a folder for each claim, and removes
  * it when the claim is deleted.
  */
-const RECONNECT_MS = 500;
+const RETRY_DELAY_MS = 500;
 
 const config = new KubeConfig();
 config.loadFromFile(kubeconfigPath);
@@ -74,7 +74,7 @@ async function callWithRetry(verb: string, name: string, call: () => Promise<unk
     } catch (error) {
       if (error instanceof ApiException && [404, 409].includes(error.code)) return;
       console.error(`${name} could not be ${verb}, retrying: ${String(error)}`);
-      await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
+      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
     }
   }
 }
@@ -89,7 +89,7 @@ async function keepWatching<T extends KubernetesObject>(informer: Informer<T>, r
   };
   const restartLater = (error: unknown): void => {
     console.error(`the watch of ${resource} failed, restarting it: ${String(error)}`);
-    setTimeout(() => void start(), RECONNECT_MS);
+    setTimeout(() => void start(), RETRY_DELAY_MS);
   };
   informer.on("error", restartLater);
   await start();

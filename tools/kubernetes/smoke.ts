@@ -34,8 +34,8 @@ const STEPS: readonly (readonly [description: string, action: () => Promise<void
     },
   ],
   ["a pod under the restricted profile runs our image, finds no shell, and writes to its claim", runPod],
-  ["its log shows the compatible etcd version", readLog],
-  ["its data is in the volume's folder and belongs to its user and group", findData],
+  ["its log shows the compatible etcd version", checkLog],
+  ["its data is in the volume's folder and belongs to its user and group", checkDataOwner],
   ["the folder is removed with the claim", removeClaim],
   ...(wasAlreadyRunning ? [] : [["nothing of the cluster is left", takeDown] as const]),
 ];
@@ -108,12 +108,12 @@ function container(): object {
   };
 }
 
-async function readLog(): Promise<void> {
+async function checkLog(): Promise<void> {
   const log = await kubectl("logs", "etcd", `--namespace=${NAMESPACE}`);
   if (!log.includes("etcd Version: 3.7")) throw new Error(`its log is: ${log}`);
 }
 
-async function findData(): Promise<void> {
+async function checkDataOwner(): Promise<void> {
   const file = join(await volumeFolder(), "file");
   const { uid, gid } = statSync(file);
   if (uid !== USER || gid !== USER) throw new Error(`${file} belongs to ${String(uid)}:${String(gid)}`);

@@ -10,10 +10,10 @@ export async function status(): Promise<readonly string[]> {
   const rows = programs(store).map(
     ({ name }) => `${isRunning(name) ? "runs " : "ENDED"}  ${name.padEnd(24)}${logFile(name)}`,
   );
-  return [`a cluster is running with the store ${store}`, ...rows, "", ...(await objects())];
+  return [`a cluster is running with the store ${store}`, ...rows, "", ...(await listNodesAndPods())];
 }
 
-async function objects(): Promise<readonly string[]> {
+async function listNodesAndPods(): Promise<readonly string[]> {
   try {
     const output = await kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide", "--request-timeout=5s");
     return output.trimEnd().split("\n");

@@ -14,9 +14,9 @@ import { kubectl, kubectlWithInput } from "./kubectl.ts";
 import { startMachine } from "./machine.ts";
 import { configureNode, containerd, kubelet, kubeProxy } from "./node.ts";
 import { withFileLock } from "./file-lock.ts";
-import { PAUSE, requirePackages } from "./packages.ts";
+import { PAUSE_COMMAND, requirePackages } from "./packages.ts";
 import { addresses, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./layout.ts";
-import { podCgroupsAreBusy } from "./pod-cgroups.ts";
+import { podCgroupsHaveProcesses } from "./pod-cgroups.ts";
 import { COREDNS_IMAGE, PAUSE_IMAGE, programImage } from "./program-image.ts";
 import { isRunning, logFile, startProgram } from "./program.ts";
 import { provisioner, PROVISIONER_READY } from "./provisioner-program.ts";
@@ -52,15 +52,15 @@ export async function up(options: UpOptions = {}): Promise<void> {
 }
 
 async function makeCluster({ store, log = console.log }: UpOptions): Promise<void> {
-  const running = runningStore();
-  if (running !== undefined && (await isHealthy())) {
-    if (store !== undefined && running !== store)
-      throw new Error(`a throwaway cluster with the store ${running} is already running: remove it first`);
+  const runningStoreName = runningStore();
+  if (runningStoreName !== undefined && (await isHealthy())) {
+    if (store !== undefined && runningStoreName !== store)
+      throw new Error(`a throwaway cluster with the store ${runningStoreName} is already running: remove it first`);
     log(`the cluster is already running; kubeconfig: ${kubeconfigPath}`);
     return;
   }
   await removeCluster({ log });
-  if (podCgroupsAreBusy())
+  if (podCgroupsHaveProcesses())
     throw new Error("another kubelet is running on this machine: use its cluster with --context, or stop it");
   const startMs = performance.now();
   const logStep = (message: string): void => {
@@ -92,7 +92,7 @@ async function start(store: Store, logStep: (message: string) => void): Promise<
 
 async function loadProgramImages(logStep: (message: string) => void): Promise<void> {
   await pollUntil("containerd responds", READY_TIMEOUT_MS, async () => (await isContainerdReady()) || undefined);
-  await importImages(programImage(PAUSE[0], PAUSE_IMAGE, PAUSE.slice(1)));
+  await importImages(programImage(PAUSE_COMMAND[0], PAUSE_IMAGE, PAUSE_COMMAND.slice(1)));
   await importImages(programImage(join(binFolder(), "coredns"), COREDNS_IMAGE));
   logStep("containerd is running, with the pause and DNS images");
 }
@@ -106,7 +106,7 @@ async function waitForApiServer(logStep: (message: string) => void): Promise<voi
 }
 
 async function waitForNode(logStep: (message: string) => void): Promise<void> {
-  await pollUntil("the node is Ready", READY_TIMEOUT_MS, async () => (await isReady()) || undefined);
+  await pollUntil("the node is Ready", READY_TIMEOUT_MS, async () => (await isNodeReady()) || undefined);
   logStep("the node is Ready");
 }
 
@@ -135,13 +135,13 @@ async function waitForProvisioner(logStep: (message: string) => void): Promise<v
  * only be busy.
  */
 async function isHealthy(): Promise<boolean> {
-  return pollUntil("the node is Ready", HEALTH_CHECK_TIMEOUT_MS, async () => (await isReady()) || undefined).catch(
+  return pollUntil("the node is Ready", HEALTH_CHECK_TIMEOUT_MS, async () => (await isNodeReady()) || undefined).catch(
     () => false,
   );
 }
 
 /** Checks whether the node is Ready and has no taints. */
-async function isReady(): Promise<boolean> {
+async function isNodeReady(): Promise<boolean> {
   const path = '{.spec.taints[*].key} {.status.conditions[?(@.type=="Ready")].status}';
   return kubectl("get", "node", nodeName, `--output=jsonpath=${path}`, "--request-timeout=5s").then(
     (output) => output.trim() === "True",

@@ -20,7 +20,7 @@ const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satis
  * A script that runs in an image. It loads the native modules, and reports the architecture and the Node and glibc
  * versions.
  */
-const PROBE = `require("leveldown"); require("@node-rs/crc32");
+const PROBE_SCRIPT = `require("leveldown"); require("@node-rs/crc32");
 JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime })`;
 
 /** The versions that the image of one architecture has reported. */
@@ -123,7 +123,7 @@ async function verifyImage(name: string, architecture: Architecture): Promise<Ru
   const container = (await buildah("from", "--quiet", "--pull-never", name)).trim();
   const run = (...command: readonly string[]): Promise<string> => buildah("run", container, "--", ...command);
   try {
-    const { arch, node, glibc } = JSON.parse(await run("node", "--print", PROBE)) as Record<
+    const { arch, node, glibc } = JSON.parse(await run("node", "--print", PROBE_SCRIPT)) as Record<
       "arch" | "node" | "glibc",
       string
     >;

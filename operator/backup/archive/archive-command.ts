@@ -16,7 +16,7 @@ export interface ArchiveFlags extends StoreFlags, Timeline {
   readonly tlsFolder?: string;
   /** The interval at which the collected changes are written to the store. */
   readonly periodMs: number;
-  readonly keepMs: number;
+  readonly retentionMs: number;
   readonly port: number;
 }
 
@@ -26,7 +26,7 @@ export async function runArchiver(
   log: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { namespace, cluster, clusterUid, clusterId, tlsFolder: folder, periodMs, keepMs } = flags;
+  const { namespace, cluster, clusterUid, clusterId, tlsFolder: folder, periodMs, retentionMs } = flags;
   const dependencies = createJobDependencies(log);
   // The client rereads these files, so it picks up renewed certificates.
   const tls = folder && {
@@ -37,7 +37,7 @@ export async function runArchiver(
   const feed = changeFeed({ endpoints: flags.endpoint.split(","), ...(tls && { tls }) }, clusterId);
   const store = new ArchiveStore(() => openStore(flags, dependencies), flags.encryptionKeyFile, dependencies);
   const timeline = { namespace, cluster, clusterUid, clusterId };
-  const archiver = new Archiver({ timeline, feed, store, periodMs, keepMs, log });
+  const archiver = new Archiver({ timeline, feed, store, periodMs, retentionMs, log });
   const server = createStateServer(archiver).listen(flags.port);
   await once(server, "listening");
   try {

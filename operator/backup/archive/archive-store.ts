@@ -13,7 +13,7 @@ export class ArchiveStore {
   readonly #dependencies: JobDependencies;
   /** The connections by task. Each task has its own, so that closing one does not interrupt another task. */
   readonly #connections = new Map<string, { readonly store: ObjectStore; readonly openedMs: number }>();
-  readonly #problems = new Map<string, JobError>();
+  readonly #lastErrors = new Map<string, JobError>();
 
   constructor(open: () => Promise<ObjectStore>, keyFile: string | undefined, dependencies: JobDependencies) {
     this.#open = open;
@@ -23,7 +23,7 @@ export class ArchiveStore {
 
   /** The error of a task whose last step failed. An upload error takes precedence. */
   get problem(): JobError | undefined {
-    return this.#problems.get("upload") ?? [...this.#problems.values()][0];
+    return this.#lastErrors.get("upload") ?? [...this.#lastErrors.values()][0];
   }
 
   /** Runs one step of a task. If the step fails, returns undefined and records the error in `problem`. */
@@ -34,12 +34,12 @@ export class ArchiveStore {
       const connection = this.#connections.get(task) ?? { store: await this.#open(), openedMs: performance.now() };
       this.#connections.set(task, connection);
       const result = await work({ store: connection.store, keyFile: this.#keyFile, dependencies: this.#dependencies });
-      this.#problems.delete(task);
+      this.#lastErrors.delete(task);
       return result;
     } catch (error) {
       const problem = toJobError(error);
-      if (problem.code !== this.#problems.get(task)?.code) this.#dependencies.log(`${problem.message}; retrying`);
-      this.#problems.set(task, problem);
+      if (problem.code !== this.#lastErrors.get(task)?.code) this.#dependencies.log(`${problem.message}; retrying`);
+      this.#lastErrors.set(task, problem);
       this.#close(task);
       return undefined;
     }

@@ -25,7 +25,7 @@ const BACKUP_POLL_MS = 5000;
  */
 const LISTED_SEGMENTS_PER_SCAN = 5000;
 /** How many of the newest segments the archiver tries to resume from. */
-const RESUME_ATTEMPTS = 3;
+const MAX_RESUME_CANDIDATES = 3;
 
 export interface ArchiverOptions {
   readonly timeline: Timeline;
@@ -33,7 +33,7 @@ export interface ArchiverOptions {
   readonly store: ArchiveStore;
   /** The interval at which the collected changes are written to the store as a segment. */
   readonly periodMs: number;
-  readonly keepMs: number;
+  readonly retentionMs: number;
   /** How often the archiver scans the store. */
   readonly scanIntervalMs?: number;
   readonly log: (line: string) => void;
@@ -47,7 +47,7 @@ export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #inventory: Inventory;
   #recorder: Recorder | undefined;
-  #startProblem: string | undefined;
+  #startupProblem: string | undefined;
   /** The last time at which the store was known to hold every write. */
   #syncedMs = 0;
   readonly #startedMs = Date.now();
@@ -73,7 +73,7 @@ export class Archiver {
 
   state(): ArchiverState {
     const { store } = this.#options;
-    const { problem: readProblem = this.#startProblem } = this.#recorder ?? {};
+    const { problem: readProblem = this.#startupProblem } = this.#recorder ?? {};
     const problem = store.problem
       ? { reason: store.problem.code, message: store.problem.message }
       : readProblem !== undefined && {
@@ -131,15 +131,15 @@ export class Archiver {
    */
   async #findStart(): Promise<RecorderStart | undefined> {
     const { feed, store } = this.#options;
-    const found = await store.attempt("scan", async (segmentStore) => ({
+    const lookup = await store.attempt("scan", async (segmentStore) => ({
       end: await this.#findArchiveEnd(segmentStore),
     }));
-    if (!found) return undefined;
+    if (!lookup) return undefined;
     try {
-      this.#startProblem = undefined;
-      return found.end ?? { revision: await feed.revision(), marks: [] };
+      this.#startupProblem = undefined;
+      return lookup.end ?? { revision: await feed.revision(), marks: [] };
     } catch (error) {
-      this.#startProblem = messageOf(error);
+      this.#startupProblem = messageOf(error);
       return undefined;
     }
   }
@@ -155,7 +155,7 @@ export class Archiver {
     const newestFirst = withoutUnreadableFiles(catalog).segments.toSorted(
       (a, b) => b.last - a.last || b.timeMs - a.timeMs,
     );
-    for (const segment of newestFirst.slice(0, RESUME_ATTEMPTS)) {
+    for (const segment of newestFirst.slice(0, MAX_RESUME_CANDIDATES)) {
       const header = await this.#inventory.verify(segmentStore, segment);
       if (header) return { revision: header.last, marks: header.marks.slice(header.first > header.last ? 0 : -1) };
     }
@@ -167,27 +167,27 @@ export class Archiver {
    * to detect corruption (a scrub).
    */
   async #runScans(signal: AbortSignal, pause: (ms: number) => Promise<void>): Promise<void> {
-    const { store, keepMs, scanIntervalMs = SCAN_INTERVAL_MS } = this.#options;
+    const { store, retentionMs, scanIntervalMs = SCAN_INTERVAL_MS } = this.#options;
     const inventory = this.#inventory;
-    let [scannedMs, listedMs] = [-Infinity, -Infinity];
+    let [lastScanMs, lastListingMs] = [-Infinity, -Infinity];
     while (!signal.aborted) {
       const nowMs = performance.now();
-      const isDue = nowMs - scannedMs >= scanIntervalMs;
+      const isScanDue = nowMs - lastScanMs >= scanIntervalMs;
       const isListingDue =
-        nowMs - listedMs >= (scanIntervalMs * inventory.catalog.segments.length) / LISTED_SEGMENTS_PER_SCAN;
-      if (isDue || this.#archiveState().backupCause !== undefined)
+        nowMs - lastListingMs >= (scanIntervalMs * inventory.catalog.segments.length) / LISTED_SEGMENTS_PER_SCAN;
+      if (isScanDue || this.#archiveState().backupCause !== undefined)
         await store.attempt("scan", async (segmentStore) => {
           await inventory.listBackups(segmentStore);
-          if (!isDue) return;
+          if (!isScanDue) return;
           const earlierCatalogs = isListingDue ? await inventory.listSegments(segmentStore) : [];
-          [scannedMs, listedMs] = [nowMs, isListingDue ? nowMs : listedMs];
+          [lastScanMs, lastListingMs] = [nowMs, isListingDue ? nowMs : lastListingMs];
           // Expire files before every scrub, because another archiver may already have deleted the expired ones.
-          await inventory.deleteExpired(segmentStore, earlierCatalogs, keepMs, signal);
+          await inventory.deleteExpired(segmentStore, earlierCatalogs, retentionMs, signal);
           await inventory.scrub(segmentStore);
         });
       const { archive, isInterrupted } = this.#archiveState();
       // An idle cluster would otherwise leave a new window without a time for minutes.
-      if (!isInterrupted && archive.time === undefined) this.#recorder?.storeNextMark();
+      if (!isInterrupted && archive.time === undefined) this.#recorder?.sealAtNextMark();
       await pause(Math.min(BACKUP_POLL_MS, scanIntervalMs));
     }
   }

@@ -45,7 +45,7 @@ export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster)
 export async function listArchive(
   store: ObjectStore,
   cluster: ArchivedCluster,
-  known?: ReadonlyMap<string, StoredSegment>,
+  knownSegments?: ReadonlyMap<string, StoredSegment>,
 ): Promise<readonly ArchiveFolder[]> {
   const folders = new Map<string, ReturnType<typeof emptyFolder>>();
   for await (const { key, size, isArchived } of store.list(archivePrefix(cluster))) {
@@ -57,7 +57,7 @@ export async function listArchive(
     folders.set(name, folder);
     if (untimed) folder.untimed.push({ ...untimed.span, key });
     if (!segment) continue;
-    const [{ first, last, timeMs }, knownSegment] = [segment.span, known?.get(key)];
+    const [{ first, last, timeMs }, knownSegment] = [segment.span, knownSegments?.get(key)];
     folder.segments.push(knownSegment?.size === size ? knownSegment : { first, last, timeMs, key, size });
     if (isArchived) folder.unreadable.set(key, IN_ARCHIVE_TIER);
   }

@@ -12,7 +12,7 @@ const CLOCK_MARGIN_MS = 2000;
  * A range of a timeline in which every revision can be restored. It runs from a backup to the last segment before a
  * gap.
  */
-export interface Window {
+export interface RestorableWindow {
   readonly first: number;
   readonly last: number;
   /**
@@ -37,14 +37,14 @@ export interface Gap {
  * Returns the windows of a timeline, oldest first. They determine both the range that the status reports and the
  * targets that a rebuild accepts.
  */
-export function windowsOf(catalog: Catalog): readonly Window[] {
+export function restorableWindows(catalog: Catalog): readonly RestorableWindow[] {
   const { segments, bases, untimed } = withoutUnreadableFiles(catalog);
-  const windows: Window[] = [];
+  const windows: RestorableWindow[] = [];
   for (const { revision: first, completedAt } of bases) {
     if (first <= (windows.at(-1)?.last ?? 0)) continue;
     const last = segmentChain(segments, first).at(-1)?.last ?? first;
-    const times = markedTimes(segments, { first, last }, Date.parse(completedAt) + CLOCK_MARGIN_MS);
-    windows.push({ first, last, times, untimed: times ? spansWithin(untimed, times) : [] });
+    const times = markTimeRange(segments, { first, last }, Date.parse(completedAt) + CLOCK_MARGIN_MS);
+    windows.push({ first, last, times, untimed: times ? clipAndMergeSpans(untimed, times) : [] });
   }
   return windows;
 }
@@ -55,7 +55,7 @@ export function windowsOf(catalog: Catalog): readonly Window[] {
  * earlier one.
  */
 export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infinity): Manifest | undefined {
-  const window = windowsOf(catalog).find(({ first, last }) => first <= revision && revision <= last);
+  const window = restorableWindows(catalog).find(({ first, last }) => first <= revision && revision <= last);
   if (!window) return undefined;
   const bases = withoutUnreadableFiles(catalog).bases.filter(
     (base) => window.first <= base.revision && base.revision <= revision,
@@ -70,15 +70,15 @@ export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infi
 export function segmentChain(
   segments: readonly StoredSegment[],
   revision: number,
-  until = Infinity,
+  untilRevision = Infinity,
 ): readonly StoredSegment[] {
   const chain: StoredSegment[] = [];
-  let reached = revision;
+  let reachedRevision = revision;
   for (const segment of segments) {
-    if (reached >= until || segment.first > reached + 1) break;
-    if (segment.last <= reached) continue;
+    if (reachedRevision >= untilRevision || segment.first > reachedRevision + 1) break;
+    if (segment.last <= reachedRevision) continue;
     chain.push(segment);
-    reached = segment.last;
+    reachedRevision = segment.last;
   }
   return chain;
 }
@@ -104,10 +104,10 @@ export function lastGap(catalog: Catalog): Gap | undefined {
   if (!oldest) return undefined;
   const end = lastArchivedRevision(catalog);
   const nonEmptySegments = withoutUnreadableFiles(catalog).segments.filter(({ first, last }) => first <= last);
-  let [reached, gap]: [number, Gap | undefined] = [oldest.first - 1, undefined];
+  let [reachedRevision, gap]: [number, Gap | undefined] = [oldest.first - 1, undefined];
   for (const { first, last } of [...nonEmptySegments, { first: end + 1, last: end }]) {
-    if (first > reached + 1) gap = { first: reached + 1, last: first - 1 };
-    reached = Math.max(reached, last);
+    if (first > reachedRevision + 1) gap = { first: reachedRevision + 1, last: first - 1 };
+    reachedRevision = Math.max(reachedRevision, last);
   }
   return gap;
 }
@@ -116,7 +116,11 @@ export function lastGap(catalog: Catalog): Gap | undefined {
  * Returns the earliest and the latest time of the segments that end within the revision range. A segment's time is that
  * of its latest mark. Times before `notBeforeMs` are ignored.
  */
-function markedTimes(segments: readonly StoredSegment[], { first, last }: Gap, notBeforeMs: number): Window["times"] {
+function markTimeRange(
+  segments: readonly StoredSegment[],
+  { first, last }: Gap,
+  notBeforeMs: number,
+): RestorableWindow["times"] {
   let [fromMs, toMs] = [Infinity, 0];
   for (const segment of segments) {
     if (segment.last < first || segment.last > last || !(segment.timeMs >= notBeforeMs)) continue;
@@ -126,7 +130,7 @@ function markedTimes(segments: readonly StoredSegment[], { first, last }: Gap, n
 }
 
 /** Clips the spans to `times`, and merges those that overlap. */
-function spansWithin(spans: readonly TimeSpan[], times: TimeSpan): readonly TimeSpan[] {
+function clipAndMergeSpans(spans: readonly TimeSpan[], times: TimeSpan): readonly TimeSpan[] {
   const merged: TimeSpan[] = [];
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const [fromMs, toMs] = [Math.max(span.fromMs, times.fromMs), Math.min(span.toMs, times.toMs)];

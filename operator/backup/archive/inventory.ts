@@ -1,4 +1,4 @@
-import { encryptionKeys } from "../encryption/encryption-keys.ts";
+import { readEncryptionKeys } from "../encryption/encryption-keys.ts";
 import { toJobError } from "../job/job-error.ts";
 import { listBackups, type ListedBackup } from "../operations/list-backups.ts";
 import { backupPrefix, buildCatalog, listArchive, type Catalog } from "./catalog.ts";
@@ -35,8 +35,8 @@ export class Inventory {
    */
   readonly #damaged = new Map<string, string>();
   #scrubQueue: StoredSegment[] = [];
-  #scrubBytes = 0;
-  #deletionFailure: string | undefined;
+  #remainingScrubBytes = 0;
+  #lastDeletionErrorCode: string | undefined;
   #catalog: Catalog | undefined;
 
   constructor(timeline: Timeline, log: (line: string) => void) {
@@ -46,7 +46,7 @@ export class Inventory {
 
   /** The timeline's catalog. The same object is returned until the inventory changes. */
   get catalog(): Catalog {
-    return (this.#catalog ??= this.#currentCatalog());
+    return (this.#catalog ??= this.#buildCurrentCatalog());
   }
 
   /** Records an uploaded file. */
@@ -58,7 +58,7 @@ export class Inventory {
 
   async listBackups({ store, keyFile, dependencies }: SegmentStore): Promise<void> {
     const knownCauses = new Set(this.catalog.skipped);
-    this.#recipients = keyFile === undefined ? [] : (await encryptionKeys(dependencies, keyFile)).recipients;
+    this.#recipients = keyFile === undefined ? [] : (await readEncryptionKeys(dependencies, keyFile)).recipients;
     this.#backups = await listBackups(store, backupPrefix(this.#timeline), this.#backups);
     this.#catalog = undefined;
     for (const cause of this.catalog.skipped) if (!knownCauses.has(cause)) this.#log(`skipping a backup: ${cause}`);
@@ -70,18 +70,18 @@ export class Inventory {
    */
   async listSegments({ store }: SegmentStore): Promise<readonly Catalog[]> {
     // Take the expected keys first, because a listing may miss files that are uploaded while it runs.
-    const missing = new Set(this.#segments.keys());
+    const missingKeys = new Set(this.#segments.keys());
     const folders = await listArchive(store, this.#timeline, this.#segments);
     const currentFolder = folders.find(({ timeline }) => timeline.clusterId === this.#timeline.clusterId);
     for (const listedSegment of currentFolder?.segments ?? []) {
       const { key, size } = listedSegment;
-      missing.delete(key);
+      missingKeys.delete(key);
       if ((this.#segments.get(key)?.size ?? size) !== size) this.#damaged.set(key, "its size has changed");
       this.#segments.set(key, listedSegment);
     }
     for (const span of currentFolder?.untimed ?? []) this.#untimed.set(span.key, span);
     const unavailable = new Map(currentFolder?.unreadable);
-    for (const key of missing) unavailable.set(key, "it was deleted from the store");
+    for (const key of missingKeys) unavailable.set(key, "it was deleted from the store");
     this.#unavailable = unavailable;
     this.#catalog = undefined;
     return folders.filter((folder) => folder !== currentFolder).map((folder) => buildCatalog(folder, this.#backups));
@@ -94,11 +94,11 @@ export class Inventory {
   async deleteExpired(
     { store }: SegmentStore,
     earlierCatalogs: readonly Catalog[],
-    keepMs: number,
+    retentionMs: number,
     signal: AbortSignal,
   ): Promise<void> {
     const keys = new Set(
-      [...earlierCatalogs, this.catalog].flatMap((catalog) => [...expiredKeys(catalog, keepMs, Date.now())]),
+      [...earlierCatalogs, this.catalog].flatMap((catalog) => [...expiredKeys(catalog, retentionMs, Date.now())]),
     );
     // Keep the newest segment, because the archiver resumes from it.
     keys.delete(this.catalog.segments.at(-1)?.key ?? "");
@@ -109,12 +109,12 @@ export class Inventory {
     try {
       for (const key of keys) if (!signal.aborted) await store.delete(key);
       this.#log(`deleted ${String(keys.size)} expired files`);
-      this.#deletionFailure = undefined;
+      this.#lastDeletionErrorCode = undefined;
     } catch (error) {
       // A store with a retention lock refuses deletions, but the archive still works.
       const { code, message } = toJobError(error);
-      if (code !== this.#deletionFailure) this.#log(`cannot delete the expired files: ${message}`);
-      this.#deletionFailure = code;
+      if (code !== this.#lastDeletionErrorCode) this.#log(`cannot delete the expired files: ${message}`);
+      this.#lastDeletionErrorCode = code;
     }
   }
 
@@ -123,13 +123,13 @@ export class Inventory {
    */
   async scrub(segmentStore: SegmentStore): Promise<void> {
     if (this.#scrubQueue.length === 0) this.#scrubQueue = [...this.catalog.segments];
-    this.#scrubBytes = Math.min(0, this.#scrubBytes) + SCRUB_BUDGET.bytes;
-    for (let count = 0; count < SCRUB_BUDGET.segments && this.#scrubBytes > 0;) {
+    this.#remainingScrubBytes = Math.min(0, this.#remainingScrubBytes) + SCRUB_BUDGET.bytes;
+    for (let count = 0; count < SCRUB_BUDGET.segments && this.#remainingScrubBytes > 0;) {
       const segment = this.#scrubQueue.pop();
       if (!segment) return;
       if (this.#unavailable.has(segment.key)) continue;
       count++;
-      this.#scrubBytes -= segment.size;
+      this.#remainingScrubBytes -= segment.size;
       await this.verify(segmentStore, segment);
     }
   }
@@ -150,7 +150,7 @@ export class Inventory {
     }
   }
 
-  #currentCatalog(): Catalog {
+  #buildCurrentCatalog(): Catalog {
     const folder = {
       timeline: this.#timeline,
       segments: [...this.#segments.values()],

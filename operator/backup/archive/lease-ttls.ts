@@ -15,8 +15,8 @@ const RETRY_MS = 200;
  */
 export class LeaseTtls {
   readonly #feed: Pick<ChangeFeed, "leaseSeconds">;
-  readonly #seconds = new Map<bigint, number>();
-  readonly #waiting = new Set<bigint>();
+  readonly #ttlSecondsById = new Map<bigint, number>();
+  readonly #queuedIds = new Set<bigint>();
   readonly #workers = new Set<Promise<void>>();
   #isFinished = false;
 
@@ -25,9 +25,9 @@ export class LeaseTtls {
   }
 
   request(id: bigint): void {
-    if (this.#seconds.has(id)) return;
-    this.#seconds.set(id, 0);
-    this.#waiting.add(id);
+    if (this.#ttlSecondsById.has(id)) return;
+    this.#ttlSecondsById.set(id, 0);
+    this.#queuedIds.add(id);
     if (this.#workers.size >= MAX_CONCURRENT_REQUESTS) return;
     const worker: Promise<void> = this.#runWorker().finally(() => this.#workers.delete(worker));
     this.#workers.add(worker);
@@ -37,19 +37,19 @@ export class LeaseTtls {
   async finish(): Promise<Record<string, number>> {
     await Promise.race([Promise.all(this.#workers), sleep(FINISH_TIMEOUT_MS, undefined, { ref: false })]);
     this.#isFinished = true;
-    this.#waiting.clear();
+    this.#queuedIds.clear();
     return Object.fromEntries(
-      [...this.#seconds].flatMap(([id, seconds]) => (seconds > 0 ? [[String(id), seconds]] : [])),
+      [...this.#ttlSecondsById].flatMap(([id, seconds]) => (seconds > 0 ? [[String(id), seconds]] : [])),
     );
   }
 
   async #runWorker(): Promise<void> {
-    for (const id of this.#waiting) {
-      this.#waiting.delete(id);
+    for (const id of this.#queuedIds) {
+      this.#queuedIds.delete(id);
       const seconds = await this.#feed.leaseSeconds(id).catch(() => undefined);
-      if (seconds !== undefined) this.#seconds.set(id, seconds);
+      if (seconds !== undefined) this.#ttlSecondsById.set(id, seconds);
       else if (!this.#isFinished)
-        await sleep(RETRY_MS, undefined, { ref: false }).then(() => this.#isFinished || this.#waiting.add(id));
+        await sleep(RETRY_MS, undefined, { ref: false }).then(() => this.#isFinished || this.#queuedIds.add(id));
     }
   }
 }

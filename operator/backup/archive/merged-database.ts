@@ -19,9 +19,9 @@ const UNKNOWN_LEASE_SECONDS = 60;
 export interface MergeInputs {
   readonly base: BboltReader;
   readonly baseRevision: number;
-  readonly newer: NewerRows;
+  readonly newerRows: NewerRows;
   /** The revision of the newest row of each key that has changed. */
-  readonly changed: ChangedKeys;
+  readonly changedKeys: ChangedKeys;
   /** The revision that the merged database must have. */
   readonly target: number;
 }
@@ -47,34 +47,34 @@ export async function* mergedDatabase(inputs: MergeInputs): AsyncGenerator<Uint8
  * Records in `changed` the newest row of each key that the base changed after its last compaction. Up to that
  * compaction, the base has one row for each key, so other keys need no entry. Returns the base's revision.
  */
-async function recordBaseHistory({ base, baseRevision, changed }: MergeInputs): Promise<number> {
-  const compacted = await readValue(base, "meta", META.finishedCompactRevision);
-  const scheduled = await readValue(base, "meta", META.scheduledCompactRevision);
-  const finished = compacted ? parseRevisionKey(compacted).main : 0;
-  let newest = Math.max(1, finished, scheduled ? parseRevisionKey(scheduled).main : 0);
+async function recordBaseHistory({ base, baseRevision, changedKeys }: MergeInputs): Promise<number> {
+  const finishedValue = await readValue(base, "meta", META.finishedCompactRevision);
+  const scheduledValue = await readValue(base, "meta", META.scheduledCompactRevision);
+  const compactedRevision = finishedValue ? parseRevisionKey(finishedValue).main : 0;
+  let newestRevision = Math.max(1, compactedRevision, scheduledValue ? parseRevisionKey(scheduledValue).main : 0);
   for await (const rows of base.rows("key"))
     for (const [name, record] of rows) {
       const revision = parseRevisionKey(name);
-      if (revision.main <= finished) continue;
-      newest = Math.max(newest, revision.main);
+      if (revision.main <= compactedRevision) continue;
+      newestRevision = Math.max(newestRevision, revision.main);
       const { key } = decodeRecord(record);
-      if ((changed.get(key)?.main ?? 0) <= baseRevision) changed.set(key, revision);
+      if ((changedKeys.get(key)?.main ?? 0) <= baseRevision) changedKeys.set(key, revision);
     }
-  return newest;
+  return newestRevision;
 }
 
 async function* mergedRowBatches(
   inputs: MergeInputs,
   buckets: readonly string[],
 ): AsyncGenerator<readonly SnapshotRow[]> {
-  const { base, newer } = inputs;
+  const { base, newerRows } = inputs;
   const baseLeases = new Set<bigint>();
   for (const bucket of buckets) {
     const toSnapshotRow = ([key, value]: BboltRow): SnapshotRow => ({ bucket, key, value });
     if (bucket === "key") {
       for await (const rows of base.rows(bucket))
         yield rows.filter((row) => keepBaseRow(inputs, row, baseLeases)).map(toSnapshotRow);
-      yield* newer.slices();
+      yield* newerRows.rowBatches();
     } else if (bucket === "lease") yield sortByKey(await leaseRows(inputs, baseLeases)).map(toSnapshotRow);
     else if (bucket === "meta") yield sortByKey(await metaRows(inputs)).map(toSnapshotRow);
     else if (bucket !== "alarm") for await (const rows of base.rows(bucket)) yield rows.map(toSnapshotRow);
@@ -85,12 +85,12 @@ async function* mergedRowBatches(
  * Checks whether a row of the base belongs in the result: it is the newest row of its key, or a deletion at the target
  * revision. Adds the lease of such a row to `leases`.
  */
-function keepBaseRow({ changed, target }: MergeInputs, [name, record]: BboltRow, leases: Set<bigint>): boolean {
+function keepBaseRow({ changedKeys, target }: MergeInputs, [name, record]: BboltRow, leases: Set<bigint>): boolean {
   const { main, sub, isTombstone } = parseRevisionKey(name);
   if (isTombstone) return main === target;
   const { key, lease } = decodeRecord(record);
-  const newest = changed.get(key);
-  if (newest && (newest.main !== main || newest.sub !== sub)) return false;
+  const newestRow = changedKeys.get(key);
+  if (newestRow && (newestRow.main !== main || newestRow.sub !== sub)) return false;
   if (lease !== 0n) leases.add(lease);
   return true;
 }
@@ -99,14 +99,17 @@ function keepBaseRow({ changed, target }: MergeInputs, [name, record]: BboltRow,
  * Returns a row for each lease that still has keys, because a key whose lease has no row would never expire. A lease
  * without keys is left out, because it may have been revoked.
  */
-async function leaseRows({ base, newer }: MergeInputs, baseLeases: ReadonlySet<bigint>): Promise<readonly BboltRow[]> {
-  const seconds = new Map([...[...baseLeases].map((id) => [id, 0] as const), ...newer.leases]);
+async function leaseRows(
+  { base, newerRows }: MergeInputs,
+  baseLeases: ReadonlySet<bigint>,
+): Promise<readonly BboltRow[]> {
+  const ttlSecondsById = new Map([...[...baseLeases].map((id) => [id, 0] as const), ...newerRows.leases]);
   for await (const rows of base.rows("lease"))
     for (const [, value] of rows) {
       const { id, ttlSeconds } = decodeLease(value);
-      if (seconds.get(id) === 0) seconds.set(id, ttlSeconds);
+      if (ttlSecondsById.get(id) === 0) ttlSecondsById.set(id, ttlSeconds);
     }
-  return [...seconds].map(([id, grantedSeconds]) => {
+  return [...ttlSecondsById].map(([id, grantedSeconds]) => {
     return [
       leaseKey(id),
       encodeLease({ id, ttlSeconds: grantedSeconds || UNKNOWN_LEASE_SECONDS, remainingTtlSeconds: 0 }),
@@ -115,11 +118,11 @@ async function leaseRows({ base, newer }: MergeInputs, baseLeases: ReadonlySet<b
 }
 
 async function metaRows({ base, target }: MergeInputs): Promise<readonly BboltRow[]> {
-  const replaced = [META.scheduledCompactRevision, META.finishedCompactRevision];
+  const replacedKeys = [META.scheduledCompactRevision, META.finishedCompactRevision];
   const rows = await readAllRows(base, "meta");
   return [
-    ...rows.filter(([key]) => !replaced.some((name) => equalBytes(name, key))),
-    ...replaced.map((name) => [name, encodeRevision(target, 0, false)] as const),
+    ...rows.filter(([key]) => !replacedKeys.some((name) => equalBytes(name, key))),
+    ...replacedKeys.map((name) => [name, encodeRevision(target, 0, false)] as const),
   ];
 }
 

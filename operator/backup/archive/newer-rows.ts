@@ -5,7 +5,7 @@ import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import { withoutUnreadableFiles } from "./catalog.ts";
 import { segmentChain } from "./coverage.ts";
-import type { Point } from "./resolve-target.ts";
+import type { RestorePoint } from "./resolve-target.ts";
 import type { Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { readSegment, type SegmentStore } from "./segment-store.ts";
@@ -26,30 +26,30 @@ export class NewerRows {
   /** The revision of the users and roles at the target. */
   authRevision: number | undefined;
   readonly #file: DiskFile;
-  readonly #changed: ChangedKeys;
+  readonly #changedKeys: ChangedKeys;
   /** The location of each segment's rows in the file, newest first. */
   readonly #chunks: { readonly position: number; readonly length: number }[] = [];
   #position = 0;
 
   constructor(file: DiskFile, changed: ChangedKeys) {
     this.#file = file;
-    this.#changed = changed;
+    this.#changedKeys = changed;
   }
 
   /**
    * Reads the segments from `baseRevision` to the target. If any are corrupt, throws one error that lists all of them.
    */
-  async read(segmentStore: SegmentStore, { catalog, revision }: Point, baseRevision: number): Promise<void> {
+  async read(segmentStore: SegmentStore, { catalog, revision }: RestorePoint, baseRevision: number): Promise<void> {
     const chain = segmentChain(withoutUnreadableFiles(catalog).segments, baseRevision, revision);
-    const fetch = (segment: StoredSegment): Promise<Segment | Error> =>
+    const fetchSegment = (segment: StoredSegment): Promise<Segment | Error> =>
       readSegment(segmentStore, segment).catch((error: unknown) => error as Error);
-    const prefetched = chain.slice(-SEGMENTS_IN_FLIGHT).map(fetch);
+    const prefetched = chain.slice(-SEGMENTS_IN_FLIGHT).map(fetchSegment);
     const damaged = new Map<string, string>();
     for (const [index, stored] of [...chain.entries()].toReversed()) {
       const segment = await prefetched.pop();
       segmentStore.dependencies.countBytes?.(stored.size);
-      const upcoming = chain[index - SEGMENTS_IN_FLIGHT];
-      if (upcoming) prefetched.unshift(fetch(upcoming));
+      const nextToPrefetch = chain[index - SEGMENTS_IN_FLIGHT];
+      if (nextToPrefetch) prefetched.unshift(fetchSegment(nextToPrefetch));
       if (segment instanceof UnreadableFilesError && segment.code === "Damaged")
         for (const [key, cause] of segment.causes) damaged.set(key, cause);
       else if (segment instanceof Error) throw segment;
@@ -59,10 +59,10 @@ export class NewerRows {
   }
 
   /** Yields the retained rows in revision order. */
-  async *slices(): AsyncGenerator<readonly SnapshotRow[]> {
+  async *rowBatches(): AsyncGenerator<readonly SnapshotRow[]> {
     for (const { position, length } of this.#chunks.toReversed()) {
-      const read = await this.#file.read(position, length);
-      const bytes = Buffer.from(read.buffer, read.byteOffset, read.length);
+      const chunk = await this.#file.read(position, length);
+      const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
       const rows: SnapshotRow[] = [];
       for (let offset = 0; offset < length;) {
         const recordOffset = offset + ROW_HEADER_BYTES + bytes.readUInt8(offset);
@@ -85,14 +85,14 @@ export class NewerRows {
       const { main, sub, isTombstone, record } = row;
       if (main <= afterRevision || main > target) continue;
       const { key, lease } = decodeRecord(record);
-      if (!this.#changed.setIfAbsent(key, row)) continue;
+      if (!this.#changedKeys.setIfAbsent(key, row)) continue;
       // A compaction keeps the deletions of its own revision, for watchers that start there.
       if (isTombstone && main < target) continue;
       if (lease !== 0n && !this.leases.has(lease)) this.leases.set(lease, 0);
-      const name = encodeRevision(main, sub, isTombstone);
+      const revisionKey = encodeRevision(main, sub, isTombstone);
       const lengths = Buffer.allocUnsafe(ROW_HEADER_BYTES);
-      lengths.writeUInt32BE(record.length, lengths.writeUInt8(name.length));
-      buffers.push(record, name, lengths);
+      lengths.writeUInt32BE(record.length, lengths.writeUInt8(revisionKey.length));
+      buffers.push(record, revisionKey, lengths);
     }
     // The archiver may have missed a lease's TTL for one segment, but recorded it in an earlier one.
     for (const [id, seconds] of Object.entries(header.leases))

@@ -1,11 +1,11 @@
 import { JobError } from "../job/job-error.ts";
 import type { Catalog } from "./catalog.ts";
-import { findBaseBackup, latestCatalog, windowsOf } from "./coverage.ts";
+import { findBaseBackup, latestCatalog, restorableWindows } from "./coverage.ts";
 import type { Mark } from "./segment-format.ts";
 
 /** Returns the error for a revision that cannot be restored. It names the nearest revisions that can be. */
-export function revisionNotCovered(catalogs: readonly Catalog[], revision: number): JobError {
-  const boundaries = catalogs.flatMap(windowsOf).flatMap(({ first, last }) => [first, last]);
+export function revisionNotCoveredError(catalogs: readonly Catalog[], revision: number): JobError {
+  const boundaries = catalogs.flatMap(restorableWindows).flatMap(({ first, last }) => [first, last]);
   const reason = `no backup and unbroken archive lead to ${revisionText(revision)}`;
   return notCoveredError(catalogs, reason, nearestValues(boundaries, revision).map(revisionText));
 }
@@ -14,14 +14,14 @@ export function revisionNotCovered(catalogs: readonly Catalog[], revision: numbe
  * Returns the error for a time that cannot be restored. It names the nearest times that can be. `marks` are the known
  * marks near that time.
  */
-export function timeNotCovered(
+export function timeNotCoveredError(
   catalogs: readonly Catalog[],
   reason: string,
   timeMs: number,
   marks: readonly (readonly [Catalog, Mark])[] = [],
 ): JobError {
   const boundaries = catalogs
-    .flatMap(windowsOf)
+    .flatMap(restorableWindows)
     .flatMap(({ times, untimed }) => (times ? [times, ...untimed] : []))
     .flatMap(({ fromMs, toMs }) => [fromMs, toMs]);
   const restorableMarkTimes = marks.flatMap(([catalog, [ms, revision]]) =>
@@ -30,8 +30,10 @@ export function timeNotCovered(
   const times = nearestValues([...boundaries, ...restorableMarkTimes], timeMs);
   // The last writes of a window may have no mark yet, and can then be restored only by revision.
   const latest = times.some((ms) => ms > timeMs) ? undefined : latestCatalog(catalogs);
-  const last = (latest ? windowsOf(latest).slice(-1) : []).map((window) => revisionText(window.last));
-  return notCoveredError(catalogs, reason, [...times.map((ms) => new Date(ms).toISOString()), ...last]);
+  const lastRevisionTexts = (latest ? restorableWindows(latest).slice(-1) : []).map((window) =>
+    revisionText(window.last),
+  );
+  return notCoveredError(catalogs, reason, [...times.map((ms) => new Date(ms).toISOString()), ...lastRevisionTexts]);
 }
 
 /** Returns the nearest of `values` on each side of `value`. */

@@ -27,15 +27,15 @@ export class OpenSegment {
   #rows: Uint8Array[] = [];
   #marks: Mark[];
   /** The encoded rows of a watch response that has arrived only in part. */
-  #partial: Uint8Array[] = [];
-  #position: { readonly main: number; readonly sub: number };
+  #partialRows: Uint8Array[] = [];
+  #lastRowRevision: { readonly main: number; readonly sub: number };
 
   /** `marks` are the marks that are carried over from the previous segment. */
   constructor(revision: number, marks: readonly Mark[] = []) {
     this.#marks = [...marks];
     this.last = revision;
     this.#first = revision + 1;
-    this.#position = { main: revision, sub: 0 };
+    this.#lastRowRevision = { main: revision, sub: 0 };
   }
 
   get hasRows(): boolean {
@@ -43,12 +43,12 @@ export class OpenSegment {
   }
 
   /** Whether a response has arrived only in part. */
-  get isIncomplete(): boolean {
-    return this.#partial.length > 0;
+  get hasPartialResponse(): boolean {
+    return this.#partialRows.length > 0;
   }
 
   /** The time of the latest mark that `seal` would include. */
-  get markedMs(): number | undefined {
+  get latestMarkMs(): number | undefined {
     return this.#marks.findLast(([, revision]) => revision <= this.last)?.[0];
   }
 
@@ -58,7 +58,7 @@ export class OpenSegment {
    */
   add(changes: readonly KeyChange[], isComplete: boolean): boolean {
     const rows: SegmentRow[] = [];
-    let { main, sub } = this.#position;
+    let { main, sub } = this.#lastRowRevision;
     for (const change of changes) {
       const { modRevision, isDeletion, key, value } = change;
       if (modRevision <= this.last || modRevision > main + 1) return false;
@@ -70,10 +70,10 @@ export class OpenSegment {
         record: isDeletion ? encodeTombstone(key) : encodeRecord(key, value, change),
       });
     }
-    this.#position = { main, sub };
-    if (rows.length > 0) this.#partial.push(encodeRows(rows));
+    this.#lastRowRevision = { main, sub };
+    if (rows.length > 0) this.#partialRows.push(encodeRows(rows));
     if (!isComplete) return true;
-    for (const chunk of this.#partial.splice(0)) {
+    for (const chunk of this.#partialRows.splice(0)) {
       this.#rows.push(chunk);
       this.bytes += chunk.length;
     }
@@ -82,13 +82,13 @@ export class OpenSegment {
   }
 
   /** Discards an incomplete response, because the next watch delivers it again. */
-  dropPartial(): void {
-    this.#partial = [];
-    this.#position = { main: this.last, sub: 0 };
+  dropPartialResponse(): void {
+    this.#partialRows = [];
+    this.#lastRowRevision = { main: this.last, sub: 0 };
   }
 
   /** Adds a mark. Returns the span since the previous mark if that span is untimed. */
-  mark(mark: Mark): TimeSpan | undefined {
+  addMark(mark: Mark): TimeSpan | undefined {
     const previous = this.#marks.at(-1);
     // In a run of marks with the same revision, only the first and the last are needed.
     if (this.#marks.at(-2)?.[1] === mark[1]) this.#marks.pop();
@@ -115,6 +115,6 @@ export class OpenSegment {
   skipTo(revision: number): void {
     [this.last, this.#first] = [revision, revision + 1];
     this.#marks = this.#marks.filter((mark) => mark[1] >= revision);
-    this.dropPartial();
+    this.dropPartialResponse();
   }
 }

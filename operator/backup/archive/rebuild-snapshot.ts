@@ -6,14 +6,14 @@ import { ARCHIVE_ENDPOINT, type Manifest } from "../../types/backup/manifest.ts"
 import { fetchDecrypted } from "../snapshot/fetch-stored-snapshot.ts";
 import { JobError } from "../job/job-error.ts";
 import { requireFreeSpace } from "../job/require-free-space.ts";
-import { readSnapshotFacts } from "../snapshot/snapshot-facts.ts";
+import { readSnapshotSummary } from "../snapshot/snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "../snapshot/spool.ts";
 import type { FetchedSnapshot } from "../snapshot/volume-snapshot.ts";
 import { readCatalogs, type Catalog } from "./catalog.ts";
 import { mergedDatabase } from "./merged-database.ts";
 import { NewerRows } from "./newer-rows.ts";
 import { describeUnreadableFiles } from "./not-covered.ts";
-import { resolveTarget, type Point } from "./resolve-target.ts";
+import { resolveTarget, type RestorePoint } from "./resolve-target.ts";
 import type { ArchivedCluster } from "./segment-name.ts";
 import type { SegmentStore } from "./segment-store.ts";
 import { retryWithoutUnreadable, withUnreadableFileErrors } from "./unreadable-files.ts";
@@ -32,7 +32,7 @@ export async function rebuildSnapshot(
 
 async function rebuild(
   segmentStore: SegmentStore,
-  { base, ...point }: Point & { readonly base: Manifest },
+  { base, ...point }: RestorePoint & { readonly base: Manifest },
   target: ArchiveTarget,
   workFolder: string,
 ): Promise<FetchedSnapshot> {
@@ -47,19 +47,23 @@ async function rebuild(
   );
   const [basePath, rowsPath] = [join(workFolder, "base.db"), join(workFolder, "rows")];
   try {
-    const { spooled, authRevision } = await merge(segmentStore, point, base, { basePath, rowsPath, workFolder });
-    const facts = await readSnapshotFacts(spooled.file);
+    const { spooled, authRevision } = await mergeBackupAndArchive(segmentStore, point, base, {
+      basePath,
+      rowsPath,
+      workFolder,
+    });
+    const summary = await readSnapshotSummary(spooled.file);
     const { memberID: memberId, clusterID: clusterId, clusterUID: clusterUid, serverVersion, etcdVersion } = base;
     const authNote = describeAuthChanges(
       base,
       target,
-      Math.max(authRevision, point.authRevision ?? 0) > facts.authRevision,
+      Math.max(authRevision, point.authRevision ?? 0) > summary.authRevision,
     );
-    const time =
-      point.markedMs === undefined ? "" : `, as the cluster was at ${new Date(point.markedMs).toISOString()}`;
-    const note = `It was rebuilt from the backup ${base.backupName} and the archive${time}${authNote}${describeUnreadableFiles([point.catalog])}`;
+    const timeNote =
+      point.markTimeMs === undefined ? "" : `, as the cluster was at ${new Date(point.markTimeMs).toISOString()}`;
+    const note = `It was rebuilt from the backup ${base.backupName} and the archive${timeNote}${authNote}${describeUnreadableFiles([point.catalog])}`;
     const source = { endpoint: ARCHIVE_ENDPOINT, memberId, clusterId, clusterUid, serverVersion, etcdVersion, note };
-    return { source, startedAt, spooled, facts };
+    return { source, startedAt, spooled, summary };
   } finally {
     await Promise.all([disk.remove(basePath), disk.remove(rowsPath)]);
   }
@@ -87,29 +91,29 @@ async function findCatalogs(
   );
 }
 
-async function merge(
+async function mergeBackupAndArchive(
   segmentStore: SegmentStore,
-  point: Point,
+  point: RestorePoint,
   { key, sizeBytes, sha256, encryptedFor, revision: baseRevision }: Manifest,
   { basePath, rowsPath, workFolder }: Readonly<Record<"basePath" | "rowsPath" | "workFolder", string>>,
 ): Promise<{ readonly spooled: SpooledFile; readonly authRevision: number }> {
   const { disk, log } = segmentStore.dependencies;
   await using files = new AsyncDisposableStack();
   await disk.remove(rowsPath);
-  const changed = new ChangedKeys();
-  const newer = new NewerRows(
+  const changedKeys = new ChangedKeys();
+  const newerRows = new NewerRows(
     files.adopt(await disk.open(rowsPath, "create"), (file) => file.close()),
-    changed,
+    changedKeys,
   );
-  await newer.read(segmentStore, point, baseRevision);
-  log(`the archive changes ${String(changed.size)} keys; fetching the backup`);
+  await newerRows.read(segmentStore, point, baseRevision);
+  log(`the archive changes ${String(changedKeys.size)} keys; fetching the backup`);
   const spooled = await withUnreadableFileErrors(key, async () => {
     const expected = { name: "the snapshot", sha256, encryptedFor };
     await fetchDecrypted({ ...segmentStore, object: { key, size: sizeBytes }, path: basePath, expected });
     const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
     log("merging the backup and the archive");
-    const chunks = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
+    const chunks = mergedDatabase({ base, baseRevision, newerRows, changedKeys, target: point.revision });
     return spoolDatabase(disk, join(workFolder, "snapshot.db"), chunks);
   });
-  return { spooled, authRevision: newer.authRevision ?? 0 };
+  return { spooled, authRevision: newerRows.authRevision ?? 0 };
 }

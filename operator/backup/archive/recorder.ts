@@ -7,15 +7,15 @@ import { encodeSegment, MAX_MARK_DISTANCE_MS, type Mark } from "./segment-format
 import type { Uploader } from "./uploader.ts";
 
 /** The size at which a segment (one file of the archive) is finished without waiting for `periodMs` to elapse. */
-const SEGMENT_BYTES = 8 * 2 ** 20;
+const SEAL_THRESHOLD_BYTES = 8 * 2 ** 20;
 /** How often the recorder reads the cluster's revision and records it with the current time. */
 const MARK_INTERVAL_MS = 1000;
 const AUTH_POLL_INTERVAL_MS = 60_000;
 /** How often an idle cluster gets a segment that holds only marks. */
-const IDLE_PERIOD_MS = 300_000;
-const RETRY_MS = 500;
+const IDLE_SEGMENT_INTERVAL_MS = 300_000;
+const WATCH_RETRY_MS = 500;
 /** A failure counts as resolved once a read succeeds this much later, with no further failure in between. */
-const FAILURE_CLEAR_MS = 3000;
+const RECOVERY_DELAY_MS = 3000;
 
 export interface RecorderOptions {
   readonly feed: ChangeFeed;
@@ -43,34 +43,34 @@ export class Recorder {
   readonly #options: RecorderOptions;
   readonly #openSegment: OpenSegment;
   /** The TTLs of the leases that the open segment's rows refer to. */
-  #leases: LeaseTtls;
-  #failure: { readonly message: string; readonly atMs: number } | undefined;
+  #leaseTtls: LeaseTtls;
+  #lastFailure: { readonly message: string; readonly atMs: number } | undefined;
   /** Starts as true, so that the first segment is stored immediately and the archive has a beginning. */
   #shouldSealAtNextMark = true;
   /** When the last segment was sealed, on the monotonic clock. */
-  #sealedMs = performance.now();
+  #lastSealedAtMs = performance.now();
   /** The time of the last segment's latest mark. */
-  #sealedMarkMs: number;
+  #lastSealedMarkMs: number;
   /** Whether the last segment has a mark of its last revision. */
-  #isLastRevisionMarked = false;
+  #hasSealedMarkForLastRevision = false;
 
   constructor(options: RecorderOptions, { revision, marks }: RecorderStart) {
     this.#options = options;
     this.#openSegment = new OpenSegment(revision, marks);
-    this.#sealedMarkMs = marks.at(-1)?.[0] ?? 0;
-    this.#leases = new LeaseTtls(options.feed);
+    this.#lastSealedMarkMs = marks.at(-1)?.[0] ?? 0;
+    this.#leaseTtls = new LeaseTtls(options.feed);
   }
 
   /**
    * The reason why the cluster cannot be read. A watch that keeps failing is reported even while other reads succeed.
    */
   get problem(): string | undefined {
-    const hasRecovered = this.#failure && (this.latestMark?.[0] ?? 0) - this.#failure.atMs >= FAILURE_CLEAR_MS;
-    return hasRecovered ? undefined : this.#failure?.message;
+    const hasRecovered = this.#lastFailure && (this.latestMark?.[0] ?? 0) - this.#lastFailure.atMs >= RECOVERY_DELAY_MS;
+    return hasRecovered ? undefined : this.#lastFailure?.message;
   }
 
   /** Seals the open segment at the next mark, without waiting for the period to end. */
-  storeNextMark(): void {
+  sealAtNextMark(): void {
     this.#shouldSealAtNextMark = true;
   }
 
@@ -78,10 +78,10 @@ export class Recorder {
   async run(signal: AbortSignal): Promise<void> {
     const { periodMs } = this.#options;
     await Promise.all([
-      this.#repeat(signal, RETRY_MS, () => this.#watch(signal)),
-      this.#repeat(signal, MARK_INTERVAL_MS, () => this.#mark()),
-      this.#repeat(signal, AUTH_POLL_INTERVAL_MS, () => this.#readAuth()),
-      this.#repeat(signal, periodMs, () => this.#sealIfDue()),
+      this.#runPeriodically(signal, WATCH_RETRY_MS, () => this.#watchChanges(signal)),
+      this.#runPeriodically(signal, MARK_INTERVAL_MS, () => this.#recordMark()),
+      this.#runPeriodically(signal, AUTH_POLL_INTERVAL_MS, () => this.#readAuthRevision()),
+      this.#runPeriodically(signal, periodMs, () => this.#sealIfDue()),
     ]);
     this.#seal();
   }
@@ -89,14 +89,14 @@ export class Recorder {
   /**
    * Calls `work` repeatedly until `signal` aborts, with a pause after each call. A failure is recorded in `problem`.
    */
-  async #repeat(signal: AbortSignal, pauseMs: number, work: () => Promise<void> | void): Promise<void> {
+  async #runPeriodically(signal: AbortSignal, pauseMs: number, work: () => Promise<void> | void): Promise<void> {
     while (!signal.aborted) {
       try {
         await work();
       } catch (error) {
         const problem = messageOf(error);
         if (problem !== this.problem && !signal.aborted) this.#options.log(`cannot read the cluster: ${problem}`);
-        this.#failure = { message: problem, atMs: Date.now() };
+        this.#lastFailure = { message: problem, atMs: Date.now() };
       }
       await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
     }
@@ -106,19 +106,19 @@ export class Recorder {
    * Watches the cluster and adds its changes to the open segment. The watch stops while the upload queue is full. The
    * next watch resumes from the cluster's history.
    */
-  async #watch(signal: AbortSignal): Promise<void> {
+  async #watchChanges(signal: AbortSignal): Promise<void> {
     const { feed, uploader } = this.#options;
     if (uploader.isFull) return;
     try {
       for await (const item of feed.watch(this.#openSegment.last + 1, signal)) {
         if (item.kind === "Compacted" || !this.#openSegment.add(item.changes, item.isComplete))
           return await this.#skipGap();
-        for (const { lease } of item.changes) if (lease !== 0n) this.#leases.request(lease);
-        if (this.#openSegment.bytes >= SEGMENT_BYTES) this.#seal();
+        for (const { lease } of item.changes) if (lease !== 0n) this.#leaseTtls.request(lease);
+        if (this.#openSegment.bytes >= SEAL_THRESHOLD_BYTES) this.#seal();
         if (item.isComplete && uploader.isFull) return;
       }
     } finally {
-      this.#openSegment.dropPartial();
+      this.#openSegment.dropPartialResponse();
       // The members may have stopped permanently, so store their last writes without waiting for the period to end.
       if (this.#openSegment.hasRows) this.#seal();
     }
@@ -131,12 +131,12 @@ export class Recorder {
    */
   async #skipGap(): Promise<void> {
     const revision = await this.#options.feed.revision();
-    this.#openSegment.dropPartial();
+    this.#openSegment.dropPartialResponse();
     if (this.#openSegment.hasRows) this.#seal();
     const gap = `revisions ${String(this.#openSegment.last + 1)} to ${String(revision)}`;
     this.#options.log(`a compaction overtook the archiver, so the archive lacks ${gap}`);
     this.#openSegment.skipTo(revision);
-    this.#openSegment.mark([Date.now(), revision]);
+    this.#openSegment.addMark([Date.now(), revision]);
     this.#seal();
   }
 
@@ -144,19 +144,19 @@ export class Recorder {
    * Reads the cluster's revision and adds a mark. The time is taken after the response, so a mark includes no write
    * that was made after its time.
    */
-  async #mark(): Promise<void> {
+  async #recordMark(): Promise<void> {
     const { feed, uploader } = this.#options;
-    const requestedMs = performance.now();
+    const requestStartMs = performance.now();
     const revision = await feed.revision();
     // Discard a late response, because it may lack all writes that were made during the wait.
-    if (performance.now() - requestedMs > MAX_MARK_DISTANCE_MS) return;
+    if (performance.now() - requestStartMs > MAX_MARK_DISTANCE_MS) return;
     this.latestMark = [Date.now(), revision];
-    const untimed = this.#openSegment.mark(this.latestMark);
-    if (untimed) uploader.addUntimed(untimed);
+    const untimedSpan = this.#openSegment.addMark(this.latestMark);
+    if (untimedSpan) uploader.addUntimed(untimedSpan);
     if (this.#shouldSealAtNextMark) this.#sealIfDue();
   }
 
-  async #readAuth(): Promise<void> {
+  async #readAuthRevision(): Promise<void> {
     this.authRevision = await this.#options.feed.authRevision();
   }
 
@@ -165,9 +165,11 @@ export class Recorder {
    * stores the mark that gives them a time.
    */
   #sealIfDue(): void {
-    const isIdleDue =
-      this.#shouldSealAtNextMark || !this.#isLastRevisionMarked || performance.now() - this.#sealedMs >= IDLE_PERIOD_MS;
-    if (this.#openSegment.hasRows || (isIdleDue && this.#options.uploader.isEmpty)) this.#seal();
+    const isMarkOnlySegmentDue =
+      this.#shouldSealAtNextMark ||
+      !this.#hasSealedMarkForLastRevision ||
+      performance.now() - this.#lastSealedAtMs >= IDLE_SEGMENT_INTERVAL_MS;
+    if (this.#openSegment.hasRows || (isMarkOnlySegmentDue && this.#options.uploader.isEmpty)) this.#seal();
   }
 
   /**
@@ -175,20 +177,22 @@ export class Recorder {
    * the segment has neither rows nor a new mark.
    */
   #seal(): void {
-    const hasNewMark = (this.#openSegment.markedMs ?? 0) > this.#sealedMarkMs;
-    if (this.#openSegment.isIncomplete || !(this.#openSegment.hasRows || hasNewMark)) return;
+    const hasNewMark = (this.#openSegment.latestMarkMs ?? 0) > this.#lastSealedMarkMs;
+    if (this.#openSegment.hasPartialResponse || !(this.#openSegment.hasRows || hasNewMark)) return;
     const { feed, uploader, clusterId: clusterID } = this.#options;
     const { first, last, rows, marks } = this.#openSegment.seal();
-    const [leases, authRevision = 0] = [this.#leases.finish(), this.authRevision];
-    this.#leases = new LeaseTtls(feed);
-    this.#sealedMs = performance.now();
-    this.#sealedMarkMs = marks.at(-1)?.[0] ?? 0;
+    const [pendingTtls, authRevision = 0] = [this.#leaseTtls.finish(), this.authRevision];
+    this.#leaseTtls = new LeaseTtls(feed);
+    this.#lastSealedAtMs = performance.now();
+    this.#lastSealedMarkMs = marks.at(-1)?.[0] ?? 0;
     this.#shouldSealAtNextMark &&= !hasNewMark;
-    this.#isLastRevisionMarked = marks.at(-1)?.[1] === last;
+    this.#hasSealedMarkForLastRevision = marks.at(-1)?.[1] === last;
     uploader.add({
-      span: { first, last, timeMs: this.#sealedMarkMs },
+      span: { first, last, timeMs: this.#lastSealedMarkMs },
       rawBytes: rows.reduce((sum, { length }) => sum + length, 0),
-      bytes: leases.then((ttls) => encodeSegment({ clusterID, first, last, marks, leases: ttls, authRevision }, rows)),
+      bytes: pendingTtls.then((ttls) =>
+        encodeSegment({ clusterID, first, last, marks, leases: ttls, authRevision }, rows),
+      ),
     });
   }
 }

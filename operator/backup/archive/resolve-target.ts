@@ -4,7 +4,7 @@ import type { Manifest } from "../../types/backup/manifest.ts";
 import { JobError } from "../job/job-error.ts";
 import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import { findBaseBackup, segmentChain, lastMarkMs, lastArchivedRevision, latestCatalog } from "./coverage.ts";
-import { revisionNotCovered, timeNotCovered } from "./not-covered.ts";
+import { revisionNotCoveredError, timeNotCoveredError } from "./not-covered.ts";
 import { isUntimed, type Mark } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { readSegment, type SegmentStore } from "./segment-store.ts";
@@ -16,11 +16,11 @@ import { readSegment, type SegmentStore } from "./segment-store.ts";
 const MAX_LATER_SEGMENTS = 3;
 
 /** A revision of one timeline. */
-export interface Point {
+export interface RestorePoint {
   readonly catalog: Catalog;
   readonly revision: number;
   /** The time at which the archiver read this revision. Set only if the target is a time. */
-  readonly markedMs?: number;
+  readonly markTimeMs?: number;
   /** The revision of the users and roles in the segment with that mark. Set only if the target is a time. */
   readonly authRevision?: number;
 }
@@ -33,7 +33,7 @@ export async function resolveTarget(
   segmentStore: SegmentStore,
   catalogs: readonly Catalog[],
   { time, revision }: Pick<ArchiveTarget, "time" | "revision">,
-): Promise<Point & { readonly base: Manifest }> {
+): Promise<RestorePoint & { readonly base: Manifest }> {
   const timeMs = time === undefined ? undefined : Date.parse(time);
   const point =
     timeMs !== undefined
@@ -43,8 +43,8 @@ export async function resolveTarget(
         : pointAtRevision(catalogs, revision);
   const base = findBaseBackup(point.catalog, point.revision, timeMs);
   if (base) return { ...point, base };
-  if (timeMs === undefined) throw revisionNotCovered([point.catalog], point.revision);
-  throw timeNotCovered(
+  if (timeMs === undefined) throw revisionNotCoveredError([point.catalog], point.revision);
+  throw timeNotCoveredError(
     [point.catalog],
     `no backup and unbroken archive lead to ${new Date(timeMs).toISOString()}`,
     timeMs,
@@ -56,51 +56,62 @@ export async function pointAtTime(
   segmentStore: SegmentStore,
   catalogs: readonly Catalog[],
   timeMs: number,
-): Promise<Point> {
+): Promise<RestorePoint> {
   const timestamp = new Date(timeMs).toISOString();
   const catalog = catalogAt(catalogs, timeMs);
-  if (!catalog) throw timeNotCovered(catalogs, `${timestamp} is after the end of the archive`, timeMs);
+  if (!catalog) throw timeNotCoveredError(catalogs, `${timestamp} is after the end of the archive`, timeMs);
   const { segments } = withoutUnreadableFiles(catalog);
   const byTime = segments.toSorted((a, b) => a.timeMs - b.timeMs);
-  const earlier = byTime.filter((candidate) => candidate.timeMs < timeMs).slice(-1);
+  const precedingSegments = byTime.filter((candidate) => candidate.timeMs < timeMs).slice(-1);
   let marks: readonly Mark[] = [];
-  let [before, after]: readonly (Mark | undefined)[] = [];
+  let [markBefore, markAfter]: readonly (Mark | undefined)[] = [];
   for (const segment of [
-    ...earlier,
+    ...precedingSegments,
     ...byTime.filter((candidate) => candidate.timeMs >= timeMs).slice(0, MAX_LATER_SEGMENTS),
   ]) {
     const { header } = await readSegment(segmentStore, segment);
     marks = [...marks, ...header.marks].toSorted((a, b) => a[0] - b[0]);
-    [before, after] = [marks.findLast(([ms]) => ms <= timeMs), marks.find(([ms]) => ms >= timeMs)];
-    if (before && after && !isUntimed(before, after) && areAdjacent(segments, before, after))
-      return { catalog, revision: before[1], markedMs: before[0], authRevision: header.authRevision };
+    [markBefore, markAfter] = [marks.findLast(([ms]) => ms <= timeMs), marks.find(([ms]) => ms >= timeMs)];
+    if (
+      markBefore &&
+      markAfter &&
+      !isUntimed(markBefore, markAfter) &&
+      hasAllRevisionsBetween(segments, markBefore, markAfter)
+    )
+      return { catalog, revision: markBefore[1], markTimeMs: markBefore[0], authRevision: header.authRevision };
   }
   const reason =
-    before && after && !areAdjacent(segments, before, after)
+    markBefore && markAfter && !hasAllRevisionsBetween(segments, markBefore, markAfter)
       ? `the archive lacks the writes around ${timestamp}`
       : `the archive has no record of which writes were made before ${timestamp}`;
-  const nearbyMarks = [before, after].flatMap((mark) => (mark ? [[catalog, mark] as const] : []));
-  throw timeNotCovered(catalogs, reason, timeMs, nearbyMarks);
+  const nearbyMarks = [markBefore, markAfter].flatMap((mark) => (mark ? [[catalog, mark] as const] : []));
+  throw timeNotCoveredError(catalogs, reason, timeMs, nearbyMarks);
 }
 
 /**
  * Checks that no revision between two marks is missing. The marks of a lost segment are lost too, so two marks are
  * adjacent only if all revisions between them are present.
  */
-function areAdjacent(segments: readonly StoredSegment[], [, fromRevision]: Mark, [, toRevision]: Mark): boolean {
+function hasAllRevisionsBetween(
+  segments: readonly StoredSegment[],
+  [, fromRevision]: Mark,
+  [, toRevision]: Mark,
+): boolean {
   return (segmentChain(segments, fromRevision, toRevision).at(-1)?.last ?? fromRevision) >= toRevision;
 }
 
 /** Returns the catalog of the timeline that has the first segment after a time. */
 function catalogAt(catalogs: readonly Catalog[], timeMs: number): Catalog | undefined {
-  const later = catalogs.filter((catalog) => lastMarkMs(catalog) >= timeMs);
-  const running = later.filter(({ segments }) =>
+  const unfinishedCatalogs = catalogs.filter((catalog) => lastMarkMs(catalog) >= timeMs);
+  const activeCatalogs = unfinishedCatalogs.filter(({ segments }) =>
     segments.some((segment) => segment.timeMs > 0 && segment.timeMs <= timeMs),
   );
-  requireOneCluster(running, `were running at ${new Date(timeMs).toISOString()}`, "set fromArchive.clusterUID");
-  const nextMs = ({ segments }: Catalog): number =>
+  requireOneCluster(activeCatalogs, `were running at ${new Date(timeMs).toISOString()}`, "set fromArchive.clusterUID");
+  const nextSegmentTimeMs = ({ segments }: Catalog): number =>
     segments.reduce((next, segment) => (segment.timeMs >= timeMs ? Math.min(next, segment.timeMs) : next), Infinity);
-  return (running.length > 0 ? running : later).toSorted((a, b) => nextMs(a) - nextMs(b))[0];
+  return (activeCatalogs.length > 0 ? activeCatalogs : unfinishedCatalogs).toSorted(
+    (a, b) => nextSegmentTimeMs(a) - nextSegmentTimeMs(b),
+  )[0];
 }
 
 function newestRevision(catalog: Catalog): number {
@@ -122,7 +133,7 @@ function requireOneCluster(catalogs: readonly Catalog[], situation: string, advi
   );
 }
 
-function newestPoint(catalogs: readonly Catalog[]): Point {
+function newestPoint(catalogs: readonly Catalog[]): RestorePoint {
   requireOneCluster(catalogs, "have an archive", "name a time, or set fromArchive.clusterUID");
   const catalog = must(latestCatalog(catalogs), "a cluster without an archive is rejected earlier");
   return { catalog, revision: newestRevision(catalog) };
@@ -132,17 +143,17 @@ function newestPoint(catalogs: readonly Catalog[]): Point {
  * Finds the timeline that contains a revision. A timeline matches even if it has a gap at the revision, because the gap
  * would otherwise select another cluster's data. A timeline that has ended and has no backup is ignored.
  */
-function pointAtRevision(catalogs: readonly Catalog[], revision: number): Point {
+function pointAtRevision(catalogs: readonly Catalog[], revision: number): RestorePoint {
   const latest = latestCatalog(catalogs);
   const [catalog, ...others] = catalogs.filter((timelineCatalog) => {
     if (timelineCatalog !== latest && timelineCatalog.bases.length + timelineCatalog.skipped.length === 0) return false;
-    const oldest = Math.min(
+    const oldestRevision = Math.min(
       (timelineCatalog.segments[0]?.first ?? Infinity) - 1,
       timelineCatalog.bases[0]?.revision ?? Infinity,
     );
-    return oldest <= revision && revision <= newestRevision(timelineCatalog);
+    return oldestRevision <= revision && revision <= newestRevision(timelineCatalog);
   });
-  if (!catalog) throw revisionNotCovered(catalogs, revision);
+  if (!catalog) throw revisionNotCoveredError(catalogs, revision);
   if (others.length === 0) return { catalog, revision };
   const ids = [catalog, ...others].map(({ timeline }) => `${timeline.clusterId} (UID ${timeline.clusterUid})`);
   const advice = `set fromArchive.clusterID to one of ${ids.join(", ")}, or name a time`;

@@ -11,7 +11,7 @@ const MAGIC = Buffer.from("KVORUMSG");
 const DIGEST_OFFSET = MAGIC.length + 1;
 const BODY_OFFSET = DIGEST_OFFSET + 32;
 const ROW_HEADER_BYTES = 5;
-const [IS_TOMBSTONE, STARTS_REVISION] = [1, 2];
+const [TOMBSTONE_FLAG, STARTS_REVISION_FLAG] = [1, 2];
 
 /**
  * A revision and the time at which the archiver read it. The cluster had at least this revision at that time, and had
@@ -26,8 +26,8 @@ export type Mark = readonly [timeMs: number, revision: number];
 export const MAX_MARK_DISTANCE_MS = 3000;
 
 /** Checks whether the cluster's revision between two adjacent marks is unknown. */
-export function isUntimed(before: Mark, after: Mark): boolean {
-  return before[1] !== after[1] && after[0] - before[0] > MAX_MARK_DISTANCE_MS;
+export function isUntimed(earlierMark: Mark, laterMark: Mark): boolean {
+  return earlierMark[1] !== laterMark[1] && laterMark[0] - earlierMark[0] > MAX_MARK_DISTANCE_MS;
 }
 
 /** The metadata that precedes a segment's rows. */
@@ -59,7 +59,7 @@ export function encodeRows(rows: readonly SegmentRow[]): Buffer {
   const bytes = Buffer.allocUnsafe(rows.reduce((sum, { record }) => sum + ROW_HEADER_BYTES + record.length, 0));
   let offset = 0;
   for (const { sub, isTombstone, record } of rows) {
-    bytes[offset] = (isTombstone ? IS_TOMBSTONE : 0) | (sub === 0 ? STARTS_REVISION : 0);
+    bytes[offset] = (isTombstone ? TOMBSTONE_FLAG : 0) | (sub === 0 ? STARTS_REVISION_FLAG : 0);
     bytes.writeUInt32BE(record.length, offset + 1);
     bytes.set(record, offset + ROW_HEADER_BYTES);
     offset += ROW_HEADER_BYTES + record.length;
@@ -94,11 +94,11 @@ function* decodeRows(bytes: Buffer, first: number): Generator<SegmentRow> {
   for (let offset = 0; offset < bytes.length;) {
     const flags = bytes.readUInt8(offset);
     const end = offset + ROW_HEADER_BYTES + bytes.readUInt32BE(offset + 1);
-    [main, sub] = flags & STARTS_REVISION ? [main + 1, 0] : [main, sub + 1];
+    [main, sub] = flags & STARTS_REVISION_FLAG ? [main + 1, 0] : [main, sub + 1];
     yield {
       main,
       sub,
-      isTombstone: (flags & IS_TOMBSTONE) !== 0,
+      isTombstone: (flags & TOMBSTONE_FLAG) !== 0,
       record: bytes.subarray(offset + ROW_HEADER_BYTES, end),
     };
     offset = end;

@@ -56,9 +56,9 @@ export interface ArchivedCluster {
 }
 
 /** Returns the key of a segment. `writer` prevents two archivers from choosing the same key. */
-export function segmentKey(timeline: Timeline, { first, last, timeMs }: SegmentSpan, writer: string): string {
+export function segmentKey(timeline: Timeline, { first, last, timeMs }: SegmentSpan, uniqueSuffix: string): string {
   const numbers = [first, last].map((revision) => String(revision).padStart(REVISION_DIGITS, "0"));
-  return timelineKey(timeline, `${[...numbers, padTime(timeMs), writer].join("-")}.seg`);
+  return timelineKey(timeline, `${[...numbers, padTime(timeMs), uniqueSuffix].join("-")}.seg`);
 }
 
 /** Parses a key that `segmentKey` created. Returns undefined for any other key. */
@@ -68,8 +68,8 @@ export function parseSegmentKey(key: string): { readonly timeline: Timeline; rea
 }
 
 /** Returns the key of the file that makes an untimed span visible in a listing. */
-export function untimedKey(timeline: Timeline, { fromMs, toMs }: TimeSpan, writer: string): string {
-  return timelineKey(timeline, `${padTime(fromMs)}-${padTime(toMs)}-${writer}.untimed`);
+export function untimedKey(timeline: Timeline, { fromMs, toMs }: TimeSpan, uniqueSuffix: string): string {
+  return timelineKey(timeline, `${padTime(fromMs)}-${padTime(toMs)}-${uniqueSuffix}.untimed`);
 }
 
 /** Parses a key that `untimedKey` created. Returns undefined for any other key. */

@@ -1,5 +1,5 @@
 import { decrypterFor, encrypterFor, isWrongKey } from "../encryption/age-cipher.ts";
-import { encryptionKeys } from "../encryption/encryption-keys.ts";
+import { readEncryptionKeys } from "../encryption/encryption-keys.ts";
 import { hasAgeHeader } from "../encryption/detect-encryption.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
@@ -23,7 +23,7 @@ export async function putSegment(
 ): Promise<number> {
   let stored = bytes;
   if (keyFile !== undefined) {
-    const encrypter = encrypterFor((await encryptionKeys(dependencies, keyFile)).recipient);
+    const encrypter = encrypterFor((await readEncryptionKeys(dependencies, keyFile)).recipient);
     stored = await encrypter.encrypt(bytes);
   }
   await store.put(key, bytesSource(stored));
@@ -51,7 +51,7 @@ async function decrypt({ keyFile, dependencies }: SegmentStore, stored: Uint8Arr
   const advice = "add its key to key.txt in the Secret that the store's spec.encryption.keySecretRef names";
   const keyNotFoundError = new JobError("KeyNotFound", `none of the store's keys can decrypt it: ${advice}`);
   if (keyFile === undefined) throw keyNotFoundError;
-  const decrypter = decrypterFor((await encryptionKeys(dependencies, keyFile)).identities);
+  const decrypter = decrypterFor((await readEncryptionKeys(dependencies, keyFile)).identities);
   return decrypter.decrypt(stored).catch((error: unknown) => {
     if (isWrongKey(error)) throw keyNotFoundError;
     const { message } = error as Error;

@@ -37,30 +37,35 @@ export async function retryWithoutUnreadable<T>(
 ): Promise<T> {
   const failures: UnreadableFilesError[] = [];
   // A listing does not show whether an object was restored from Glacier, so archived files are tried until one fails.
-  let includeArchived = catalogs.some(({ unreadable }) =>
+  let shouldTryArchiveTier = catalogs.some(({ unreadable }) =>
     [...unreadable.values()].some((cause) => cause === IN_ARCHIVE_TIER),
   );
   for (;;) {
     try {
-      return await work(catalogs.map((catalog) => withFailures(catalog, failures, includeArchived)));
+      return await work(catalogs.map((catalog) => withFailedFilesMarked(catalog, failures, shouldTryArchiveTier)));
     } catch (error) {
       if (error instanceof UnreadableFilesError && failures.length < MAX_FAILURES) {
         failures.push(error);
-        includeArchived &&= error.code !== "ObjectArchived";
+        shouldTryArchiveTier &&= error.code !== "ObjectArchived";
         continue;
       }
       if (!(error instanceof JobError) || error.code !== "TargetNotCovered") throw error;
-      if (!includeArchived) throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
+      if (!shouldTryArchiveTier)
+        throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
       // Retry without the archived files, so that the error does not suggest a point that depends on one.
-      includeArchived = false;
+      shouldTryArchiveTier = false;
     }
   }
 }
 
-function withFailures(catalog: Catalog, failures: readonly UnreadableFilesError[], includeArchived: boolean): Catalog {
+function withFailedFilesMarked(
+  catalog: Catalog,
+  failures: readonly UnreadableFilesError[],
+  shouldTryArchiveTier: boolean,
+): Catalog {
   const causes = new Map(failures.flatMap((failure) => [...failure.causes]));
   const unreadable = new Map(
-    [...catalog.unreadable].filter(([, cause]) => !includeArchived || cause !== IN_ARCHIVE_TIER),
+    [...catalog.unreadable].filter(([, cause]) => !shouldTryArchiveTier || cause !== IN_ARCHIVE_TIER),
   );
   for (const { key } of [...catalog.segments, ...catalog.bases]) {
     const cause = causes.get(key);

@@ -17,7 +17,7 @@ import { putSegment } from "./segment-store.ts";
 const MAX_QUEUE_BYTES = 64 * 2 ** 20;
 const RETRY_MS = 2000;
 /** The content of an untimed span's file. It only states the format, because the file's name holds all of the data. */
-const UNTIMED_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
+const UNTIMED_FILE_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 
 /** A segment that is waiting for upload. */
 export interface PendingSegment {
@@ -54,7 +54,7 @@ export class Uploader {
     this.#queuedSegments++;
     this.#queuedBytes += rawBytes;
     this.#queue = this.#queue.then(async () => {
-      const stored = await this.#upload((writer) => segmentKey(this.#timeline, span, writer), await bytes);
+      const stored = await this.#upload((uniqueSuffix) => segmentKey(this.#timeline, span, uniqueSuffix), await bytes);
       this.#onStored({ ...span, ...stored });
       this.#queuedSegments--;
       this.#queuedBytes -= rawBytes;
@@ -67,7 +67,10 @@ export class Uploader {
    */
   addUntimed(span: TimeSpan): void {
     this.#queue = this.#queue.then(async () => {
-      const { key } = await this.#upload((writer) => untimedKey(this.#timeline, span, writer), UNTIMED_CONTENT);
+      const { key } = await this.#upload(
+        (uniqueSuffix) => untimedKey(this.#timeline, span, uniqueSuffix),
+        UNTIMED_FILE_CONTENT,
+      );
       this.#onStored({ ...span, key });
     });
   }
@@ -81,7 +84,7 @@ export class Uploader {
    * Uploads a file, and retries until it is stored. Each attempt uses a new key, because an attempt that seemed to fail
    * may have stored its object.
    */
-  async #upload(makeKey: (writer: string) => string, bytes: Uint8Array): Promise<StoredObject> {
+  async #upload(makeKey: (uniqueSuffix: string) => string, bytes: Uint8Array): Promise<StoredObject> {
     for (;;) {
       const key = makeKey(randomBytes(4).toString("hex"));
       const size = await this.#store.attempt("upload", (store) => putSegment(store, key, bytes));

@@ -18,7 +18,7 @@ export interface EncryptionKeys {
 }
 
 /** Reads a key file in the format of `age-keygen`, which has one identity per line and may have comments. */
-export async function encryptionKeys(dependencies: JobDependencies, file: string): Promise<EncryptionKeys> {
+export async function readEncryptionKeys(dependencies: JobDependencies, file: string): Promise<EncryptionKeys> {
   const text = await awaitMounted(dependencies, file, () => readMountedText(dependencies.disk, file));
   if (text === undefined) {
     const advice = "create the Secret named in the store's spec.encryption.keySecretRef, with the key key.txt";

@@ -22,11 +22,11 @@ export async function runJob(flags: StoreFlags, environment: JobEnvironment, job
   useNativeCrc32c();
   const dependencies = createJobDependencies(environment.log);
   const finish = (result: JobResult): Promise<number> => finishJob(dependencies.disk, environment, result);
-  const watch = new StallWatchdog(dependencies, nodeClock, (error) => {
+  const watchdog = new StallWatchdog(dependencies, nodeClock, (error) => {
     // The stalled work cannot be canceled, and would keep the process alive.
     void finish(failedResult(error)).then((exitCode) => process.exit(exitCode));
   });
-  return finish(await executeJob(flags, watch.dependencies, job).finally(() => watch.stop()));
+  return finish(await executeJob(flags, watchdog.dependencies, job).finally(() => watchdog.stop()));
 }
 
 async function executeJob(flags: StoreFlags, dependencies: JobDependencies, job: Job): Promise<JobResult> {

@@ -17,7 +17,7 @@ export class StallWatchdog {
   /** The metered dependencies. The Job must do its I/O through them. */
   readonly dependencies: JobDependencies;
   readonly #timer: Timer;
-  #bytes = 0;
+  #bytesThisMinute = 0;
   #idleMinutes = 0;
 
   constructor(dependencies: JobDependencies, clock: Pick<Clock, "every">, onStalled: (error: JobError) => void) {
@@ -25,18 +25,18 @@ export class StallWatchdog {
       ...dependencies,
       disk: {
         ...dependencies.disk,
-        open: async (path, mode) => this.#metered(await dependencies.disk.open(path, mode)),
+        open: async (path, mode) => this.#meteredFile(await dependencies.disk.open(path, mode)),
       },
-      countBytes: (bytes) => void (this.#bytes += bytes),
+      countBytes: (bytes) => void (this.#bytesThisMinute += bytes),
       openMemberStore: async (folder) =>
         meteredStore(await dependencies.openMemberStore(folder), (_, bytes) => {
-          this.#bytes += bytes;
+          this.#bytesThisMinute += bytes;
         }),
     };
     this.#timer = clock.every(MINUTE_MS, () => {
-      dependencies.log(`read or wrote ${String(this.#bytes)} bytes in the last minute`);
-      this.#idleMinutes = this.#bytes > 0 ? 0 : this.#idleMinutes + 1;
-      this.#bytes = 0;
+      dependencies.log(`read or wrote ${String(this.#bytesThisMinute)} bytes in the last minute`);
+      this.#idleMinutes = this.#bytesThisMinute > 0 ? 0 : this.#idleMinutes + 1;
+      this.#bytesThisMinute = 0;
       if (this.#idleMinutes !== STALL_MINUTES) return;
       const message = `the Job made no progress for ${String(STALL_MINUTES)} minutes`;
       onStalled(new JobError("Stalled", `${message}: check the store and the disks of its node`));
@@ -47,17 +47,17 @@ export class StallWatchdog {
     this.#timer.cancel();
   }
 
-  #metered(file: DiskFile): DiskFile {
+  #meteredFile(file: DiskFile): DiskFile {
     return {
       ...fileMethods(file),
       read: async (position, length, into) => {
         const bytes = await file.read(position, length, into);
-        this.#bytes += bytes.length;
+        this.#bytesThisMinute += bytes.length;
         return bytes;
       },
       write: async (buffers, position) => {
         await file.write(buffers, position);
-        for (const { length } of buffers) this.#bytes += length;
+        for (const { length } of buffers) this.#bytesThisMinute += length;
       },
     };
   }

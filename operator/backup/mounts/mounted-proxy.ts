@@ -29,18 +29,18 @@ export async function readMountedProxy(
   if (url?.protocol !== "http:" && url?.protocol !== "https:")
     throw new JobError("InvalidArguments", `--${field}-proxy is not a URL: use the form http://host:port`);
   if (folder === undefined) return { url: url.href, noProxy };
-  const login = await awaitMounted(dependencies, folder, async () => {
+  const credentials = await awaitMounted(dependencies, folder, async () => {
     const username = await readMountedText(dependencies.disk, join(folder, PROXY_KEYS.username));
     const password = await readMountedText(dependencies.disk, join(folder, PROXY_KEYS.password));
     return username === undefined || password === undefined ? undefined : { username, password };
   });
-  if (!login) {
+  if (!credentials) {
     throw new JobError(
       "ReferenceNotFound",
       `the proxy credentials are missing: create the Secret named in the store's spec.${field}.proxy.credentialsSecretRef, with the keys username and password`,
     );
   }
-  url.username = encodeURIComponent(login.username);
-  url.password = encodeURIComponent(login.password);
+  url.username = encodeURIComponent(credentials.username);
+  url.password = encodeURIComponent(credentials.password);
   return { url: url.href, noProxy };
 }

@@ -41,7 +41,9 @@ export async function findLatestBackup(
   });
   const matchesCluster = ({ location }: ListedBackup): boolean =>
     location.clusterUid === (clusterUid ?? location.clusterUid);
-  const latest = usable.filter(matchesCluster).toSorted((a, b) => (isLater(a.manifest, b.manifest) ? -1 : 1))[0];
+  const latest = usable
+    .filter(matchesCluster)
+    .toSorted((a, b) => (isCompletedLater(a.manifest, b.manifest) ? -1 : 1))[0];
   const skipped = backups
     .filter(
       (backup) =>
@@ -86,7 +88,7 @@ function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble 
 }
 
 /** Compares backups by completion time. Keys break ties, so that every search finds the same backup. */
-function isLater(left: Manifest, right: Manifest): boolean {
+function isCompletedLater(left: Manifest, right: Manifest): boolean {
   const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
   return differenceMs > 0 || (differenceMs === 0 && left.key > right.key);
 }

@@ -28,11 +28,11 @@ export interface ListedBackup {
 export async function listBackups(
   store: ObjectStore,
   prefix: string,
-  known: readonly ListedBackup[] = [],
+  knownBackups: readonly ListedBackup[] = [],
 ): Promise<readonly ListedBackup[]> {
   const objects = new Map<string, ListedObject>();
   for await (const object of store.list(prefix)) objects.set(object.key, object);
-  const knownByKey = new Map(known.map((backup) => [backup.key, backup]));
+  const knownByKey = new Map(knownBackups.map((backup) => [backup.key, backup]));
   const backups: ListedBackup[] = [];
   for (const key of new Set([...objects.keys()].map(siblingSnapshotKey))) {
     const [location, snapshot, manifestFile] = [parseSnapshotKey(key), objects.get(key), objects.get(manifestKey(key))];

@@ -11,7 +11,7 @@ import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import { manifestKey, snapshotKey, type BackupLocation } from "../../types/backup/backup-layout.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import { formatManifest, MANIFEST_FORMAT, type Manifest } from "../../types/backup/manifest.ts";
-import { isAtLeast } from "../../types/version-order.ts";
+import { isVersionAtLeast } from "../../types/version-order.ts";
 import { checkContent, type CheckedSnapshot } from "../snapshot/check-snapshot.ts";
 import { shortRecipient } from "../encryption/detect-encryption.ts";
 import type { EncryptionKeys } from "../encryption/encryption-keys.ts";
@@ -39,7 +39,7 @@ export interface TakeBackupOptions {
   /** The cluster ID that the members must have. The cluster may have been replaced by another with the same name. */
   readonly clusterId?: HexId | undefined;
   /** Whether to accept a member without a quorum, such as the last survivor of a cluster. */
-  readonly isAlone?: boolean;
+  readonly allowWithoutQuorum?: boolean;
   /** The TLS settings for members that serve clients over TLS. */
   readonly tls?: ClientTls;
   readonly user?: UserLogin;
@@ -78,11 +78,11 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
     await store.delete(key);
   }
   const keys = keyFile === undefined ? undefined : await loadEncryptionKeys(keyFile, dependencies);
-  const { source, startedAt, spooled, facts } = await fetchSnapshot(options);
+  const { source, startedAt, spooled, summary } = await fetchSnapshot(options);
   const path = spooled.file.path;
   try {
     const upload = keys ? await encrypt(spooled, keys, dependencies) : spooled;
-    dependencies.log(`storing revision ${String(facts.revision)}, ${String(upload.sizeBytes)} bytes, as ${key}`);
+    dependencies.log(`storing revision ${String(summary.revision)}, ${String(upload.sizeBytes)} bytes, as ${key}`);
     const { parts } = await putFile(store, key, upload);
     const completedAt = dependencies.now();
     // Free the disk space for the copy that is read back.
@@ -94,7 +94,7 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
       keyFile,
       path,
       dependencies,
-      expected: { sha256: upload.sha256, encryptedFor, facts, checked: { sha256: spooled.sha256, facts } },
+      expected: { sha256: upload.sha256, encryptedFor, summary, verifiedCopy: { sha256: spooled.sha256, summary } },
     });
     const times = { startedAt, completedAt, verifiedAt: dependencies.now() };
     const manifest = buildManifest({ location, backupUid, key, source, checked, encryptedFor, parts, times });
@@ -108,8 +108,8 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
 
 /** Reads the encryption keys. The encryption code is loaded only for stores that use it. */
 async function loadEncryptionKeys(keyFile: string, dependencies: JobDependencies): Promise<EncryptionKeys> {
-  const { encryptionKeys } = await import("../encryption/encryption-keys.ts");
-  return encryptionKeys(dependencies, keyFile);
+  const { readEncryptionKeys } = await import("../encryption/encryption-keys.ts");
+  return readEncryptionKeys(dependencies, keyFile);
 }
 
 /** Replaces the snapshot with its encrypted version. */
@@ -143,10 +143,11 @@ async function putFile(store: ObjectStore, key: string, { file, sizeBytes }: Spo
  * its snapshot is corrupt, it tries the next member.
  */
 async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapshot> {
-  const { endpoints, dataFolder, clusterId, isAlone, tls, user, keyFile, workFolder, dependencies } = options;
+  const { endpoints, dataFolder, clusterId, allowWithoutQuorum, tls, user, keyFile, workFolder, dependencies } =
+    options;
   if (dataFolder !== undefined) {
-    const { volumeSnapshot } = await import("../snapshot/volume-snapshot.ts");
-    return volumeSnapshot(dataFolder, workFolder, dependencies);
+    const { createVolumeSnapshot } = await import("../snapshot/volume-snapshot.ts");
+    return createVolumeSnapshot(dataFolder, workFolder, dependencies);
   }
   if (options.fromArchive) {
     const { rebuildSnapshot } = await import("../archive/rebuild-snapshot.ts");
@@ -157,13 +158,18 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
       workFolder,
     );
   }
-  const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls, user);
+  const sources = await findSnapshotSources(
+    endpoints,
+    allowWithoutQuorum ? "AllowWithoutQuorum" : "PreferFollower",
+    tls,
+    user,
+  );
   const foreignSource = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
   if (foreignSource) {
     const message = `the members belong to cluster ${foreignSource.clusterId}, expected ${String(clusterId)}`;
     throw new JobError("Foreign", `${message}: the EtcdCluster was re-created; take a backup of the new cluster`);
   }
-  const outdatedSource = sources.find(({ etcdVersion }) => !isAtLeast(etcdVersion, "3.5"));
+  const outdatedSource = sources.find(({ etcdVersion }) => !isVersionAtLeast(etcdVersion, "3.5"));
   if (outdatedSource)
     throw new JobError(
       "Foreign",
@@ -181,8 +187,8 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     try {
       spooled = await spool(dependencies.disk, path, readSnapshot(source.endpoint, tls, user));
       const name = `the snapshot of ${source.endpoint}`;
-      const facts = await checkContent(spooled.file, { name });
-      return { source, startedAt, spooled, facts };
+      const summary = await checkContent(spooled.file, { name });
+      return { source, startedAt, spooled, summary };
     } catch (error) {
       await spooled?.file.close();
       await dependencies.disk.remove(path);
@@ -217,7 +223,7 @@ function buildManifest({
   parts,
   times,
 }: ManifestInputs): Manifest {
-  const { sha256, sizeBytes, facts } = checked;
+  const { sha256, sizeBytes, summary } = checked;
   return {
     formatVersion: MANIFEST_FORMAT,
     namespace: location.namespace,
@@ -230,14 +236,14 @@ function buildManifest({
     endpoint: source.endpoint,
     ...(source.logTrouble !== undefined && { logTrouble: source.logTrouble }),
     ...(source.note !== undefined && { note: source.note }),
-    revision: facts.revision,
-    compactRevision: facts.compactRevision,
-    hashKV: facts.hashKv,
-    statusHash: facts.statusHash,
-    authRevision: facts.authRevision,
-    raftTerm: facts.raftTerm,
-    raftIndex: facts.raftIndex,
-    storageVersion: facts.storageVersion,
+    revision: summary.revision,
+    compactRevision: summary.compactRevision,
+    hashKV: summary.hashKv,
+    statusHash: summary.statusHash,
+    authRevision: summary.authRevision,
+    raftTerm: summary.raftTerm,
+    raftIndex: summary.raftIndex,
+    storageVersion: summary.storageVersion,
     etcdVersion: source.etcdVersion,
     serverVersion: source.serverVersion,
     key,

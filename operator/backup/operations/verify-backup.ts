@@ -76,8 +76,8 @@ export function wrongBackupError(
 /** Returns the values from a manifest that its snapshot must match. */
 export function expectationsFromManifest(manifest: Manifest): Omit<ExpectedSnapshot, "name"> {
   const { sha256, encryptedFor, revision, compactRevision, hashKV, statusHash, raftTerm, raftIndex } = manifest;
-  const facts = { revision, compactRevision, hashKv: hashKV, statusHash, raftTerm, raftIndex };
-  return { sha256, encryptedFor, facts };
+  const summary = { revision, compactRevision, hashKv: hashKV, statusHash, raftTerm, raftIndex };
+  return { sha256, encryptedFor, summary };
 }
 
 interface ReadBackOptions {

@@ -31,7 +31,7 @@ export async function prepareReplacement(options: RestoreFetchOptions, highestRe
   const aboveRevision = Math.max(await readExistingRevision(options), highestRevision) + REVISION_BUMP;
   // Discard any complete or partial data that another restore left there.
   await dependencies.disk.remove(stagingFolder);
-  return restoreFetch({ ...options, dataFolder: stagingFolder, aboveRevision, bump: REVISION_BUMP });
+  return restoreFetch({ ...options, dataFolder: stagingFolder, aboveRevision, minRevisionBump: REVISION_BUMP });
 }
 
 /** Returns the newest revision of the existing data, which clients may have seen, or 0 if there is no data. */

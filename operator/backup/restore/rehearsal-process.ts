@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { JobError } from "../job/job-error.ts";
 
 /** How many characters are kept from the end of a program's output. */
-const TAIL_LENGTH = 8192;
+const OUTPUT_TAIL_LENGTH = 8192;
 
 /** The remedy for every out-of-memory failure in a rehearsal. */
 export const MEMORY_ADVICE = "raise the memory limit in the cluster's spec.resources";
@@ -36,7 +36,7 @@ export function startRehearsalProcess(
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (text: string) => {
-      output = (output + text).slice(-TAIL_LENGTH);
+      output = (output + text).slice(-OUTPUT_TAIL_LENGTH);
       log(text.trimEnd());
     });
   }

@@ -10,7 +10,7 @@ import {
   type RehearsalProcess,
 } from "./rehearsal-process.ts";
 
-const MEMBER = "rehearsal";
+const MEMBER_NAME = "rehearsal";
 const POLL_MS = 200;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Six times the startup time of the largest store in the sizing table. */
@@ -19,7 +19,7 @@ const START_TIMEOUT_MS = 3_600_000;
 /** The options of `kvorum-operator rehearse`. */
 export interface RehearseOptions {
   /** The folder of Kvorum's programs. */
-  readonly programs: string;
+  readonly programFolder: string;
   readonly store: string;
   readonly key: string;
   readonly dataDir: string;
@@ -34,7 +34,7 @@ type StartProgram = (program: string, args: readonly string[]) => RehearsalProce
 
 /** Restores a snapshot, compares its hash and starts a member on it. Throws a JobError that names the cause of a failure. */
 export async function rehearse(options: RehearseOptions, log: (line: string) => void): Promise<RehearsalPassed> {
-  const start: StartProgram = (program, args) => startRehearsalProcess(options.programs, program, args, log);
+  const start: StartProgram = (program, args) => startRehearsalProcess(options.programFolder, program, args, log);
   await restore(start, options);
   // Compare the hash before the member starts, because a running member revokes leases and may require a login.
   await compareHash(start, options);
@@ -43,7 +43,12 @@ export async function rehearse(options: RehearseOptions, log: (line: string) => 
 }
 
 async function restore(start: StartProgram, { store, key, dataDir }: RehearseOptions): Promise<void> {
-  const member = [`--cluster-uid=${MEMBER}`, `--seed-pod=${MEMBER}`, `--pod=${MEMBER}`, "--peer-host-suffix=invalid"];
+  const member = [
+    `--cluster-uid=${MEMBER_NAME}`,
+    `--seed-pod=${MEMBER_NAME}`,
+    `--pod=${MEMBER_NAME}`,
+    "--peer-host-suffix=invalid",
+  ];
   const args = [
     "restore-fetch",
     `--store=${store}`,
@@ -84,18 +89,18 @@ async function checkMemberStarts(
     `--advertise-client-urls=${url}`,
     `--listen-peer-urls=http://127.0.0.1:${String(peerPort)}`,
   ];
-  const member = start("etcd", [`--name=${MEMBER}`, `--data-dir=${dataDir}`, ...urls, ...serverFlags]);
+  const member = start("etcd", [`--name=${MEMBER_NAME}`, `--data-dir=${dataDir}`, ...urls, ...serverFlags]);
   try {
     for (const deadlineMs = performance.now() + START_TIMEOUT_MS; ;) {
       const exit = await Promise.race([member.exited, sleep(POLL_MS)]);
       if (exit) throw stepFailure("the member", exit);
-      const [ready, health] = [await get(`${url}/readyz`), await get(`${url}/health`)];
+      const [ready, health] = [await httpGet(`${url}/readyz`), await httpGet(`${url}/health`)];
       if (health.text.includes("ALARM CORRUPT"))
         throw new JobError(
           "Damaged",
           "the snapshot has the alarm CORRUPT, so a restored cluster would refuse all requests",
         );
-      const metrics = ready.status === 200 ? await get(`${url}/metrics`) : ready;
+      const metrics = ready.status === 200 ? await httpGet(`${url}/metrics`) : ready;
       if (metrics.status === 200) return checkWritable(metrics.text, health.text);
       if (performance.now() > deadlineMs)
         throw new JobError("MemberFailed", `the member was not ready after an hour: ${metrics.text}`);
@@ -107,7 +112,7 @@ async function checkMemberStarts(
 }
 
 /** Sends a GET request. The status is 0 if there is no response. */
-async function get(url: string): Promise<{ readonly status: number; readonly text: string }> {
+async function httpGet(url: string): Promise<{ readonly status: number; readonly text: string }> {
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
     return { status: response.status, text: await response.text() };

@@ -33,7 +33,7 @@ export interface RestoreFetchOptions {
   /** The new cluster's revisions begin above this one. If undefined, they continue from the snapshot's revision. */
   readonly aboveRevision?: number;
   /** The minimum amount that is added to the snapshot's revision. */
-  readonly bump?: number;
+  readonly minRevisionBump?: number;
   readonly dependencies: JobDependencies;
 }
 
@@ -86,9 +86,9 @@ async function checkSpace(
   { dataFolder: folder, key, dependencies }: RestoreFetchOptions,
   { size }: StoredObject,
 ): Promise<void> {
-  let existing = folder;
-  while (!(await dependencies.disk.exists(existing))) existing = join(existing, "..");
-  const [free, needed] = [await dependencies.freeBytes(existing), restoreSpaceBytes(size)];
+  let existingAncestor = folder;
+  while (!(await dependencies.disk.exists(existingAncestor))) existingAncestor = join(existingAncestor, "..");
+  const [free, needed] = [await dependencies.freeBytes(existingAncestor), restoreSpaceBytes(size)];
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed for ${key}`;
   throw new JobError(
@@ -107,14 +107,14 @@ async function fetchAndRestore(
   const path = RestoreVolume.snapshotPath(options.dataFolder);
   dependencies.log(`fetching ${key}, ${String(object.size)} bytes`);
   const checked = await fetchStoredSnapshot({ store, object, path, expected, keyFile, dependencies });
-  dependencies.log(`creating the data directory of ${member.name} from revision ${String(checked.facts.revision)}`);
+  dependencies.log(`creating the data directory of ${member.name} from revision ${String(checked.summary.revision)}`);
   try {
     await restoreSnapshot({
       disk: dependencies.disk,
       openStore: dependencies.openMemberStore,
       file: path,
       folder: dataFolder(options.dataFolder, undefined),
-      hasOwnWalFolder: false,
+      hasSeparateWalFolder: false,
       cluster: {
         selfName: member.name,
         token: clusterUid,
@@ -133,17 +133,20 @@ async function fetchAndRestore(
   return checked;
 }
 
-function revisionBump({ aboveRevision = 0, bump = 0 }: RestoreFetchOptions, { facts }: CheckedSnapshot): number {
-  return Math.max(bump, aboveRevision - facts.revision);
+function revisionBump(
+  { aboveRevision = 0, minRevisionBump = 0 }: RestoreFetchOptions,
+  { summary }: CheckedSnapshot,
+): number {
+  return Math.max(minRevisionBump, aboveRevision - summary.revision);
 }
 
 function buildMarker(
   options: RestoreFetchOptions,
   backup: string,
-  { sha256, sizeBytes, facts }: CheckedSnapshot,
+  { sha256, sizeBytes, summary }: CheckedSnapshot,
 ): RestoredMarker {
   const { key, clusterUid, member, dependencies } = options;
-  const checked = { sha256, sizeBytes, facts };
+  const checked = { sha256, sizeBytes, summary };
   return {
     clusterUid,
     backup,
@@ -151,9 +154,9 @@ function buildMarker(
     memberName: member.name,
     sha256,
     sizeBytes,
-    revision: facts.revision + revisionBump(options, checked),
-    compactRevision: facts.compactRevision,
-    hashKV: facts.hashKv,
+    revision: summary.revision + revisionBump(options, checked),
+    compactRevision: summary.compactRevision,
+    hashKV: summary.hashKv,
     restoredAt: dependencies.now().toISOString(),
   };
 }

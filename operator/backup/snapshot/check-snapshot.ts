@@ -4,7 +4,7 @@ import { hasTrailer, verifyTrailer } from "../../../server/snapshot/snapshot-fil
 import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { fileDigest } from "./file-digest.ts";
 import { JobError } from "../job/job-error.ts";
-import { readSnapshotFacts, type SnapshotFacts } from "./snapshot-facts.ts";
+import { readSnapshotSummary, type SnapshotSummary } from "./snapshot-summary.ts";
 
 /** The expectations that a snapshot is checked against. */
 export interface ExpectedSnapshot {
@@ -14,9 +14,9 @@ export interface ExpectedSnapshot {
   /** The age recipient that a stored snapshot is encrypted for, according to its manifest. */
   readonly encryptedFor?: string | undefined;
   /** Each value that is set must match the snapshot's. */
-  readonly facts?: Partial<SnapshotFacts> | undefined;
+  readonly summary?: Partial<SnapshotSummary> | undefined;
   /** An unencrypted copy whose content has been checked. A snapshot with the same SHA-256 need not be checked again. */
-  readonly checked?: Pick<CheckedSnapshot, "sha256" | "facts">;
+  readonly verifiedCopy?: Pick<CheckedSnapshot, "sha256" | "summary">;
 }
 
 /** The result of checking a snapshot. */
@@ -24,11 +24,14 @@ export interface CheckedSnapshot {
   /** The SHA-256 of the file as it is stored. For an encrypted file, this and `sizeBytes` describe the ciphertext. */
   readonly sha256: string;
   readonly sizeBytes: number;
-  readonly facts: SnapshotFacts;
+  readonly summary: SnapshotSummary;
 }
 
 /** Checks that a file has the expected SHA-256, without interpreting its content. */
-export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): Promise<Omit<CheckedSnapshot, "facts">> {
+export async function checkDigest(
+  file: DiskFile,
+  expected: ExpectedSnapshot,
+): Promise<Omit<CheckedSnapshot, "summary">> {
   const [sizeBytes, sha256] = [await file.size(), await fileDigest(file)];
   if (expected.sha256 === undefined || sha256 === expected.sha256) return { sizeBytes, sha256 };
   throw corruptSnapshotError(expected.name, `its SHA-256 is ${sha256}, expected ${expected.sha256}`);
@@ -40,8 +43,8 @@ export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): P
  */
 export async function checkContent(
   file: DiskFile,
-  { name, facts: expectedFacts = {} }: ExpectedSnapshot,
-): Promise<SnapshotFacts> {
+  { name, summary: expectedSummary = {} }: ExpectedSnapshot,
+): Promise<SnapshotSummary> {
   const sizeBytes = await file.size();
   if (!(await BboltReader.isDatabase(file))) {
     throw new JobError("Foreign", `${name} is not an etcd or Kvorum snapshot; correct the key`);
@@ -52,13 +55,13 @@ export async function checkContent(
   }
   try {
     await verifyTrailer(file);
-    const facts = await readSnapshotFacts(file);
-    for (const [fact, value] of Object.entries(expectedFacts)) {
-      const actual = facts[fact as keyof SnapshotFacts];
+    const summary = await readSnapshotSummary(file);
+    for (const [field, value] of Object.entries(expectedSummary)) {
+      const actual = summary[field as keyof SnapshotSummary];
       if (actual !== value)
-        throw corruptSnapshotError(name, `its ${fact} is ${String(actual)}, expected ${String(value)}`);
+        throw corruptSnapshotError(name, `its ${field} is ${String(actual)}, expected ${String(value)}`);
     }
-    return facts;
+    return summary;
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     throw corruptSnapshotError(name, error.message.replace(`snapshot ${error.file}: `, ""), error);

@@ -40,9 +40,9 @@ export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<
   const { isEncrypted, ...stored } = await fetchDecrypted(options);
   const file = await dependencies.disk.open(path, "read");
   try {
-    const { checked } = expected;
-    const isChecked = checked && checked.sha256 === (isEncrypted ? await fileDigest(file) : stored.sha256);
-    return { ...stored, facts: isChecked ? checked.facts : await checkContent(file, expected) };
+    const { verifiedCopy } = expected;
+    const isChecked = verifiedCopy && verifiedCopy.sha256 === (isEncrypted ? await fileDigest(file) : stored.sha256);
+    return { ...stored, summary: isChecked ? verifiedCopy.summary : await checkContent(file, expected) };
   } finally {
     await file.close();
   }
@@ -54,7 +54,7 @@ export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<
  */
 export async function fetchDecrypted(
   options: FetchStoredOptions,
-): Promise<Omit<CheckedSnapshot, "facts"> & { readonly isEncrypted: boolean }> {
+): Promise<Omit<CheckedSnapshot, "summary"> & { readonly isEncrypted: boolean }> {
   const { store, object, path, expected, dependencies } = options;
   const file = await download(store, object, dependencies.disk, path);
   try {
@@ -81,11 +81,11 @@ async function decryptSnapshot(
     throw new JobError("KeyNotFound", `${message}: ${advice}`);
   }
   // Load the encryption code on demand, because most snapshots are not encrypted.
-  const [{ encryptionKeys }, { decryptInPlace }] = [
+  const [{ readEncryptionKeys }, { decryptInPlace }] = [
     await import("../encryption/encryption-keys.ts"),
     await import("../encryption/age-file.ts"),
   ];
-  const keys = await encryptionKeys(dependencies, keyFile);
+  const keys = await readEncryptionKeys(dependencies, keyFile);
   try {
     const decrypted = await decryptInPlace(dependencies.disk, file, keys);
     if (decrypted) return decrypted;

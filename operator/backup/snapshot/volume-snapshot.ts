@@ -9,7 +9,7 @@ import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
 import { checkContent } from "./check-snapshot.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
-import type { SnapshotFacts } from "./snapshot-facts.ts";
+import type { SnapshotSummary } from "./snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
 /** The description of a log problem must fit into the termination message, along with the rest of the manifest. */
@@ -21,7 +21,7 @@ export interface FetchedSnapshot {
     Pick<Manifest, "logTrouble" | "note"> & { readonly clusterUid?: string };
   readonly startedAt: Date;
   readonly spooled: SpooledFile;
-  readonly facts: SnapshotFacts;
+  readonly summary: SnapshotSummary;
 }
 
 /**
@@ -29,7 +29,7 @@ export interface FetchedSnapshot {
  * volume, and a recovery continues without that volume. There are two exceptions, for which a recovery waits: the pod's
  * disk is full, or a newer release wrote the data.
  */
-export async function volumeSnapshot(
+export async function createVolumeSnapshot(
   root: string,
   workFolder: string,
   dependencies: JobDependencies,
@@ -67,11 +67,11 @@ async function readVolumeSnapshot(
     await data.close();
   }
   try {
-    const facts = await checkContent(spooled.file, { name: "its snapshot" });
+    const summary = await checkContent(spooled.file, { name: "its snapshot" });
     const { selfId = 0n, clusterId = 0n } = data.owner ?? {};
     const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId) };
     const source = { ...ids, endpoint: `${VOLUME_SCHEME}${root}`, serverVersion: "", etcdVersion: "" };
-    return { source: { ...source, ...(logTrouble !== undefined && { logTrouble }) }, startedAt, spooled, facts };
+    return { source: { ...source, ...(logTrouble !== undefined && { logTrouble }) }, startedAt, spooled, summary };
   } catch (error) {
     await spooled.file.close();
     throw error;

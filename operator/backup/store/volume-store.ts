@@ -14,7 +14,7 @@ import {
 } from "./object-store.ts";
 
 /** The size of the buffer that is used to write an object. */
-const COPY_BYTES = 4 * 1024 * 1024;
+const COPY_BUFFER_BYTES = 4 * 1024 * 1024;
 /** The suffix of an object's file while it is being written. Listings omit such files. */
 const PARTIAL_SUFFIX = ".part";
 
@@ -102,9 +102,9 @@ export class VolumeStore implements ObjectStore {
   async #write(path: string, source: ObjectSource): Promise<void> {
     const file = await this.#disk.open(path, "create");
     try {
-      const buffer = new Uint8Array(COPY_BYTES);
-      for (let position = 0; position < source.size; position += COPY_BYTES) {
-        const length = Math.min(COPY_BYTES, source.size - position);
+      const buffer = new Uint8Array(COPY_BUFFER_BYTES);
+      for (let position = 0; position < source.size; position += COPY_BUFFER_BYTES) {
+        const length = Math.min(COPY_BUFFER_BYTES, source.size - position);
         await file.write([await source.read(position, length, buffer)], position);
       }
       await file.datasync();

@@ -35,7 +35,7 @@ const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typ
   restore: true,
 };
 /** Matches the error with which a ResourceQuota or a LimitRange rejects a pod's requests and limits. */
-const RESOURCE_REFUSAL =
+const RESOURCE_LIMIT_ERROR =
   /quota: .*\b(cpu|memory|ephemeral-storage)\b|(usage|limit to request ratio) per (Container|Pod)/;
 
 /**
@@ -63,7 +63,8 @@ export function jobOutcome(
   const failed = findTrueCondition(job, "Failed");
   if (failed) return failedOutcome(job, attempts, failed, nowMs);
   const permanentFailure = attempts.find(({ problem }) => problem && needsManualIntervention(problem.reason));
-  if (permanentFailure?.problem) return { kind: "Failed", endedMs: nowMs, isOver: false, ...permanentFailure.problem };
+  if (permanentFailure?.problem)
+    return { kind: "Failed", endedMs: nowMs, isTerminal: false, ...permanentFailure.problem };
   return runningOutcome(job, attempts, nowMs, refusal, startTimeoutMs);
 }
 
@@ -90,19 +91,20 @@ function succeededOutcome(attempts: readonly Attempt[], { sinceMs }: JobConditio
  * runs, and it fails a Job whose sidecar fails.
  */
 function sidecarOutcome(attempts: readonly Attempt[], nowMs: number): JobOutcome | undefined {
-  const done = attempts.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
-  const held = attempts.find(({ heldBy }) => heldBy !== undefined);
-  if (done) return { kind: "Succeeded", result: done.result, ...(held && { isHeldBySidecar: true }) };
-  if (!held) return undefined;
-  if (!held.problem) return { kind: "Succeeded", result: undefined, isHeldBySidecar: true };
-  const { reason, message } = held.problem;
+  const succeededAttempt = attempts.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
+  const blockedAttempt = attempts.find(({ blockingSidecar }) => blockingSidecar !== undefined);
+  if (succeededAttempt)
+    return { kind: "Succeeded", result: succeededAttempt.result, ...(blockedAttempt && { isHeldBySidecar: true }) };
+  if (!blockedAttempt) return undefined;
+  if (!blockedAttempt.problem) return { kind: "Succeeded", result: undefined, isHeldBySidecar: true };
+  const { reason, message } = blockedAttempt.problem;
   return {
     kind: "Failed",
-    endedMs: held.endedMs ?? nowMs,
-    isOver: true,
+    endedMs: blockedAttempt.endedMs ?? nowMs,
+    isTerminal: true,
     isHeldBySidecar: true,
     reason,
-    message: `${message} (Kubernetes cannot retry the Job because the sidecar ${held.heldBy ?? ""} keeps its pod running)`,
+    message: `${message} (Kubernetes cannot retry the Job because the sidecar ${blockedAttempt.blockingSidecar ?? ""} keeps its pod running)`,
   };
 }
 
@@ -112,17 +114,17 @@ function failedOutcome(
   { reason, message, sinceMs }: JobCondition,
   nowMs: number,
 ): JobOutcome {
-  const last = attempts.findLast(({ problem }) => problem !== undefined)?.problem;
-  if (!last && nowMs - sinceMs < TERMINATION_MESSAGE_WAIT_MS) return { kind: "Running" };
-  const failure = { kind: "Failed", endedMs: sinceMs, isOver: true } as const;
+  const lastProblem = attempts.findLast(({ problem }) => problem !== undefined)?.problem;
+  if (!lastProblem && nowMs - sinceMs < TERMINATION_MESSAGE_WAIT_MS) return { kind: "Running" };
+  const failure = { kind: "Failed", endedMs: sinceMs, isTerminal: true } as const;
   if (reason === "DeadlineExceeded") {
     const limit = `the Job ${name} did not finish within ${String(spec?.activeDeadlineSeconds ?? 0)} seconds`;
-    return { ...failure, reason, message: last ? `${limit}: ${last.message}` : limit };
+    return { ...failure, reason, message: lastProblem ? `${limit}: ${lastProblem.message}` : limit };
   }
-  if (!last) return { ...failure, reason: "JobFailed", message: `the Job ${name} failed: ${message}` };
+  if (!lastProblem) return { ...failure, reason: "JobFailed", message: `the Job ${name} failed: ${message}` };
   const count = status?.failed ?? 1;
   const attemptsNote = count > 1 ? ` (tried ${String(count)} times)` : "";
-  return { ...failure, reason: last.reason, message: `${last.message}${attemptsNote}` };
+  return { ...failure, reason: lastProblem.reason, message: `${lastProblem.message}${attemptsNote}` };
 }
 
 function runningOutcome(
@@ -132,10 +134,10 @@ function runningOutcome(
   refusal: string | undefined,
   startTimeoutMs: number,
 ): JobOutcome {
-  const refused = refusal === undefined ? undefined : podCreationProblem(metadata.name, refusal);
-  const problem = attempts.findLast((attempt) => attempt.problem !== undefined)?.problem ?? refused;
+  const creationProblem = refusal === undefined ? undefined : podCreationProblem(metadata.name, refusal);
+  const problem = attempts.findLast((attempt) => attempt.problem !== undefined)?.problem ?? creationProblem;
   // An evicted pod leaves no trace, so the age of the Job does not tell how long it has been without one.
-  if (attempts.length === 0 && !refused) return { kind: "Running" };
+  if (attempts.length === 0 && !creationProblem) return { kind: "Running" };
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
   const changedMs = Math.max(createdMs, ...attempts.map((attempt) => attempt.changedMs));
   const hasStarted = attempts.some((attempt) => attempt.hasStarted);
@@ -143,25 +145,25 @@ function runningOutcome(
     const timeoutMessage = `no pod of the Job ${metadata.name} started within ${String(startTimeoutMs / 60_000)} minutes`;
     const message = problem ? `${timeoutMessage}: ${problem.message}` : timeoutMessage;
     const reason = problem?.reason ?? "JobNotStarted";
-    return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
+    return { kind: "Failed", endedMs: nowMs, isTerminal: false, reason, message };
   }
-  const isWorking = attempts.some((attempt) => attempt.isWorking);
+  const isRunning = attempts.some((attempt) => attempt.isRunning);
   // If every pod has terminated, Kubernetes is about to create another, perhaps to replace an evicted one that is gone.
-  const isWaiting = attempts.some((attempt) => attempt.isPending);
-  if (hasStarted && !isWorking && (isWaiting || refused) && nowMs - changedMs >= START_TIMEOUT_MS) {
+  const hasPendingPod = attempts.some((attempt) => attempt.isPending);
+  if (hasStarted && !isRunning && (hasPendingPod || creationProblem) && nowMs - changedMs >= START_TIMEOUT_MS) {
     const timeoutMessage = `no pod of the Job ${metadata.name} has run for ${String(START_TIMEOUT_MS / 60_000)} minutes`;
     const message = problem ? `${timeoutMessage}: ${problem.message}` : timeoutMessage;
     // Do not use the reason of a pod that cannot start. It would report a volume as unreachable although an earlier pod
     // reached it.
     const reason = attempts.findLast((attempt) => attempt.hasStarted)?.problem?.reason ?? "DeadlineExceeded";
-    return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
+    return { kind: "Failed", endedMs: nowMs, isTerminal: false, reason, message };
   }
   const isRetrying = attempts.length > 0 && attempts.at(-1)?.problem === undefined;
   return { kind: "Running", ...(problem && { problem, ...(isRetrying && { isRetrying: true }) }) };
 }
 
 function podCreationProblem(job: string, refusal: string): JobProblem {
-  const remedy = RESOURCE_REFUSAL.test(refusal)
+  const remedy = RESOURCE_LIMIT_ERROR.test(refusal)
     ? `. Set spec.jobs.resources in the EtcdBackupStore, then delete the Job ${job} so that the operator creates it again`
     : "";
   return { reason: "FailedCreate", message: `the Job ${job} cannot create a pod: ${refusal}${remedy}` };
@@ -173,7 +175,7 @@ interface Attempt {
   /** When the pod was created or deleted, or when one of its containers last finished. */
   readonly changedMs: number;
   readonly hasStarted: boolean;
-  readonly isWorking: boolean;
+  readonly isRunning: boolean;
   /** Whether the work has not finished yet. */
   readonly isPending: boolean;
   readonly result: JobResult | undefined;
@@ -182,7 +184,7 @@ interface Attempt {
   /** Names of the injected containers. Kubernetes itself stops native sidecars, which are init containers. */
   readonly sidecars: readonly string[];
   /** The sidecar that keeps the pod running after the work has ended. */
-  readonly heldBy: string | undefined;
+  readonly blockingSidecar: string | undefined;
 }
 
 function toAttempt(pod: StoredPod): Attempt {
@@ -194,10 +196,12 @@ function toAttempt(pod: StoredPod): Attempt {
   return {
     endedMs: finishedAt ? new Date(finishedAt).getTime() : undefined,
     sidecars: sidecars.map(({ name }) => name),
-    heldBy: hasExitedUndisrupted ? sidecars.find((sidecar) => sidecar.state?.running !== undefined)?.name : undefined,
+    blockingSidecar: hasExitedUndisrupted
+      ? sidecars.find((sidecar) => sidecar.state?.running !== undefined)?.name
+      : undefined,
     createdMs: Date.parse(pod.metadata.creationTimestamp ?? ""),
     changedMs: lastChangeMs(pod),
-    isWorking: pod.metadata.deletionTimestamp === undefined && state?.running !== undefined,
+    isRunning: pod.metadata.deletionTimestamp === undefined && state?.running !== undefined,
     isPending: state?.terminated === undefined && pod.status?.phase !== "Failed",
     hasStarted: state?.running !== undefined || state?.terminated !== undefined,
     result,
@@ -233,7 +237,7 @@ function resultProblem({ code, message }: { readonly code: string; readonly mess
  */
 function workContainerState({ status }: StoredPod): ContainerState | undefined {
   const unfinished = [FETCH_CONTAINER, ARCHIVE_CONTAINER]
-    .map((desired) => status?.initContainerStatuses?.find(({ name }) => name === desired)?.state)
+    .map((containerName) => status?.initContainerStatuses?.find(({ name }) => name === containerName)?.state)
     .find((state) => state && state.terminated?.exitCode !== 0);
   if (unfinished) return unfinished;
   return status?.containerStatuses?.find(({ name }) => Object.hasOwn(WORK_CONTAINERS, name))?.state;

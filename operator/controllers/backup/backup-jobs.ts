@@ -23,7 +23,7 @@ export async function createBackupJob(
   const cluster = informers.clusters.get(keyText({ namespace, name: backup.spec.clusterRef.name }));
   const clusterInputs = cluster && {
     cluster: cluster.spec,
-    lacksCertificate: !certificateSecret(dependencies, cluster, "Backup"),
+    lacksBackupCertificate: !certificateSecret(dependencies, cluster, "Backup"),
   };
   const desired = backupJob({ backup, store, task, ...clusterInputs }, platform);
   if (!(await createJob(dependencies, desired, (job) => isJobOf(job, backup))))

@@ -67,7 +67,7 @@ export async function observeDeletion(
   dependencies: ObserverDependencies,
   backup: EtcdBackup,
 ): Promise<DeletionObservation> {
-  const upload = backupJobName(backup.metadata.name, "upload");
+  const uploadJobName = backupJobName(backup.metadata.name, "upload");
   return {
     nowMs: dependencies.clock.unixMs(),
     backup,
@@ -78,7 +78,7 @@ export async function observeDeletion(
       .byIndex(BY_BACKUP, keyOf(backup))
       .some(
         ({ metadata, status }) =>
-          metadata.ownerReferences?.some(({ kind, name }) => kind === "Job" && name === upload) &&
+          metadata.ownerReferences?.some(({ kind, name }) => kind === "Job" && name === uploadJobName) &&
           status?.phase !== "Succeeded" &&
           status?.phase !== "Failed",
       ),

@@ -58,18 +58,18 @@ async function writeWaitMessage(
   backup: EtcdBackup,
   message: string,
 ): Promise<void> {
-  const deleting = waitingSince(backup.status?.message, `being deleted: ${message}`, clock.unixMs());
-  await patchStatus(client, backupKind, backup, { ...backup.status, message: deleting }, informers.backups);
+  const statusMessage = waitingSince(backup.status?.message, `being deleted: ${message}`, clock.unixMs());
+  await patchStatus(client, backupKind, backup, { ...backup.status, message: statusMessage }, informers.backups);
 }
 
 async function removeFinalizer(
   { client, informers, events, logger }: ControllerDependencies,
   backup: EtcdBackup,
-  leftBehind: string | undefined,
+  reasonSnapshotRemains: string | undefined,
 ): Promise<void> {
-  if (leftBehind !== undefined) {
+  if (reasonSnapshotRemains !== undefined) {
     const { uri, key } = backup.status ?? {};
-    const note = `${uri ?? key ?? "the snapshot"} may remain in EtcdBackupStore ${backup.spec.storeRef.name} and must be deleted manually: ${leftBehind}`;
+    const note = `${uri ?? key ?? "the snapshot"} may remain in EtcdBackupStore ${backup.spec.storeRef.name} and must be deleted manually: ${reasonSnapshotRemains}`;
     const { type } = EVENT_REASONS.DeletionBlocked;
     events.emit({ regarding: backup, type, reason: "DeletionBlocked", action: "DeleteBackup", note });
     logger.warn(note, { backup: `${backup.metadata.namespace}/${backup.metadata.name}` });

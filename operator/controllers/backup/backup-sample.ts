@@ -12,21 +12,23 @@ export function backupSample(
   lastBackup: LastBackup | undefined,
   schedules: readonly EtcdBackupSchedule[],
 ): Omit<ClusterSample, "conditions" | "members"> {
-  const created = schedules.flatMap(({ metadata }) => metadata.creationTimestamp ?? []).map((time) => Date.parse(time));
+  const creationTimesMs = schedules
+    .flatMap(({ metadata }) => metadata.creationTimestamp ?? [])
+    .map((time) => Date.parse(time));
   const lags = schedules.flatMap((schedule) => schedule.status?.archive?.lagSeconds ?? []);
   const statuses = schedules.flatMap(
     (schedule) => findCondition(schedule.status?.conditions, "Restorable")?.status ?? [],
   );
   const restorable = (["False", "Unknown", "True"] as const).find((status) => statuses.includes(status));
-  const rehearsed = schedules
+  const rehearsalTimesMs = schedules
     .flatMap((schedule) => schedule.status?.lastRehearsal?.time ?? [])
     .map((time) => Date.parse(time));
   return {
     ...(lastBackup && { lastBackupSeconds: Date.parse(lastBackup.time) / 1000 }),
-    ...(created.length > 0 && { scheduleCreatedSeconds: Math.min(...created) / 1000 }),
+    ...(creationTimesMs.length > 0 && { scheduleCreatedSeconds: Math.min(...creationTimesMs) / 1000 }),
     ...(lags.length > 0 && { archiveLagSeconds: Math.max(...lags) }),
     ...(restorable && { restorable }),
-    ...(rehearsed.length > 0 && { lastRehearsalSeconds: Math.max(...rehearsed) / 1000 }),
+    ...(rehearsalTimesMs.length > 0 && { lastRehearsalSeconds: Math.max(...rehearsalTimesMs) / 1000 }),
   };
 }
 

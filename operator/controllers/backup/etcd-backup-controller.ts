@@ -3,7 +3,7 @@ import { backupKind } from "../../kube/kvorum-kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
-import { missingRecord } from "../../plan/backup/backup-record.ts";
+import { pendingRecordAnnotation } from "../../plan/backup/backup-record.ts";
 import {
   failedStatus,
   startingStatus,
@@ -57,15 +57,15 @@ export class EtcdBackupController {
       case "None":
         return step.retryMs === undefined ? undefined : { requeueAfterMs: step.retryMs };
       case "Wait":
-        await this.#write(backup, pendingStatus(backup, step, nowMs));
+        await this.#writeStatus(backup, pendingStatus(backup, step, nowMs));
         return { requeueAfterMs: POLL_MS };
       case "RecordTarget":
-        await this.#write(backup, startingStatus(backup, step.target, nowMs));
+        await this.#writeStatus(backup, startingStatus(backup, step.target, nowMs));
         return undefined;
       case "CreateJob":
         return this.#createJob(backup, step);
       case "Follow": {
-        const written = await this.#write(
+        const written = await this.#writeStatus(
           backup,
           runningStatus(backup, backupJobName(name, "upload"), step.problem, nowMs),
         );
@@ -76,15 +76,15 @@ export class EtcdBackupController {
         await deleteBackupJob(this.#dependencies, backup, "upload");
         return undefined;
       case "Repeat":
-        await this.#write(backup, lostStatus(backup, step.message, nowMs));
+        await this.#writeStatus(backup, lostStatus(backup, step.message, nowMs));
         return undefined;
       case "Recognize": {
         const note = `this is a copy of a finished backup, so no snapshot is taken: ${step.status.message ?? ""}`;
-        this.#emit(await this.#write(backup, step.status), "BackupRecognized", note);
+        this.#emit(await this.#writeStatus(backup, step.status), "BackupRecognized", note);
         return undefined;
       }
       case "Record": {
-        const written = await this.#write(backup, storedStatus(backup, step.result, nowMs));
+        const written = await this.#writeStatus(backup, storedStatus(backup, step.result, nowMs));
         await failpoint("after-record-backup");
         const { uri = "", sha256 = "", revision = 0 } = written.status ?? {};
         this.#emit(written, "BackupCompleted", `revision ${String(revision)} is stored as ${uri}`);
@@ -92,7 +92,7 @@ export class EtcdBackupController {
         return undefined;
       }
       case "Fail": {
-        const written = await this.#write(backup, failedStatus(backup, step, nowMs));
+        const written = await this.#writeStatus(backup, failedStatus(backup, step, nowMs));
         await failpoint("after-record-backup");
         this.#emit(written, "BackupFailed", step.message);
         if (isUnreadableReason(step.reason)) this.#reportOnCluster(written, step.message);
@@ -104,7 +104,7 @@ export class EtcdBackupController {
   /** Copies a finished backup's status into an annotation, so that a copy of the object can be recognized. */
   async #annotate(backup: EtcdBackup): Promise<EtcdBackup> {
     const { client, informers } = this.#dependencies;
-    const record = missingRecord(backup);
+    const record = pendingRecordAnnotation(backup);
     if (record === undefined) return backup;
     const { name, namespace, resourceVersion } = backup.metadata;
     const patch = { metadata: { resourceVersion, annotations: { [ANNOTATIONS.snapshot]: record } } };
@@ -115,7 +115,14 @@ export class EtcdBackupController {
 
   async #createJob(
     backup: EtcdBackup,
-    { key, clusterUid, clusterId, endpoints, isAlone, claim }: Extract<BackupStep, { readonly kind: "CreateJob" }>,
+    {
+      key,
+      clusterUid,
+      clusterId,
+      endpoints,
+      allowWithoutQuorum,
+      claim,
+    }: Extract<BackupStep, { readonly kind: "CreateJob" }>,
   ): Promise<WorkResult | undefined> {
     const { name, uid: backupUid } = backup.metadata;
     try {
@@ -128,7 +135,7 @@ export class EtcdBackupController {
         backupUid,
         clusterUid,
         clusterId,
-        isAlone,
+        allowWithoutQuorum,
         ...(claim !== undefined && { claim }),
         ...(backup.spec.fromArchive && { fromArchive: backup.spec.fromArchive }),
       } as const;
@@ -136,15 +143,15 @@ export class EtcdBackupController {
     } catch (error) {
       // A quota or an admission policy may reject the Job. Report that in the status, because the user has to act.
       if (!isRefusal(error)) throw error;
-      const refused = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
-      await this.#write(backup, pendingStatus(backup, refused, this.#dependencies.clock.unixMs()));
+      const problem = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
+      await this.#writeStatus(backup, pendingStatus(backup, problem, this.#dependencies.clock.unixMs()));
       return { requeueAfterMs: POLL_MS };
     }
     await failpoint("after-create-backup-job");
     return undefined;
   }
 
-  #write(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
+  #writeStatus(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
     return writeStatus(this.#dependencies, backupKind, backup, status, this.#dependencies.informers.backups);
   }
 

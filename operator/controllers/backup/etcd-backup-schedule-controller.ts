@@ -13,7 +13,7 @@ import {
 } from "../../plan/backup/observed-schedule.ts";
 import { expiredBackups } from "../../plan/backup/retention.ts";
 import { scheduleStatus } from "../../plan/backup/schedule-status.ts";
-import { extraBackup, scheduledBackup, type RequestedBackup } from "../../resources/backup/requested-backup.ts";
+import { unscheduledBackup, scheduledBackup, type RequestedBackup } from "../../resources/backup/requested-backup.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
@@ -46,16 +46,20 @@ export class EtcdBackupScheduleController {
     const observed = observeSchedule(this.#dependencies, schedule);
     const decision = decideSchedule(observed);
     const scheduled =
-      decision.beginMs === undefined
+      decision.backupTimeMs === undefined
         ? undefined
-        : await this.#createBackup(scheduledBackup(schedule, decision.beginMs));
+        : await this.#createBackup(scheduledBackup(schedule, decision.backupTimeMs));
     const archiver = await reconcileArchiver(this.#dependencies, observed);
-    const cause = archiver && decision.beginMs === undefined ? extraBackupCause(observed, archiver) : undefined;
+    const cause = archiver && decision.backupTimeMs === undefined ? extraBackupCause(observed, archiver) : undefined;
     const extra =
-      cause === undefined ? undefined : await this.#createBackup(extraBackup(schedule, observed.nowMs, cause));
-    const { report, requeueAfterMs, rehearsing } = await reconcileRehearsal(this.#dependencies, observed, archiver);
+      cause === undefined ? undefined : await this.#createBackup(unscheduledBackup(schedule, observed.nowMs, cause));
+    const { report, requeueAfterMs, startedBackupName } = await reconcileRehearsal(
+      this.#dependencies,
+      observed,
+      archiver,
+    );
     const created = [scheduled, extra].filter((backup) => backup !== undefined);
-    const status = scheduleStatus(withStartedWork(observed, created, rehearsing), decision, archiver, report);
+    const status = scheduleStatus(withStartedWork(observed, created, startedBackupName), decision, archiver, report);
     const written = await writeStatus(this.#dependencies, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     const { lastGap } = status.archive ?? {};
@@ -90,12 +94,12 @@ export class EtcdBackupScheduleController {
 
   async #enforceRetention(schedule: EtcdBackupSchedule, observed: ObservedSchedule): Promise<void> {
     const retention = retentionPolicy(schedule);
-    if (!retention || expiredBackups(observed.ended, retention, observed.nowMs).length === 0) return;
+    if (!retention || expiredBackups(observed.finishedBackups, retention, observed.nowMs).length === 0) return;
     // A deletion cannot be undone, and a restore or a rehearsal may have begun since the observation.
-    const { ended, backups, nowMs } = observeSchedule(this.#dependencies, schedule);
+    const { finishedBackups, backups, nowMs } = observeSchedule(this.#dependencies, schedule);
     const byName = new Map(backups.map((backup) => [backup.metadata.name, backup]));
     const { client } = this.#dependencies;
-    for (const { name } of expiredBackups(ended, retention, nowMs)) {
+    for (const { name } of expiredBackups(finishedBackups, retention, nowMs)) {
       const backup = byName.get(name);
       if (!backup) continue;
       await failpoint("before-delete-backup");

@@ -33,6 +33,6 @@ export async function externalSource(
     clusterId: "",
     member: endpoints.join(", "),
     endpoints,
-    isAlone: false,
+    allowWithoutQuorum: false,
   };
 }

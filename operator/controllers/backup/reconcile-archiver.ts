@@ -42,10 +42,10 @@ export async function reconcileArchiver(
     const problem = archiveObstacle(observed, cluster) ?? (inputs && (await checkVolumeIsShared(dependencies, inputs)));
     if (problem || !inputs) {
       await removeArchiver(dependencies, schedule);
-      return problem && { trouble: problem };
+      return problem && { unavailableCause: problem };
     }
     if (inputs.cluster.status?.clusterID === undefined)
-      return duringRestore(await fetchArchiverState(dependencies, inputs), inputs);
+      return withRestoringReason(await fetchArchiverState(dependencies, inputs), inputs);
     const desired = archiverDeployment(inputs, dependencies.platform);
     const live = await findOwnedObject(dependencies, schedule, deploymentKind, desired.metadata);
     await dependencies.applier.apply(deploymentKind, desired, live, { remember: () => undefined });
@@ -53,7 +53,7 @@ export async function reconcileArchiver(
   } catch (error) {
     const isForeign = error instanceof ForeignObjectError || error instanceof FormerObjectError;
     if (!isForeign && !isRefusal(error)) throw error;
-    return { trouble: { reason: isForeign ? "ForeignObject" : "ObjectRefused", message: error.message } };
+    return { unavailableCause: { reason: isForeign ? "ForeignObject" : "ObjectRefused", message: error.message } };
   }
 }
 
@@ -61,10 +61,10 @@ export async function reconcileArchiver(
  * Reports the archiver as waiting for a restore. The members are stopped on purpose, so it is expected that it cannot
  * reach them.
  */
-function duringRestore(archiver: ObservedArchiver, { cluster }: ArchiverInputs): ObservedArchiver {
+function withRestoringReason(archiver: ObservedArchiver, { cluster }: ArchiverInputs): ObservedArchiver {
   const message = `the data of EtcdCluster ${cluster.metadata.name} are being replaced, and a new archive starts afterwards`;
   const restoring = { reason: "Restoring", message };
-  if ("trouble" in archiver) return { trouble: restoring };
+  if ("unavailableCause" in archiver) return { unavailableCause: restoring };
   const { problem = restoring } = archiver.state;
   return { state: { ...archiver.state, problem: problem.reason === "ClusterUnreachable" ? restoring : problem } };
 }
@@ -95,7 +95,9 @@ async function checkVolumeIsShared(
   return { reason: "StoreNotShared", message };
 }
 
-const notRunning = (message: string): ObservedArchiver => ({ trouble: { reason: "ArchiverNotRunning", message } });
+const notRunning = (message: string): ObservedArchiver => ({
+  unavailableCause: { reason: "ArchiverNotRunning", message },
+});
 
 async function fetchArchiverState(
   { informers, requestPeer }: ControllerDependencies,

@@ -37,7 +37,7 @@ export interface RehearsalResult {
   readonly report?: RehearsalReport;
   readonly requeueAfterMs: number;
   /** The name of the backup whose rehearsal this reconcile has started. */
-  readonly rehearsing?: string | undefined;
+  readonly startedBackupName?: string | undefined;
 }
 
 /** Starts a schedule's rehearsal when it is due, and reports its result. The Job is deleted once the status has that result. */
@@ -67,14 +67,14 @@ export async function reconcileRehearsal(
     );
     const { uid, annotations, creationTimestamp = "" } = job.metadata;
     const backup = annotations?.[ANNOTATIONS.rehearsalOf] ?? "";
-    const running = {
+    const observedJob = {
       uid,
       backup,
       hasArchive: job.spec?.template.spec?.initContainers?.some(({ name }) => name === ARCHIVE_CONTAINER) === true,
       createdMs: Date.parse(creationTimestamp),
       outcome: await observeJob(dependencies, job, pods),
     };
-    return { report: jobReport(observed, running, nextMs), requeueAfterMs: JOB_POLL_MS };
+    return { report: jobReport(observed, observedJob, nextMs), requeueAfterMs: JOB_POLL_MS };
   }
   if (spec.suspend)
     return {
@@ -94,7 +94,7 @@ export async function reconcileRehearsal(
   );
   const report = pendingReport(schedule, nextMs, problem);
   if (problem) return { report, requeueAfterMs: OBSTACLE_POLL_MS };
-  return { report, requeueAfterMs: JOB_POLL_MS, rehearsing: backupToRehearse(observed)?.metadata.name };
+  return { report, requeueAfterMs: JOB_POLL_MS, startedBackupName: backupToRehearse(observed)?.metadata.name };
 }
 
 const SUSPENDED: JobProblem = { reason: "Suspended", message: "spec.suspend is true" };

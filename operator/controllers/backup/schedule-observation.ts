@@ -24,26 +24,28 @@ export function observeSchedule(dependencies: ControllerDependencies, schedule: 
   const { spec, status } = schedule;
   const isImmediate =
     spec.immediate && status?.nextScheduleTime === undefined && status?.lastScheduleTime === undefined;
-  const rehearsing = findRehearsalJob(dependencies, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
-  const rehearsed = [rehearsing, status?.lastRehearsal?.backup];
-  const rebuilding = storesUsedByRebuilds(dependencies, schedule);
-  const restoring = snapshotsInUse(dependencies, backups);
+  const backupInRehearsal = findRehearsalJob(dependencies, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
+  const rehearsedBackupNames = [backupInRehearsal, status?.lastRehearsal?.backup];
+  const storesInUse = storesUsedByRebuilds(dependencies, schedule);
+  const snapshotKeysInUse = snapshotsInUse(dependencies, backups);
   return {
     nowMs,
     schedule,
     times: spec.suspend ? undefined : computeTimes(schedule, isImmediate, nowMs),
     isImmediate,
-    begunMs: backups.flatMap(scheduledForMs),
+    timesWithBackupMs: backups.flatMap(scheduledForMs),
     active: activeNames(backups),
-    ended: backups
+    finishedBackups: backups
       .flatMap(
         (backup) =>
           finishedBackup(
             backup,
-            rebuilding.has(backup.spec.storeRef.name) || isInUse(dependencies, backup, restoring),
+            storesInUse.has(backup.spec.storeRef.name) || isInUse(dependencies, backup, snapshotKeysInUse),
           ) ?? [],
       )
-      .map((finished) => (rehearsed.includes(finished.name) ? { ...finished, isRehearsed: true } : finished)),
+      .map((finished) =>
+        rehearsedBackupNames.includes(finished.name) ? { ...finished, isRehearsed: true } : finished,
+      ),
     backups,
     obstacle: findObstacle(dependencies, schedule),
   };
@@ -56,7 +58,7 @@ export function observeSchedule(dependencies: ControllerDependencies, schedule: 
 export function withStartedWork(
   observed: ObservedSchedule,
   created: readonly EtcdBackup[],
-  rehearsing: string | undefined,
+  backupInRehearsal: string | undefined,
 ): ObservedSchedule {
   const { schedule } = observed;
   // A backup whose name was already taken may be known, or may belong to something else.
@@ -67,12 +69,14 @@ export function withStartedWork(
       !observed.backups.some((known) => known.metadata.name === metadata.name),
   );
   const backups = [...observed.backups, ...added].toSorted(byName);
-  const ended = [...observed.ended, ...added.flatMap((backup) => finishedBackup(backup, false) ?? [])];
+  const allFinished = [...observed.finishedBackups, ...added.flatMap((backup) => finishedBackup(backup, false) ?? [])];
   return {
     ...observed,
-    begunMs: backups.flatMap(scheduledForMs),
+    timesWithBackupMs: backups.flatMap(scheduledForMs),
     active: activeNames(backups),
-    ended: ended.map((finished) => (finished.name === rehearsing ? { ...finished, isRehearsed: true } : finished)),
+    finishedBackups: allFinished.map((finished) =>
+      finished.name === backupInRehearsal ? { ...finished, isRehearsed: true } : finished,
+    ),
     backups,
   };
 }
@@ -92,10 +96,10 @@ function computeTimes(
   nowMs: number,
 ): ScheduleTimes {
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
-  const seen =
+  const statusWritten =
     status === undefined ? "Never" : status.observedGeneration === metadata.generation ? "Current" : "Before";
   const nextMs = status?.nextScheduleTime === undefined ? undefined : Date.parse(status.nextScheduleTime);
-  const times = scheduleTimes(spec, scheduleCursorMs({ nowMs, createdMs, seen, nextMs }), nowMs);
+  const times = scheduleTimes(spec, scheduleCursorMs({ nowMs, createdMs, statusWritten, nextMs }), nowMs);
   if (times.kind === "Invalid" || !isImmediate) return times;
   // The immediate backup is named after the schedule's creation time, so every reconcile arrives at the same backup.
   return { ...times, dueMs: [createdMs, ...times.dueMs] };
@@ -145,9 +149,13 @@ function snapshotsInUse({ informers }: ControllerDependencies, backups: readonly
 }
 
 /** Checks whether an unfinished restore reads this backup. */
-function isInUse({ informers }: ControllerDependencies, backup: EtcdBackup, restoring: SnapshotsInUse): boolean {
+function isInUse(
+  { informers }: ControllerDependencies,
+  backup: EtcdBackup,
+  snapshotKeysInUse: SnapshotsInUse,
+): boolean {
   const key = backup.status?.key;
-  if (key !== undefined && restoring.get(storeKey(backup))?.has(key) === true) return true;
+  if (key !== undefined && snapshotKeysInUse.get(storeKey(backup))?.has(key) === true) return true;
   return informers.restores.byIndex(BY_BACKUP, keyOf(backup)).some(isUnfinished);
 }
 

@@ -33,7 +33,7 @@ export function desiredClaimRecords(
   const record: ClaimRecord = {
     ...settings,
     release,
-    authorityDigest: caDigest(dependencies, cluster),
+    caDigest: caDigest(dependencies, cluster),
     autoGrowSize: cluster.status.autoGrowSize,
     restores,
   };
@@ -61,12 +61,12 @@ export function adoptionNotice(dependencies: Caches, cluster: EtcdCluster, objec
   if (record.tlsMode === undefined) {
     const modeWarning =
       "the PVCs do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
-    const isGuessed = spec.tls?.mode === undefined && spec.auth?.enabled !== true;
-    return `${isGuessed ? `${modeWarning}. ` : ""}The CA may have changed: clients with TLS need the current ${secret}`;
+    const isModeUnspecified = spec.tls?.mode === undefined && spec.auth?.enabled !== true;
+    return `${isModeUnspecified ? `${modeWarning}. ` : ""}The CA may have changed: clients with TLS need the current ${secret}`;
   }
   const digest = caDigest(dependencies, cluster);
-  const isReplaced = digest !== undefined && (record.authorityDigest ?? digest) !== digest;
-  return isReplaced && record.tlsMode !== "Disabled"
+  const isCAReplaced = digest !== undefined && (record.caDigest ?? digest) !== digest;
+  return isCAReplaced && record.tlsMode !== "Disabled"
     ? `the CA of the deleted cluster is gone: clients need the new ${secret}, or the new Secret of their EtcdUser`
     : undefined;
 }

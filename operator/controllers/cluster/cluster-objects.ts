@@ -63,7 +63,7 @@ function withOrdinal<T>(ordinal: number | undefined, make: (ordinal: number) => 
 export function observedStatefulSet(
   set: StoredStatefulSet | undefined,
   cluster: EtcdCluster,
-  firstUncertified?: number,
+  firstOrdinalWithoutCertificate?: number,
 ): StatefulSet | undefined {
   if (!set) return undefined;
   const observedGeneration =
@@ -73,8 +73,8 @@ export function observedStatefulSet(
   return {
     replicas: set.spec?.replicas ?? 0,
     templateObserved: observedGeneration >= generation,
-    ...(firstUncertified !== undefined && { firstUncertified }),
-    ...(template && !belongsToIncarnation(template, incarnationOf(cluster)) && { isFormer: true }),
+    ...(firstOrdinalWithoutCertificate !== undefined && { firstOrdinalWithoutCertificate }),
+    ...(template && !belongsToIncarnation(template, incarnationOf(cluster)) && { isForFormerData: true }),
     ...(isOrphaning(set) && { isOrphaning: true }),
   };
 }
@@ -103,11 +103,11 @@ export function observedPod(
     terminating: deletionTimestamp !== undefined,
     ready: ready?.status === "True" && deletionTimestamp === undefined,
     upToDate: isFromTemplate(pod.metadata, set?.spec?.template) && !needsRestart(pod, set),
-    sinceMs: deletedMs(pod) ?? (since === undefined ? 0 : Date.parse(since)),
+    sinceMs: deletionRequestedMs(pod) ?? (since === undefined ? 0 : Date.parse(since)),
     ...(problem !== undefined && { problem }),
     ...startState(pod),
-    ...(withdrawnAt !== undefined && { withdrawnMs: Date.parse(withdrawnAt) }),
-    ...(!belongsToIncarnation(pod, incarnationOf(cluster)) && { isFormer: true }),
+    ...(withdrawnAt !== undefined && { leftServiceMs: Date.parse(withdrawnAt) }),
+    ...(!belongsToIncarnation(pod, incarnationOf(cluster)) && { isForFormerData: true }),
     ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set) || belongsToEarlierSet(pod, set)) && {
       isOrphan: true,
     }),
@@ -124,7 +124,9 @@ function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCras
  * Returns when the pod's deletion was requested. The deletion timestamp is the end of the grace period, and the kubelet
  * may report the pod as ready until then.
  */
-function deletedMs({ metadata: { deletionTimestamp, deletionGracePeriodSeconds = 0 } }: StoredPod): number | undefined {
+function deletionRequestedMs({
+  metadata: { deletionTimestamp, deletionGracePeriodSeconds = 0 },
+}: StoredPod): number | undefined {
   return deletionTimestamp === undefined
     ? undefined
     : Date.parse(deletionTimestamp) - deletionGracePeriodSeconds * 1000;
@@ -153,7 +155,7 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
  * Returns the size of the smallest volume. A pending claim does not count, because it may be granted more than it
  * requests.
  */
-export function grantedBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): number {
+export function smallestVolumeBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): number {
   const sizes = claims.flatMap(({ claim: { spec, status } }) => {
     if (status?.phase === "Pending") return [];
     const size = status?.capacity?.["storage"] ?? spec?.resources?.requests?.["storage"];

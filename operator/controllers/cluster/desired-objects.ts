@@ -23,16 +23,16 @@ import { objectNames } from "./object-names.ts";
 import type { ObjectsWithSecrets } from "../tls/observe-member-secrets.ts";
 import { usesTls } from "../tls/observe-tls.ts";
 import { ownObject } from "../own-object.ts";
-import { selectsServing, desiredServingLabels } from "./serving-labels.ts";
+import { canSelectByServingLabel, desiredServingLabels } from "./serving-labels.ts";
 
 /** The observed state, other than the spec, that the desired objects depend on. */
 export interface DesiredInputs {
-  readonly change: TemplateChange | undefined;
+  readonly templateChange: TemplateChange | undefined;
   readonly minAvailable: number | undefined;
   /** Whether the members get a NetworkPolicy if the spec leaves that unset. */
   readonly isRestricted: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
-  readonly outside: readonly ExternalAddress[];
+  readonly externalAddresses: readonly ExternalAddress[];
   /** The TLS mode with which clients can reach every member. */
   readonly tlsMode: TlsMode;
 }
@@ -46,41 +46,42 @@ export function desiredObjects(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
-  { change, minAvailable, isRestricted, outside, tlsMode }: DesiredInputs,
+  { templateChange, minAvailable, isRestricted, externalAddresses, tlsMode }: DesiredInputs,
 ): readonly DesiredObject[] {
   const { statefulSet, claims, pods, secrets } = objects;
   const names = objectNames(dependencies, cluster, statefulSet);
-  const budget = dependencies.informers.disruptionBudgets.get(
+  const disruptionBudget = dependencies.informers.disruptionBudgets.get(
     keyText({ name: names.budget, namespace: cluster.metadata.namespace }),
   );
   const trustSource = hasCertificateFor(cluster, "Connection")
     ? certificateData(dependencies, cluster, "Connection")
     : memberData(dependencies, cluster)[0];
   const baseObjects = buildClusterObjects(cluster, dependencies.platform, {
-    statefulSet: statefulSet && change && statefulSetState(statefulSet, change),
+    statefulSet: statefulSet && templateChange && statefulSetState(statefulSet, templateChange),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
     // While the voters are unknown, the disruption budget stays unchanged.
-    minAvailable: minAvailable ?? Number(budget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
+    minAvailable:
+      minAvailable ?? Number(disruptionBudget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
     names,
     selectsIncarnation: pods.every(
       ({ pod }) =>
         pod.metadata.labels?.[LABELS.life] !== undefined || !belongsToIncarnation(pod, incarnationOf(cluster)),
     ),
-    selectsServing: selectsServing(objects),
+    selectsServing: canSelectByServingLabel(objects),
     isRestricted,
     areMetricsOpen: areMetricsOpen(dependencies, cluster),
-    unusedSecrets: secrets.spare,
+    unusedSecrets: secrets.unused,
     connection: {
       hasTls: tlsMode === "Required",
       ca: tlsMode === "Disabled" ? undefined : secretText(trustSource, "ca.crt"),
     },
     tls: usesTls(cluster, objects)
       ? {
-          isServed: pods.every(({ pod }) => podTlsMode(pod) !== "Disabled"),
+          isAcceptedByAllMembers: pods.every(({ pod }) => podTlsMode(pod) !== "Disabled"),
           hasCA: certificateData(dependencies, cluster, "Authority") !== undefined,
-          outsideHosts: outside.map(({ host }) => host),
+          externalHosts: externalAddresses.map(({ host }) => host),
           members: secrets.needed,
-          mounted: secrets.mounted,
+          mountedOrdinals: secrets.mounted,
         }
       : undefined,
   });

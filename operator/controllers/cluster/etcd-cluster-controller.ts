@@ -31,7 +31,7 @@ import { StepTracker } from "./step-tracker.ts";
 /** The delay before the reconcile that follows a step. A step's changes outside Kubernetes cause no watch event. */
 const AFTER_STEP_MS = 50;
 /** The delay after a step that was attempted and is not possible yet. */
-const NOT_YET_MS = 1000;
+const STEP_RETRY_MS = 1000;
 /** The longest interval between reconciles. A member can become unhealthy without any change in Kubernetes. */
 const MAX_REQUEUE_MS = 10_000;
 
@@ -96,8 +96,8 @@ export class EtcdClusterController {
   async #recordDecision(cluster: EtcdCluster, { observation }: Observed, decision: Decision): Promise<EtcdCluster> {
     const { informers, clusterMetrics } = this.#dependencies;
     const status = clusterStatus(observation, decision, cluster, {
-      refreshesNumbers: this.#shouldRefreshStats(cluster),
-      backups: this.#backups(cluster),
+      shouldRefreshStats: this.#shouldRefreshStats(cluster),
+      backups: this.#backupReadiness(cluster),
     });
     const written = await writeStatus(this.#dependencies, clusterKind, cluster, status, informers.clusters).catch(
       (error: unknown) => {
@@ -114,7 +114,7 @@ export class EtcdClusterController {
     return written;
   }
 
-  #backups(cluster: EtcdCluster): BackupReadiness {
+  #backupReadiness(cluster: EtcdCluster): BackupReadiness {
     const { backups, schedules } = this.#dependencies.informers;
     return backupReadiness({
       clusterUid: cluster.metadata.uid,
@@ -147,7 +147,7 @@ export class EtcdClusterController {
       if (outcome.kind === "NotYet") {
         const isNew = this.#steps.recordWait(uid, step, outcome.cause);
         if (isNew) this.#log(cluster, decision, `${stepNote(decision)}: ${outcome.cause}`);
-        return { requeueAfterMs: NOT_YET_MS };
+        return { requeueAfterMs: STEP_RETRY_MS };
       }
       const event = stepEvent(decision);
       if (event) this.#emit(cluster, event);

@@ -40,7 +40,7 @@ export function observeOwnedObject(
     kind: desiredObject.kind,
     name: desiredObject.name,
     state: objectState(dependencies, cluster, desiredObject),
-    ...(certificate && { podsWithout: podsWithoutCertificate(cluster, certificate, layout) }),
+    ...(certificate && { maxPodsIfMissing: podsWithoutCertificate(cluster, certificate, layout) }),
   };
 }
 

@@ -13,22 +13,22 @@ export function desiredServingLabels(
   nowMs: number,
 ): readonly DesiredObject[] {
   const { type, phase, target } = cluster.status?.operation ?? {};
-  const renewed =
+  const replacedOrdinal =
     type === "Renew" && phase === "RemoveMember" ? ordinalOfPod(cluster.metadata.name, target ?? "") : undefined;
-  const stays = (ordinal: number): boolean => ordinal < cluster.spec.replicas && ordinal !== renewed;
-  const shrinks =
-    pods.some(({ ordinal }) => !stays(ordinal)) &&
-    pods.some(({ ordinal, pod }) => stays(ordinal) && observedPod(ordinal, pod, cluster, statefulSet).ready);
+  const isRemaining = (ordinal: number): boolean => ordinal < cluster.spec.replicas && ordinal !== replacedOrdinal;
+  const isShrinking =
+    pods.some(({ ordinal }) => !isRemaining(ordinal)) &&
+    pods.some(({ ordinal, pod }) => isRemaining(ordinal) && observedPod(ordinal, pod, cluster, statefulSet).ready);
   return pods.map(({ ordinal, pod: { metadata } }) => {
-    const serves = !shrinks || stays(ordinal);
-    const label = metadata.labels?.[LABELS.serving] ?? (shrinks ? undefined : "true");
-    const isUpToDate = label === String(serves) || metadata.deletionTimestamp !== undefined;
+    const shouldServe = !isShrinking || isRemaining(ordinal);
+    const label = metadata.labels?.[LABELS.serving] ?? (isShrinking ? undefined : "true");
+    const isUpToDate = label === String(shouldServe) || metadata.deletionTimestamp !== undefined;
     const patch = {
       metadata: {
         uid: metadata.uid,
-        labels: { [LABELS.serving]: String(serves) },
+        labels: { [LABELS.serving]: String(shouldServe) },
         // In a merge patch, null removes the key.
-        annotations: { [ANNOTATIONS.withdrawnAt]: serves ? null : new Date(nowMs).toISOString() },
+        annotations: { [ANNOTATIONS.withdrawnAt]: shouldServe ? null : new Date(nowMs).toISOString() },
       },
     };
     return { kind: "Pod", name: metadata.name, patch: isUpToDate ? undefined : patch };
@@ -36,10 +36,10 @@ export function desiredServingLabels(
 }
 
 /** Whether the client Service may select by the label: every pod has it, and every new pod will. */
-export function selectsServing({ pods, statefulSet }: ClusterObjects): boolean {
-  const labelled = [
+export function canSelectByServingLabel({ pods, statefulSet }: ClusterObjects): boolean {
+  const podMetadata = [
     ...(statefulSet ? [statefulSet.spec?.template.metadata] : []),
     ...pods.flatMap(({ pod }) => (pod.metadata.deletionTimestamp === undefined ? [pod.metadata] : [])),
   ];
-  return labelled.every((metadata) => metadata?.labels?.[LABELS.serving] !== undefined);
+  return podMetadata.every((metadata) => metadata?.labels?.[LABELS.serving] !== undefined);
 }

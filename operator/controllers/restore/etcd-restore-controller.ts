@@ -49,15 +49,15 @@ export class EtcdRestoreController {
       case "None":
         return undefined;
       case "Start": {
-        const written = await this.#write(restore, startedStatus(restore, nowMs));
+        const written = await this.#writeStatus(restore, startedStatus(restore, nowMs));
         this.#emit(written, "RestoreStarted", `restoring EtcdCluster ${restore.spec.clusterName}`);
         return undefined;
       }
       case "Wait":
-        await this.#write(restore, progressStatus(restore, step, nowMs));
+        await this.#writeStatus(restore, progressStatus(restore, step, nowMs));
         return { requeueAfterMs: POLL_MS };
       case "RecordTarget": {
-        const written = await this.#write(restore, resolvedStatus(restore, step.snapshot, nowMs));
+        const written = await this.#writeStatus(restore, resolvedStatus(restore, step.snapshot, nowMs));
         if (step.found !== undefined) this.#emit(written, "BackupFound", step.found);
         return undefined;
       }
@@ -75,17 +75,17 @@ export class EtcdRestoreController {
       case "CreateCluster":
         return this.#createCluster(restore, step.snapshot);
       case "Complete": {
-        const written = await this.#write(restore, completedStatus(restore, step, nowMs));
+        const written = await this.#writeStatus(restore, completedStatus(restore, step, nowMs));
         this.#emit(written, "RestoreCompleted", written.status?.message ?? "");
         return undefined;
       }
       case "Skip": {
-        const written = await this.#write(restore, skippedStatus(restore, nowMs));
+        const written = await this.#writeStatus(restore, skippedStatus(restore, nowMs));
         this.#emit(written, "AlreadyRestored", written.status?.message ?? "");
         return undefined;
       }
       case "Fail": {
-        const written = await this.#write(restore, failedRestoreStatus(restore, step, nowMs));
+        const written = await this.#writeStatus(restore, failedRestoreStatus(restore, step, nowMs));
         this.#emit(written, "RestoreFailed", step.message);
         return undefined;
       }
@@ -140,7 +140,7 @@ export class EtcdRestoreController {
     );
   }
 
-  #write(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
+  #writeStatus(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
     return writeStatus(this.#dependencies, restoreKind, restore, status, this.#dependencies.informers.restores);
   }
 

@@ -43,8 +43,8 @@ export async function observeRestore(
       )
       .map(({ metadata }) => metadata.name)
       .toSorted(),
-    recorded: readRecord(informers.claims.byIndex(BY_CLUSTER, toKey(clusterName))).restores,
-    check: await sourceJobOutcome(dependencies, restore, "check"),
+    completedRestores: readRecord(informers.claims.byIndex(BY_CLUSTER, toKey(clusterName))).restores,
+    verifyJob: await sourceJobOutcome(dependencies, restore, "check"),
     fetch: cluster
       ? fetchOutcome(await restoreJobOutcome(dependencies, cluster), restoredVolume(dependencies, cluster))
       : { kind: "NotBegun" },

@@ -25,7 +25,7 @@ type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 export interface ObservedMemberSecrets {
   readonly needed: MemberSecrets;
   /** The names of the Secrets that exist but are not needed. */
-  readonly spare: readonly string[];
+  readonly unused: readonly string[];
   /** The ordinals whose pods already mount a per-member Secret. */
   readonly mounted: readonly number[];
   /** The layout that new pods mount. */
@@ -33,7 +33,7 @@ export interface ObservedMemberSecrets {
   /** Whether all Secrets of that layout exist. */
   readonly allExist: boolean;
   /** The first ordinal beyond the StatefulSet's replicas whose pod would have no certificate, if any. */
-  readonly firstUncertified: number | undefined;
+  readonly firstOrdinalWithoutCertificate: number | undefined;
 }
 
 /** A cluster's StatefulSet, pods and claims, with the state of its member Secrets. */
@@ -67,11 +67,13 @@ function observeMemberSecrets(
     needed,
     // The shared Secret stays until each member has its own, because it is the only record of the CAs that members
     // trust.
-    spare: hasSecretsFor(desired) ? stored.filter((name) => !names.includes(name)) : [],
+    unused: hasSecretsFor(desired) ? stored.filter((name) => !names.includes(name)) : [],
     mounted: state.template === "PerMember" ? ORDINALS.slice(0, replicas) : [],
     layout,
     allExist: hasSecretsFor(layout),
-    firstUncertified: futureOrdinals.find((ordinal) => !exists(memberSecretName(cluster.metadata.name, ordinal))),
+    firstOrdinalWithoutCertificate: futureOrdinals.find(
+      (ordinal) => !exists(memberSecretName(cluster.metadata.name, ordinal)),
+    ),
   };
 }
 
@@ -107,7 +109,7 @@ function layoutState(
   return {
     template: podSecretLayout(statefulSet?.spec?.template),
     pods: pods.flatMap(({ pod }) => (belongsToCluster(pod, metadata.uid) ? (podSecretLayout(pod) ?? []) : [])),
-    canFallBack: !statefulSet && shared !== undefined && shared.metadata.deletionTimestamp === undefined,
+    canFallBackToShared: !statefulSet && shared !== undefined && shared.metadata.deletionTimestamp === undefined,
     canSign: canSign(dependencies, cluster),
     size: Math.max(1, ...counts, ...ordinals.map((ordinal) => ordinal + 1)),
   };

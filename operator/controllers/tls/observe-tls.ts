@@ -45,11 +45,13 @@ export function nextTls(
   const mode = desiredTls(cluster, objects);
   // Keep TLS until authentication is known to be off. Without a certificate, the operator could not even disable
   // authentication.
-  const hasLogin = (modes.length > 0 ? modes : [template ?? "Disabled"]).some((podMode) => podMode !== "Disabled");
-  const mayLoseLogin = mode === "Disabled" && hasLogin && cluster.status?.auth?.enabled !== false;
+  const acceptsCertificates = (modes.length > 0 ? modes : [template ?? "Disabled"]).some(
+    (podMode) => podMode !== "Disabled",
+  );
+  const mustKeepTls = mode === "Disabled" && acceptsCertificates && cluster.status?.auth?.enabled !== false;
   // The operator's certificate is required as well as the members', or the operator could not manage them.
   const hasOperatorCertificate = certificateData(dependencies, cluster, "Operator") !== undefined;
-  return nextTlsMode(mayLoseLogin ? "Optional" : mode, {
+  return nextTlsMode(mustKeepTls ? "Optional" : mode, {
     template,
     pods: modes,
     hasCertificates: hasOperatorCertificate && objects.secrets.allExist,
@@ -75,13 +77,13 @@ export function observedTls(
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
 ): ObservedTls {
-  const pods = podModes(cluster, objects);
+  const modes = podModes(cluster, objects);
   const next = nextTls(dependencies, cluster, objects);
   const notice = adoptionNotice(dependencies, cluster, objects);
-  const mode = pods.length > 0 ? commonTlsMode(pods) : next;
+  const mode = modes.length > 0 ? commonTlsMode(modes) : next;
   const current = {
     mode,
-    isAhead: next !== "Disabled",
+    newPodsUseTls: next !== "Disabled",
     ...(notice !== undefined && mode !== "Disabled" && { notice }),
   };
   if (!usesTls(cluster, objects)) return current;
@@ -92,8 +94,8 @@ export function observedTls(
       caSecret,
       nowMs,
     });
-    const isOwnerRenewed = hasProvidedCa(cluster, desired) || desired.providedSecret !== undefined;
-    return result ? [isOwnerRenewed ? { ...result, renewalMs: Infinity } : result] : [];
+    const isRenewedExternally = hasProvidedCa(cluster, desired) || desired.providedSecret !== undefined;
+    return result ? [isRenewedExternally ? { ...result, renewalMs: Infinity } : result] : [];
   });
   if (evaluations.length === 0) return current;
   const renewalMs = Math.min(...evaluations.map((evaluation) => evaluation.renewalMs));

@@ -10,7 +10,7 @@ import { isProvidedCertificateCurrent } from "./provided-certificate.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { caExpiresSoon } from "../../certificates/provided-ca.ts";
-import { hasProvidedCa, isProvidedCa } from "./provided-ca.ts";
+import { hasProvidedCa, isProvidedCaCurrent } from "./provided-ca.ts";
 import { inheritedData, memberData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
 import { writeCertificate } from "./write-certificate.ts";
@@ -27,7 +27,7 @@ export function certificateState(
     return isProvidedCertificateCurrent(dependencies, cluster, desired, secret.data) ? "AsWanted" : "Different";
   if (desired.purpose === "Authority" && observeCa(dependencies, cluster).isAnnouncementComplete) return "Different";
   if (hasProvidedCa(cluster, desired)) {
-    const isCopied = isProvidedCa(dependencies, cluster, secret.data);
+    const isCopied = isProvidedCaCurrent(dependencies, cluster, secret.data);
     return isCopied && !caExpiresSoon(secret.data, dependencies.clock.unixMs()) ? "AsWanted" : "Different";
   }
   const caSecret = certificateData(dependencies, cluster, "Authority");
@@ -51,7 +51,7 @@ export function applyCertificate(
     dependencies,
     cluster,
     { ...desired, hosts },
-    { owner: cluster, cached, former: cached?.data },
+    { owner: cluster, cached, reusableData: cached?.data },
   );
 }
 
@@ -60,8 +60,12 @@ export function applyCertificate(
  * a node that has lost its member still routes clients to every member.
  */
 function commonHosts(dependencies: ControllerDependencies, cluster: EtcdCluster): readonly string[] {
-  const other = secretCertificate(memberData(dependencies, cluster)[0] ?? inheritedData(dependencies, cluster)[0]);
-  return other ? certificateHosts(other).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`)) : [];
+  const otherCertificate = secretCertificate(
+    memberData(dependencies, cluster)[0] ?? inheritedData(dependencies, cluster)[0],
+  );
+  return otherCertificate
+    ? certificateHosts(otherCertificate).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`))
+    : [];
 }
 
 /** Deletes one of the cluster's Secrets that is not needed. */

@@ -20,7 +20,11 @@ export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<DesiredCe
 }
 
 /** Checks whether the cluster's own CA Secret is a copy of the latest provided CA. */
-export function isProvidedCa(dependencies: Caches, cluster: EtcdCluster, ownData: SecretData | undefined): boolean {
+export function isProvidedCaCurrent(
+  dependencies: Caches,
+  cluster: EtcdCluster,
+  ownData: SecretData | undefined,
+): boolean {
   const provided = providedCAData(dependencies, cluster);
   return provided !== undefined && isCopyOfProvidedCA(ownData, provided);
 }

@@ -26,7 +26,7 @@ export interface CertificateTarget {
   /** The Secret, if it is in the cache. */
   readonly cached: StoredSecret | undefined;
   /** The existing data that may be reused. */
-  readonly former: SecretData | undefined;
+  readonly reusableData: SecretData | undefined;
 }
 
 /** Creates or updates a certificate Secret. The cluster's CA signs the certificate, unless the user provides it. */
@@ -34,7 +34,7 @@ export async function writeCertificate(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   desired: DesiredCertificate,
-  { owner, cached, former }: CertificateTarget,
+  { owner, cached, reusableData }: CertificateTarget,
 ): Promise<void> {
   const { client, informers } = dependencies;
   const { namespace } = cluster.metadata;
@@ -59,7 +59,7 @@ export async function writeCertificate(
     dependencies,
     cluster,
     desired,
-    former,
+    reusableData,
   );
   if (cached) {
     const { resourceVersion } = cached.metadata;
@@ -76,22 +76,23 @@ async function caSecretData(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   desired: DesiredCertificate,
-  former: SecretData | undefined,
+  reusableData: SecretData | undefined,
 ): Promise<Readonly<Record<string, string>>> {
   if (observeCa(dependencies, cluster).isAnnouncementComplete)
     return announcementCompleteData(dependencies.clock.unixMs());
   const newData = hasProvidedCa(cluster, desired)
     ? await importProvidedCA(dependencies, cluster, desired)
-    : await issuedData(dependencies, cluster, desired, former);
-  const isFirst = !former && [...leafData(dependencies, cluster), ...inheritedData(dependencies, cluster)].length === 0;
-  return isFirst ? newData : successorCAData(newData, former, dependencies.clock.unixMs());
+    : await issuedData(dependencies, cluster, desired, reusableData);
+  const isFirstCA =
+    !reusableData && [...leafData(dependencies, cluster), ...inheritedData(dependencies, cluster)].length === 0;
+  return isFirstCA ? newData : successorCAData(newData, reusableData, dependencies.clock.unixMs());
 }
 
 async function issuedData(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   desired: DesiredCertificate,
-  former: SecretData | undefined,
+  reusableData: SecretData | undefined,
 ): Promise<Readonly<Record<string, string>>> {
   if (desired.providedSecret !== undefined) return importProvidedCertificate(dependencies, cluster, desired);
   const caSecret = certificateData(dependencies, cluster, "Authority");
@@ -99,7 +100,7 @@ async function issuedData(
   const { issueSecret } = await import("../../certificates/issue-secret.ts");
   const nowMs = dependencies.clock.unixMs();
   const [others, inherited] = [leafData(dependencies, cluster), inheritedData(dependencies, cluster)];
-  const data = await issueSecret(desired, { caSecret, former, others, inherited, nowMs });
+  const data = await issueSecret(desired, { caSecret, former: reusableData, others, inherited, nowMs });
   const problem = evaluateCertificate(data, desired, { caSecret, nowMs })?.problem;
   // Fail here, or every reconcile would write another unusable certificate.
   if (problem !== undefined)

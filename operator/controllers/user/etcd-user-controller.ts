@@ -34,7 +34,7 @@ const AFTER_CHANGE_MS = 200;
 const DRIFT_CHECK_INTERVAL_MS = 300_000;
 
 /** The reasons that need manual intervention. */
-const REFUSALS: ReadonlySet<UserReason> = new Set([
+const ACTION_NEEDED_REASONS: ReadonlySet<UserReason> = new Set([
   "NameReserved",
   "NameTaken",
   "UserExists",
@@ -78,7 +78,7 @@ export class EtcdUserController {
 
   async #execute({ user, cluster }: UserObservation, step: UserStep): Promise<WorkResult | undefined> {
     if (step.kind === "Requeue") return { requeueAfterMs: POLL_MS };
-    if (step.kind === "Wait") return this.#refuse(user, step.reason, step.message);
+    if (step.kind === "Wait") return this.#reportNotReady(user, step.reason, step.message);
     if (!cluster) return undefined;
     switch (step.kind) {
       case "RecordTarget":
@@ -87,7 +87,7 @@ export class EtcdUserController {
       case "Change":
         return this.#change(user, cluster, step);
       case "WriteSecret":
-        if (step.isSettled) this.#markVerified(user, cluster);
+        if (step.isLastStep) this.#markVerified(user, cluster);
         return this.#writeSecret(user, cluster);
       case "SetPassword":
         return this.#setPassword(user, cluster);
@@ -101,21 +101,21 @@ export class EtcdUserController {
   async #setPassword(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
     const password = storedPassword(this.#dependencies, user);
     const result = await setPassword(this.#dependencies, user, cluster, password);
-    if (!result.ok) return this.#fail(user, result.failure);
+    if (!result.ok) return this.#reportEtcdFailure(user, result.failure);
     // The Secret may have changed meanwhile.
     if (password === storedPassword(this.#dependencies, user)) this.#markVerified(user, cluster);
     return { requeueAfterMs: 0 };
   }
 
-  #fail(user: EtcdUser, { kind, message }: EtcdFailure): Promise<WorkResult> {
-    return this.#refuse(user, TRANSIENT_FAILURES.has(kind) ? "ClusterUnavailable" : "ChangeRefused", message);
+  #reportEtcdFailure(user: EtcdUser, { kind, message }: EtcdFailure): Promise<WorkResult> {
+    return this.#reportNotReady(user, TRANSIENT_FAILURES.has(kind) ? "ClusterUnavailable" : "ChangeRefused", message);
   }
 
   async #recordUser(user: EtcdUser, cluster: EtcdCluster): Promise<void> {
     const fields = { user: userName(user), clusterUID: cluster.metadata.uid };
     const message = `creating user ${fields.user}`;
     const status = userStatus(user, { reason: "MakingUser", message }, this.#dependencies.clock.unixMs());
-    await this.#write(user, { ...status, ...fields });
+    await this.#writeStatus(user, { ...status, ...fields });
     await failpoint("after-latch-user");
   }
 
@@ -126,7 +126,7 @@ export class EtcdUserController {
   ): Promise<WorkResult> {
     const changed = await changeUser(this.#dependencies, user, cluster, changes);
     await failpoint("after-change-user");
-    if (!changed.ok) return this.#fail(user, changed.failure);
+    if (!changed.ok) return this.#reportEtcdFailure(user, changed.failure);
     const drift = describeDrift(changes);
     if (isRepair)
       this.#emit(
@@ -144,9 +144,9 @@ export class EtcdUserController {
       await writeUserSecret(this.#dependencies, user, cluster);
     } catch (error) {
       if (isFault(error, "Forbidden", "Invalid"))
-        return this.#refuse(user, "SecretRefused", `the API server rejected the request to ${error.message}`);
+        return this.#reportNotReady(user, "SecretRefused", `the API server rejected the request to ${error.message}`);
       if (!(error instanceof ForeignObjectError)) throw error;
-      return this.#refuse(user, "SecretExists", error.message);
+      return this.#reportNotReady(user, "SecretExists", error.message);
     }
     await failpoint("after-write-user-secret");
     return { requeueAfterMs: 0 };
@@ -162,7 +162,7 @@ export class EtcdUserController {
     return { requeueAfterMs: POLL_MS };
   }
 
-  async #refuse(user: EtcdUser, reason: UserReason, message: string): Promise<WorkResult> {
+  async #reportNotReady(user: EtcdUser, reason: UserReason, message: string): Promise<WorkResult> {
     await this.#setReadyCondition(user, reason, message);
     return { requeueAfterMs: POLL_MS };
   }
@@ -170,13 +170,16 @@ export class EtcdUserController {
   /** Writes the Ready condition. It emits an event only if the reason differs from that in the previous status. */
   async #setReadyCondition(user: EtcdUser, reason: UserReason, message: string): Promise<void> {
     const previousReason = findCondition(user.status?.conditions, "Ready")?.reason;
-    const written = await this.#write(user, userStatus(user, { reason, message }, this.#dependencies.clock.unixMs()));
+    const written = await this.#writeStatus(
+      user,
+      userStatus(user, { reason, message }, this.#dependencies.clock.unixMs()),
+    );
     if (previousReason === reason) return;
     if (reason === "UserReady") this.#emit(written, reason, message);
-    if (REFUSALS.has(reason)) this.#emit(written, "UserRefused", message);
+    if (ACTION_NEEDED_REASONS.has(reason)) this.#emit(written, "UserRefused", message);
   }
 
-  #write(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
+  #writeStatus(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
     return writeStatus(this.#dependencies, userKind, user, status, this.#dependencies.informers.users);
   }
 
@@ -227,8 +230,8 @@ const DRIFT_DESCRIPTIONS = {
   Grant: "a permission was missing",
   Revoke: "it had an extra permission",
   AddUser: "the user had been deleted",
-  GiveRole: "a role was missing",
-  TakeRole: "it had an extra role",
+  GrantRole: "a role was missing",
+  RevokeRole: "it had an extra role",
   DeleteUser: "",
   DeleteRole: "",
 } as const;

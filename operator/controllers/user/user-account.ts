@@ -54,7 +54,7 @@ function accountNames(user: EtcdUser): AccountNames {
 async function withCluster<T>(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  request: (client: ReturnType<MemberClients["of"]>) => Promise<EtcdResult<T>>,
+  request: (client: ReturnType<MemberClients["clientFor"]>) => Promise<EtcdResult<T>>,
 ): Promise<EtcdResult<T>> {
   const { statefulSet, pods } = clusterObjects(dependencies.informers, cluster);
   const endpoints = pods
@@ -62,5 +62,5 @@ async function withCluster<T>(
     .toSorted((a, b) => Number(b.isReady) - Number(a.isReady))
     .flatMap(({ pod }) => clientEndpoint(pod) ?? []);
   if (endpoints.length === 0) return failed("Unreachable", "the cluster has no pod with an IP address");
-  return request(clusterClients(dependencies, cluster).of(...endpoints));
+  return request(clusterClients(dependencies, cluster).clientFor(...endpoints));
 }

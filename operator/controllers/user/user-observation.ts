@@ -1,5 +1,5 @@
 import { keyPermissions } from "../../etcd/key-permissions.ts";
-import { firstUser } from "../../plan/user/first-user.ts";
+import { chooseUserOwner } from "../../plan/user/choose-user-owner.ts";
 import type { UserObservation } from "../../plan/user/user-step.ts";
 import { allowedPeerNames } from "../../resources/tls/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -12,12 +12,12 @@ import { hasUserSecret } from "./user-secret.ts";
 /** Builds the observation that `userStep` decides on from the informer caches, except for the account in etcd. */
 export function observeUser(dependencies: ControllerDependencies, user: EtcdUser): Omit<UserObservation, "account"> {
   const cluster = findUserCluster(dependencies, user);
-  const first = firstUser(dependencies.informers.users.byIndex(BY_ACCOUNT, accountKey(user)));
+  const accountOwner = chooseUserOwner(dependencies.informers.users.byIndex(BY_ACCOUNT, accountKey(user)));
   return {
     user,
     cluster,
     isReserved: allowedPeerNames(user.spec.clusterRef.name).includes(userName(user)),
-    conflictingUser: first?.metadata.uid === user.metadata.uid ? undefined : first?.metadata.name,
+    conflictingUser: accountOwner?.metadata.uid === user.metadata.uid ? undefined : accountOwner?.metadata.name,
     desired: {
       permissions: keyPermissions(user.spec.permissions),
       roles: [userRole(user.metadata.name), ...(user.spec.roles ?? [])],

@@ -46,11 +46,11 @@ export function writeUserSecret(
   const cached = findUserSecret(dependencies, user);
   // If the members have stopped trusting the CA that signed this Secret, discard its data so that the user stops
   // trusting that CA too.
-  const former = isTrustedByMembers(dependencies, cluster, cached) ? cached?.data : undefined;
+  const reusableData = isTrustedByMembers(dependencies, cluster, cached) ? cached?.data : undefined;
   return writeCertificate(dependencies, cluster, desiredCertificate(dependencies, user, cluster), {
     owner: user,
     cached,
-    former,
+    reusableData,
   });
 }
 

@@ -14,9 +14,9 @@ const BACKUP_DISCOVERY_MS = 15_000;
 const BACKUP_TIME_MARGIN_MS = 10_000;
 
 /** The state that the archiver reported, or the reason why there is no report. */
-export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: JobProblem };
+export type ObservedArchiver = { readonly state: ArchiverState } | { readonly unavailableCause: JobProblem };
 
-type Archiving = ConditionUpdate<"Archiving">;
+type ArchivingCondition = ConditionUpdate<"Archiving">;
 
 /** Returns the reason why a schedule with `spec.archive` should not run an archiver at the moment, if there is one. */
 export function archiveObstacle(
@@ -47,17 +47,17 @@ export function archivedClusterId({ status }: EtcdCluster): string | undefined {
 export function archiveStatus(
   observed: ObservedSchedule,
   archiver: ObservedArchiver,
-): { readonly archive: ArchiveStatus; readonly condition: Archiving } {
+): { readonly archive: ArchiveStatus; readonly condition: ArchivingCondition } {
   const { nowMs, schedule } = observed;
   const { lagSeconds: _lag, ...previousArchive } = schedule.status?.archive ?? {};
-  if ("trouble" in archiver) {
+  if ("unavailableCause" in archiver) {
     const previousCondition = findCondition(schedule.status?.conditions, "Archiving");
     const sinceMs = previousCondition?.status === "False" ? Date.parse(previousCondition.lastTransitionTime) : nowMs;
-    const isExpected = ["Suspended", "Hibernated", "ClusterNotFound"].includes(archiver.trouble.reason);
+    const isExpected = ["Suspended", "Hibernated", "ClusterNotFound"].includes(archiver.unavailableCause.reason);
     const archive = isExpected
       ? trimToRetention(previousArchive, observed)
       : { ...previousArchive, lagSeconds: roundLag((nowMs - sinceMs) / 1000) };
-    return { archive, condition: notArchiving(archiver.trouble) };
+    return { archive, condition: notArchiving(archiver.unavailableCause) };
   }
   const reported = archiver.state.archive;
   const archive = {
@@ -128,7 +128,7 @@ function preservedFields(
   return { ...(lastGap !== undefined && { lastGap }), ...(previous && { previous }) };
 }
 
-function archivingCondition(observed: ObservedSchedule, state: ArchiverState): Archiving {
+function archivingCondition(observed: ObservedSchedule, state: ArchiverState): ArchivingCondition {
   const { archive, problem, backupCause, isInterrupted = false } = state;
   const { recoverableFrom, revision, untimed = [], skippedBackups } = archive;
   if (problem) return notArchiving(problem);
@@ -158,7 +158,7 @@ function awaitedBackupMessage(observed: ObservedSchedule, state: ArchiverState):
   return `the schedule takes one ${dueMs > nowMs ? `at ${timestamp(dueMs)}` : "now"}`;
 }
 
-function notArchiving({ reason, message }: JobProblem): Archiving {
+function notArchiving({ reason, message }: JobProblem): ArchivingCondition {
   return { type: "Archiving", status: "False", reason, message: truncateMessage(message) };
 }
 

@@ -57,8 +57,8 @@ export function deletionStep(observation: DeletionObservation): DeletionStep {
   if (!ownsKey(backup, backup.status.key)) return { kind: "Release", leftBehind: "it belongs to another EtcdBackup" };
   const step = nextCleanupStep(observation, backup.status.key);
   const limitMs = deletionTimeoutMs(observation);
-  const isLate = nowMs - Date.parse(deletionTimestamp) >= limitMs;
-  if (!isLate || step.kind === "Release") return step;
+  const hasTimedOut = nowMs - Date.parse(deletionTimestamp) >= limitMs;
+  if (!hasTimedOut || step.kind === "Release") return step;
   const cause = step.kind === "Wait" ? step.message : "the deletion timed out";
   return { kind: "Release", leftBehind: cause };
 }

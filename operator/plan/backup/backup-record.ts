@@ -17,7 +17,7 @@ interface BackupRecord {
 }
 
 /** Returns the annotation value to write, or undefined if the backup has not finished or is already annotated. */
-export function missingRecord(backup: EtcdBackup): string | undefined {
+export function pendingRecordAnnotation(backup: EtcdBackup): string | undefined {
   const { status } = backup;
   if (!status || backupOutcome(backup) === undefined) return undefined;
   const recorded = recordedStatus(backup);
@@ -31,15 +31,18 @@ export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined
   const { of, status } = parseRecord(annotations?.[ANNOTATIONS.snapshot]);
   if (of !== backupIdentity(backup) || !status || backupOutcome({ ...backup, status }) === undefined) return undefined;
   const conditions: readonly Condition[] = Array.isArray(status.conditions) ? status.conditions : [];
-  const unchecked = "the original EtcdBackup verified the snapshot; this copy has not checked that it still exists";
+  const uncheckedMessage =
+    "the original EtcdBackup verified the snapshot; this copy has not checked that it still exists";
   const isStored = status.phase !== "Failed";
   return {
     ...status,
-    ...(isStored && { message: `revision ${String(status.revision)} was stored as ${status.uri ?? ""}: ${unchecked}` }),
+    ...(isStored && {
+      message: `revision ${String(status.revision)} was stored as ${status.uri ?? ""}: ${uncheckedMessage}`,
+    }),
     observedGeneration,
     conditions: conditions.map((condition) => ({
       ...condition,
-      ...(isStored && condition.type === "Verified" && { reason: "VerifiedByOriginal", message: unchecked }),
+      ...(isStored && condition.type === "Verified" && { reason: "VerifiedByOriginal", message: uncheckedMessage }),
       observedGeneration,
     })),
   };
@@ -60,9 +63,11 @@ export function sharesSnapshot(backup: EtcdBackup): boolean {
  * snapshot.
  */
 export function ownsKey({ metadata, spec }: EtcdBackup, key: string): boolean {
-  const place = parseSnapshotKey(key);
+  const keyParts = parseSnapshotKey(key);
   return (
-    place?.namespace === metadata.namespace && place.cluster === spec.clusterRef.name && place.backup === metadata.name
+    keyParts?.namespace === metadata.namespace &&
+    keyParts.cluster === spec.clusterRef.name &&
+    keyParts.backup === metadata.name
   );
 }
 

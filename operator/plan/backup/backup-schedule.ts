@@ -5,7 +5,7 @@ export interface ScheduleCursorState {
   readonly nowMs: number;
   readonly createdMs: number;
   /** When the status was last written: never, before the last change of the spec, or for the current spec. */
-  readonly seen: "Never" | "Before" | "Current";
+  readonly statusWritten: "Never" | "Before" | "Current";
   /** `status.nextScheduleTime`. All earlier scheduled times have been handled. */
   readonly nextMs: number | undefined;
 }
@@ -15,10 +15,10 @@ export interface ScheduleCursorState {
  * from the current time. So does a changed schedule, except for times that were due before the operator observed the
  * change.
  */
-export function scheduleCursorMs({ nowMs, createdMs, seen, nextMs }: ScheduleCursorState): number {
-  if (seen === "Never") return createdMs;
+export function scheduleCursorMs({ nowMs, createdMs, statusWritten, nextMs }: ScheduleCursorState): number {
+  if (statusWritten === "Never") return createdMs;
   if (nextMs === undefined) return nowMs;
-  return seen === "Current" ? nextMs - 1 : Math.min(nextMs - 1, nowMs);
+  return statusWritten === "Current" ? nextMs - 1 : Math.min(nextMs - 1, nowMs);
 }
 
 /** The input of `scheduleDecision`. */
@@ -27,7 +27,7 @@ export interface ScheduleObservation {
   /** The scheduled times that are due and not yet handled, oldest first. */
   readonly dueMs: readonly number[];
   /** The scheduled times that already have a backup. */
-  readonly begunMs: readonly number[];
+  readonly timesWithBackupMs: readonly number[];
   readonly startingDeadlineMs: number | undefined;
   /** The names of this schedule's unfinished backups. */
   readonly active: readonly string[];
@@ -38,7 +38,7 @@ export interface ScheduleObservation {
 /** The decision about the scheduled times that are due. */
 export interface ScheduleDecision {
   /** The scheduled time to start a backup for. */
-  readonly beginMs: number | undefined;
+  readonly backupTimeMs: number | undefined;
   /** The skipped times, each group with the text of its event. */
   readonly skips: readonly { readonly count: number; readonly note: string }[];
 }
@@ -49,19 +49,19 @@ export interface ScheduleDecision {
  * backup of the schedule is running.
  */
 export function scheduleDecision(observation: ScheduleObservation): ScheduleDecision {
-  const { dueMs, begunMs } = observation;
-  const started = new Set(begunMs);
+  const { dueMs, timesWithBackupMs } = observation;
+  const started = new Set(timesWithBackupMs);
   const pending = dueMs.filter((time) => !started.has(time));
   const latest = pending.at(-1);
-  if (latest === undefined) return { beginMs: undefined, skips: [] };
-  const isSuperseded = begunMs.some((time) => time > latest);
+  if (latest === undefined) return { backupTimeMs: undefined, skips: [] };
+  const isSuperseded = timesWithBackupMs.some((time) => time > latest);
   const missed = isSuperseded ? pending : pending.slice(0, -1);
   const skips =
     missed.length === 0 ? [] : [skip(missed, "the scheduled time was missed, and a later backup replaces it")];
-  if (isSuperseded) return { beginMs: undefined, skips };
+  if (isSuperseded) return { backupTimeMs: undefined, skips };
   const cause = skipCause(observation, latest);
-  if (cause === undefined) return { beginMs: latest, skips };
-  return { beginMs: undefined, skips: [...skips, skip([latest], cause)] };
+  if (cause === undefined) return { backupTimeMs: latest, skips };
+  return { backupTimeMs: undefined, skips: [...skips, skip([latest], cause)] };
 }
 
 function skipCause(

@@ -17,7 +17,7 @@ export type BackupSource =
        */
       readonly endpoints: readonly string[];
       /** Whether the backup must use this member, regardless of its state. */
-      readonly isAlone: boolean;
+      readonly allowWithoutQuorum: boolean;
       /** The claim to read instead of requesting a snapshot from a member. */
       readonly claim?: string;
     }
@@ -33,7 +33,7 @@ export const ARCHIVE_SOURCE: BackupSource = {
   clusterId: "",
   member: "the archive",
   endpoints: [],
-  isAlone: false,
+  allowWithoutQuorum: false,
 };
 
 /**
@@ -68,7 +68,7 @@ export function backupSource(name: string, cluster: EtcdCluster | undefined, req
     clusterUid: cluster.metadata.uid,
     clusterId: status.clusterID,
     member: first.name,
-    isAlone: false,
+    allowWithoutQuorum: false,
     endpoints: members.flatMap((member) => {
       const ordinal = ordinalOfPod(name, member.name);
       return ordinal === undefined ? [] : [memberClientUrl(cluster.metadata, ordinal, hasTls(status))];
@@ -102,7 +102,7 @@ function singleMemberSource(
     clusterId: clusterID,
     member: requestedMember,
     endpoints,
-    isAlone: true,
+    allowWithoutQuorum: true,
   };
 }
 

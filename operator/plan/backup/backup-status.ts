@@ -2,7 +2,7 @@ import type { JobResult } from "../../types/jobs/job-result.ts";
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
-import { START_DELAYS } from "./job-outcome.ts";
+import { START_DELAY_REASONS } from "./job-outcome.ts";
 import { truncateMessage, waitingSince } from "./status-message.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
@@ -61,7 +61,7 @@ export function runningStatus(
 ): EtcdBackupStatus {
   const startedAt = backup.status?.startedAt ?? timestamp(nowMs);
   const runningMessage = `the Job ${job} has been running since ${startedAt}`;
-  const state = START_DELAYS.has(problem?.reason ?? "")
+  const state = START_DELAY_REASONS.has(problem?.reason ?? "")
     ? `the Job ${job} is waiting for a pod`
     : `${runningMessage}; retrying after a failed attempt`;
   const message = truncateMessage(problem ? `${state}: ${problem.message}` : runningMessage);

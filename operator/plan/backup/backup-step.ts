@@ -34,7 +34,7 @@ export type BackupStep =
       readonly clusterUid: string;
       readonly clusterId: string;
       readonly endpoints: readonly string[];
-      readonly isAlone: boolean;
+      readonly allowWithoutQuorum: boolean;
       readonly claim?: string;
     }
   | { readonly kind: "Follow"; readonly problem?: JobProblem }
@@ -106,14 +106,22 @@ function startBackup({ backup, source, hasStore }: BackupObservation): BackupSte
   if (source.kind === "Unavailable") {
     return { kind: "Wait", reason: source.reason, message: `the backup is waiting: ${source.message}` };
   }
-  const { clusterUid, clusterId, member, endpoints, isAlone, claim } = source;
+  const { clusterUid, clusterId, member, endpoints, allowWithoutQuorum, claim } = source;
   const key = snapshotKey({ namespace, cluster: clusterRef.name, clusterUid, backup: name });
   const { status } = backup;
   // A cluster that was re-created under the same name is a different cluster.
   if (status?.key !== key || status.clusterUID !== clusterUid) {
     return { kind: "RecordTarget", target: { key, clusterUID: clusterUid, clusterID: clusterId, member } };
   }
-  return { kind: "CreateJob", key, clusterUid, clusterId, endpoints, isAlone, ...(claim !== undefined && { claim }) };
+  return {
+    kind: "CreateJob",
+    key,
+    clusterUid,
+    clusterId,
+    endpoints,
+    allowWithoutQuorum,
+    ...(claim !== undefined && { claim }),
+  };
 }
 
 /**
@@ -137,7 +145,7 @@ function cleanUpJob({ backup, upload, nowMs }: BackupObservation): BackupStep {
   if (upload.kind === "Missing" || upload.kind === "Terminating") return { kind: "None" };
   // A claim cannot be deleted while a pod that used it still exists.
   if (backup.spec.fromVolume === true) return { kind: "DeleteJob" };
-  if (upload.kind === "Running" || (upload.kind === "Failed" && !upload.isOver)) return { kind: "DeleteJob" };
+  if (upload.kind === "Running" || (upload.kind === "Failed" && !upload.isTerminal)) return { kind: "DeleteJob" };
   if ("isHeldBySidecar" in upload) return { kind: "DeleteJob" };
   const failedAt = findCondition(conditions, "Failed")?.lastTransitionTime;
   const isFailed = phase === "Failed";

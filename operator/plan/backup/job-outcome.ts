@@ -20,12 +20,12 @@ export type JobOutcome =
   | ({
       readonly kind: "Failed";
       readonly endedMs: number;
-      readonly isOver: boolean;
+      readonly isTerminal: boolean;
       readonly isHeldBySidecar?: true;
     } & JobProblem);
 
 /** The reasons of problems that only delay a pod's start. */
-export const START_DELAYS: ReadonlySet<string> = new Set([
+export const START_DELAY_REASONS: ReadonlySet<string> = new Set([
   "Unschedulable",
   "FailedCreate",
   "ErrImagePull",

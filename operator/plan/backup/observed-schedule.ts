@@ -25,10 +25,10 @@ export interface ObservedSchedule {
    */
   readonly isImmediate: boolean;
   /** The scheduled times that already have a backup. */
-  readonly begunMs: readonly number[];
+  readonly timesWithBackupMs: readonly number[];
   /** The names of the unfinished backups, oldest first. */
   readonly active: readonly string[];
-  readonly ended: readonly FinishedBackup[];
+  readonly finishedBackups: readonly FinishedBackup[];
   readonly backups: readonly EtcdBackup[];
   /** The reason why no backup can start, regardless of the time. */
   readonly obstacle: { readonly reason: string; readonly message: string } | undefined;
@@ -40,7 +40,7 @@ export function decideSchedule({
   schedule,
   times,
   isImmediate,
-  begunMs,
+  timesWithBackupMs,
   active,
   obstacle,
 }: ObservedSchedule): ScheduleDecision {
@@ -48,7 +48,7 @@ export function decideSchedule({
   return scheduleDecision({
     nowMs,
     dueMs: times?.kind === "Times" ? times.dueMs : [],
-    begunMs,
+    timesWithBackupMs,
     startingDeadlineMs: startingDeadlineSeconds === undefined ? undefined : startingDeadlineSeconds * 1000,
     active,
     obstacle: isImmediate ? undefined : obstacle?.message,
@@ -56,12 +56,12 @@ export function decideSchedule({
 }
 
 /** Returns the delay until the schedule needs its next reconcile. */
-export function scheduleRequeueDelayMs({ nowMs, schedule, times, ended }: ObservedSchedule): number {
+export function scheduleRequeueDelayMs({ nowMs, schedule, times, finishedBackups }: ObservedSchedule): number {
   const retention = retentionPolicy(schedule);
   const deadlines = [
     nowMs + MAX_REQUEUE_MS,
     ...(times?.kind === "Times" ? [times.nextMs] : []),
-    ...(retention ? [nextExpiryMs(ended, retention, nowMs) ?? Infinity] : []),
+    ...(retention ? [nextExpiryMs(finishedBackups, retention, nowMs) ?? Infinity] : []),
   ];
   return Math.min(...deadlines) - nowMs + TIMER_MARGIN_MS;
 }

@@ -6,7 +6,7 @@ import type { JobOutcome, JobProblem } from "./job-outcome.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";
 
-const TYPE = "Restorable";
+const CONDITION_TYPE = "Restorable";
 /** A rehearsal that did not pass is repeated after at most this time, regardless of the schedule. */
 const RETRY_MS = 3_600_000;
 
@@ -14,7 +14,7 @@ const RETRY_MS = 3_600_000;
  * The failures that would also affect a real restore. Any other failure concerns only the Job, so it is unknown whether
  * the backup is restorable.
  */
-const NOT_RESTORABLE: ReadonlySet<string> = new Set([
+const NOT_RESTORABLE_REASONS: ReadonlySet<string> = new Set([
   "KeyNotFound",
   "Damaged",
   "ObjectArchived",
@@ -51,7 +51,7 @@ export interface ObservedRehearsal {
 export interface RehearsalReport {
   readonly rehearsal: RehearsalStatus;
   readonly lastRehearsal?: LastRehearsal | undefined;
-  readonly condition: ConditionUpdate<typeof TYPE>;
+  readonly condition: ConditionUpdate<typeof CONDITION_TYPE>;
 }
 
 /** Checks whether a rehearsal is due. After a change of the spec, a rehearsal that did not pass is due immediately. */
@@ -59,7 +59,7 @@ export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
   const { metadata, status } = schedule;
   const { nextTime, jobUID } = status?.rehearsal ?? {};
   if (jobUID === undefined) return true;
-  if (status?.observedGeneration !== metadata.generation && !hasPassed(schedule)) return true;
+  if (status?.observedGeneration !== metadata.generation && !hasLastRehearsalPassed(schedule)) return true;
   return Date.parse(nextTime ?? "") <= nowMs;
 }
 
@@ -67,19 +67,19 @@ export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
  * Chooses the backup to rehearse, alternating between the newest and the oldest. A backup that did not pass is chosen
  * again, so that the success of another cannot hide its failure.
  */
-export function backupToRehearse({ schedule, ended, backups }: ObservedSchedule): EtcdBackup | undefined {
-  const names = ended
+export function backupToRehearse({ schedule, finishedBackups, backups }: ObservedSchedule): EtcdBackup | undefined {
+  const names = finishedBackups
     .filter(({ outcome }) => outcome !== "Failed")
     .toSorted((a, b) => a.endedMs - b.endedMs)
     .map(({ name }) => name);
   const last = schedule.status?.rehearsal?.backup ?? "";
   const wasOldest = !names.includes(last) || last === names[0];
-  const name = !hasPassed(schedule) && names.includes(last) ? last : wasOldest ? names.at(-1) : names[0];
+  const name = !hasLastRehearsalPassed(schedule) && names.includes(last) ? last : wasOldest ? names.at(-1) : names[0];
   return backups.find(({ metadata }) => metadata.name === name);
 }
 
-function hasPassed({ status }: EtcdBackupSchedule): boolean {
-  return findCondition(status?.conditions, TYPE)?.status === "True";
+function hasLastRehearsalPassed({ status }: EtcdBackupSchedule): boolean {
+  return findCondition(status?.conditions, CONDITION_TYPE)?.status === "True";
 }
 
 /**
@@ -91,7 +91,7 @@ export function pendingReport(
   nextMs: number,
   problem?: JobProblem,
 ): RehearsalReport {
-  const previous = findCondition(status?.conditions, TYPE);
+  const previous = findCondition(status?.conditions, CONDITION_TYPE);
   const { rehearsal = {}, lastRehearsal, observedGeneration } = status ?? {};
   const isRescheduled = observedGeneration !== metadata.generation && previous?.status === "True";
   const fields = {
@@ -103,10 +103,13 @@ export function pendingReport(
   if (keepsCondition)
     return {
       ...fields,
-      condition: { type: TYPE, status: previous.status, reason: previous.reason, message: previous.message },
+      condition: { type: CONDITION_TYPE, status: previous.status, reason: previous.reason, message: previous.message },
     };
   const { reason, message } = problem ?? { reason: "Rehearsing", message: "the first rehearsal is running" };
-  return { ...fields, condition: { type: TYPE, status: "Unknown", reason, message: truncateMessage(message) } };
+  return {
+    ...fields,
+    condition: { type: CONDITION_TYPE, status: "Unknown", reason, message: truncateMessage(message) },
+  };
 }
 
 /** Builds the report from the state of a rehearsal's Job. */
@@ -118,7 +121,11 @@ export function jobReport(
   const { outcome, backup, uid: jobUID } = job;
   if (outcome.kind !== "Succeeded" && outcome.kind !== "Failed") {
     const problem = outcome.kind === "Running" ? outcome.problem : undefined;
-    return pendingReport(schedule, nextMs, problem && !NOT_RESTORABLE.has(problem.reason) ? problem : undefined);
+    return pendingReport(
+      schedule,
+      nextMs,
+      problem && !NOT_RESTORABLE_REASONS.has(problem.reason) ? problem : undefined,
+    );
   }
   const result = outcome.kind === "Succeeded" && outcome.result?.ok ? outcome.result : undefined;
   if (result?.command === "rehearse") {
@@ -133,7 +140,7 @@ export function jobReport(
     return {
       rehearsal: { nextTime: timestamp(nextMs), backup, jobUID },
       lastRehearsal: { backup, revision, time: timestamp(Date.parse(readyAt)), seconds },
-      condition: { type: TYPE, status: "True", reason: "Rehearsed", message },
+      condition: { type: CONDITION_TYPE, status: "True", reason: "Rehearsed", message },
     };
   }
   const problem =
@@ -150,7 +157,7 @@ function failureReport(
   backup: string,
   { reason, message }: JobProblem,
 ): RehearsalReport {
-  if (!NOT_RESTORABLE.has(reason)) {
+  if (!NOT_RESTORABLE_REASONS.has(reason)) {
     const cause = message.includes("unknown command")
       ? "the members' image predates rehearsals: upgrade the cluster"
       : message;
@@ -159,5 +166,8 @@ function failureReport(
   const remedy = REMEDIES[reason];
   const subject = reason === "ArchiveBroken" ? "the revision in status.archive" : backup;
   const text = `${truncateMessage(`${subject} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;
-  return { ...pendingReport(schedule, nextMs), condition: { type: TYPE, status: "False", reason, message: text } };
+  return {
+    ...pendingReport(schedule, nextMs),
+    condition: { type: CONDITION_TYPE, status: "False", reason, message: text },
+  };
 }

@@ -11,7 +11,7 @@ import { retentionPolicy, type ObservedSchedule } from "./observed-schedule.ts";
 import type { RehearsalReport } from "./rehearsal.ts";
 import { retainedExceptions } from "./retention.ts";
 
-type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
+type ReadyUpdate = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 
 /** The maximum length of `status.active`. */
 const ACTIVE_MAX = 16;
@@ -23,10 +23,10 @@ export function scheduleStatus(
   archiver?: ObservedArchiver,
   rehearsals?: RehearsalReport,
 ): EtcdBackupScheduleStatus {
-  const { nowMs, schedule, times, begunMs, active, ended, backups } = observed;
+  const { nowMs, schedule, times, timesWithBackupMs, active, finishedBackups, backups } = observed;
   const { metadata, status } = schedule;
   const { generation = 0 } = metadata;
-  const startedMs = [...begunMs, ...(decision.beginMs === undefined ? [] : [decision.beginMs])];
+  const startedMs = [...timesWithBackupMs, ...(decision.backupTimeMs === undefined ? [] : [decision.backupTimeMs])];
   const completed = backups.flatMap((backup) => backup.status?.completedAt ?? []);
   const last = latestTimestamp(status?.lastScheduleTime, startedMs);
   const succeeded = latestTimestamp(
@@ -34,7 +34,7 @@ export function scheduleStatus(
     completed.map((time) => Date.parse(time)),
   );
   const skipped = (status?.skippedRuns ?? 0) + decision.skips.reduce((sum, { count }) => sum + count, 0);
-  const ready = { type: "Ready" as const, ...readiness(observed, ended) };
+  const ready = { type: "Ready" as const, ...readiness(observed, finishedBackups) };
   const retained = retainedBackups(observed);
   const archiving = archiver && archiveStatus(observed, archiver);
   const updates = [ready, archiving?.condition, rehearsals?.condition].filter((update) => update !== undefined);
@@ -59,7 +59,7 @@ export function scheduleStatus(
 
 function retainedBackups({
   schedule,
-  ended,
+  finishedBackups,
   backups,
   nowMs,
 }: ObservedSchedule): NonNullable<EtcdBackupScheduleStatus["retained"]> {
@@ -68,10 +68,13 @@ function retainedBackups({
   const deleting = backups
     .filter(({ metadata }) => metadata.deletionTimestamp !== undefined)
     .map(({ metadata }) => ({ name: metadata.name, reason: "Deleting" as const }));
-  return [...retainedExceptions(ended, retention, nowMs), ...deleting].slice(0, RETAINED_MAX);
+  return [...retainedExceptions(finishedBackups, retention, nowMs), ...deleting].slice(0, RETAINED_MAX);
 }
 
-function readiness({ times, obstacle, backups }: ObservedSchedule, ended: ObservedSchedule["ended"]): Ready {
+function readiness(
+  { times, obstacle, backups }: ObservedSchedule,
+  ended: ObservedSchedule["finishedBackups"],
+): ReadyUpdate {
   if (!times) return notReady("Suspended", "spec.suspend is true: no new backups are started");
   if (times.kind === "Invalid") return notReady("InvalidSchedule", times.problem);
   const next = `the next backup is due at ${timestamp(times.nextMs)}`;
@@ -88,7 +91,7 @@ function readiness({ times, obstacle, backups }: ObservedSchedule, ended: Observ
   return notReady("LastBackupFailed", `${next}; ${truncateMessage(`${last.name} failed: ${cause}`)}`);
 }
 
-function notReady(reason: string, message: string): Ready {
+function notReady(reason: string, message: string): ReadyUpdate {
   return { status: "False", reason, message };
 }
 

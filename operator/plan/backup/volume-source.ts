@@ -27,5 +27,13 @@ export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, 
     const message = `${member} has a pod, so its volume cannot be read: hibernate the cluster first`;
     return { kind: "Unavailable", reason: "VolumeInUse", message };
   }
-  return { kind: "Ready", clusterUid: cluster.metadata.uid, clusterId, member, endpoints: [], isAlone: true, claim };
+  return {
+    kind: "Ready",
+    clusterUid: cluster.metadata.uid,
+    clusterId,
+    member,
+    endpoints: [],
+    allowWithoutQuorum: true,
+    claim,
+  };
 }

@@ -7,7 +7,7 @@ import type { Observation } from "./observation.ts";
  * restart may accept clients that have no certificate.
  */
 export function planDisableAuth({ cluster: { auth }, recorded }: Observation): Decision | undefined {
-  if (auth?.desired !== false || auth.isOn !== true) return undefined;
+  if (auth?.desired !== false || auth.isEnabled !== true) return undefined;
   const message = "disabling authentication, because spec.auth.enabled is false";
   const { operation } = recorded;
   return { step: { kind: "DisableAuth" }, reason: "ChangingAuthentication", message, ...(operation && { operation }) };
@@ -18,29 +18,29 @@ export function planDisableAuth({ cluster: { auth }, recorded }: Observation): D
  * the operator needs a client certificate to manage the members, so every member must already accept one.
  */
 export function planEnableAuth({ cluster: { auth, tls } }: Observation): Decision | undefined {
-  if (auth?.isOn === true && auth.keepsTls) {
+  if (auth?.isEnabled === true && auth.keepsTls) {
     const message =
       "TLS stays enabled, because authentication is enabled and the operator needs a certificate to log in: set spec.auth.enabled to false, or spec.tls.mode to Optional";
-    return wait("TlsNeeded", message, RETRY_MS.person);
+    return wait("TlsNeeded", message, RETRY_MS.manualFix);
   }
-  if (auth?.desired !== true || auth.isOn === true) return undefined;
-  if (auth.isOn === undefined)
+  if (auth?.desired !== true || auth.isEnabled === true) return undefined;
+  if (auth.isEnabled === undefined)
     return wait(
       "ChangingAuthentication",
       "waiting for a member to report whether authentication is enabled",
-      RETRY_MS.process,
+      RETRY_MS.memberProcess,
     );
   if (auth.lacksTls === true) {
     const message = "authentication requires TLS for all clients: set spec.tls.mode to Required";
-    return wait("TlsNeeded", message, RETRY_MS.person);
+    return wait("TlsNeeded", message, RETRY_MS.manualFix);
   }
   if (tls.mode !== "Required") {
     const message = "waiting for all members to require TLS before enabling authentication";
     return wait("ChangingAuthentication", message, RETRY_MS.pod);
   }
-  if (auth.waitsFor !== undefined) {
-    const message = `waiting for EtcdUser ${auth.waitsFor} to be ready before enabling authentication, so that its application keeps access`;
-    return wait("ChangingAuthentication", message, RETRY_MS.process);
+  if (auth.unreadyUser !== undefined) {
+    const message = `waiting for EtcdUser ${auth.unreadyUser} to be ready before enabling authentication, so that its application keeps access`;
+    return wait("ChangingAuthentication", message, RETRY_MS.memberProcess);
   }
   const message = "enabling authentication, with the operator as the user root";
   return { step: { kind: "EnableAuth" }, reason: "ChangingAuthentication", message };

@@ -16,8 +16,8 @@ import { majority } from "./quorum.ts";
 export function readyPodsToKeep(
   pods: readonly Pod[],
   members: readonly Member[],
-  desired: number,
-  isRenewing = false,
+  desiredReplicas: number,
+  isReplacingVolume = false,
 ): number {
   const voting = members.filter(({ isLearner }) => !isLearner);
   const hasVoter = (ordinal: number | undefined): boolean => voting.some((voter) => voter.ordinal === ordinal);
@@ -28,10 +28,12 @@ export function readyPodsToKeep(
     return isLearner && isUp && !hasVoter(ordinal);
   });
   const readyNonVoters = pods.filter(({ ready, ordinal }) => ready && !hasVoter(ordinal));
-  const isLeaving = pods.some(({ ready, ordinal }) => ready && desired > 0 && ordinal >= desired && hasVoter(ordinal));
+  const isLeaving = pods.some(
+    ({ ready, ordinal }) => ready && desiredReplicas > 0 && ordinal >= desiredReplicas && hasVoter(ordinal),
+  );
   const size = voting.length + (isJoining ? 1 : 0);
   const minAvailable = Math.max(votersToKeep(size), isLeaving ? votersToKeep(size - 1) + 1 : 0) + readyNonVoters.length;
-  return isRenewing ? Math.max(minAvailable, votersToKeep(Math.min(desired, size + 1))) : minAvailable;
+  return isReplacingVolume ? Math.max(minAvailable, votersToKeep(Math.min(desiredReplicas, size + 1))) : minAvailable;
 }
 
 /** Returns how many of `size` voters must stay available. */

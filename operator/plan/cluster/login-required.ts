@@ -2,7 +2,7 @@ import { RETRY_MS, act, operationFor, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
 import { unhealthyPodMessage } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
-import { survivesRestart } from "./lifecycle/restart-outdated.ts";
+import { canRestartWithoutDataLoss } from "./lifecycle/restart-outdated.ts";
 import { blockRestart } from "./lifecycle/template-fit.ts";
 
 /** Explains what the operator cannot do without a login, and how the user can fix it. */
@@ -21,12 +21,12 @@ export function healthyPodsRequiringLogin({ pods }: Observation): readonly strin
  */
 export function restartForLogin(observation: Observation): Decision | undefined {
   const { cluster, statefulSet, pods } = observation;
-  if (cluster.tls.isAhead !== true || !statefulSet?.templateObserved) return undefined;
+  if (cluster.tls.newPodsUseTls !== true || !statefulSet?.templateObserved) return undefined;
   const areAllServing = pods.every(({ ready, terminating, process }) => {
     return ready && !terminating && (process.kind === "LoginRequired" || process.kind === "Running") && process.healthy;
   });
   if (!areAllServing || healthyPodsRequiringLogin(observation).length === 0) return undefined;
-  const pod = pods.find((candidate) => !candidate.upToDate && survivesRestart(observation, candidate));
+  const pod = pods.find((candidate) => !candidate.upToDate && canRestartWithoutDataLoss(observation, candidate));
   if (!pod) return undefined;
   if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
   const message = `restarting ${pod.name} with TLS: authentication is enabled, and the operator needs a certificate to log in`;
@@ -46,5 +46,5 @@ export function loginRequired(observation: Observation): Decision | undefined {
     LOGIN_REQUIRED_MESSAGE,
     ...others.map(({ ordinal }) => unhealthyPodMessage(observation, ordinal)),
   ].join("; ");
-  return wait("LoginRequired", message, RETRY_MS.person, observation.recorded.operation);
+  return wait("LoginRequired", message, RETRY_MS.manualFix, observation.recorded.operation);
 }

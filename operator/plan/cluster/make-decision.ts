@@ -10,11 +10,11 @@ import type { None, Step, Wait } from "./step.ts";
  */
 export const RETRY_MS = {
   /** A member process that is starting, catching up or electing a leader. */
-  process: 1000,
+  memberProcess: 1000,
   /** A pod or a claim. Its changes also cause watch events. */
   pod: 5000,
   /** A problem that only a person can fix. */
-  person: 30_000,
+  manualFix: 30_000,
 } as const;
 
 /**

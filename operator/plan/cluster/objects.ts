@@ -63,7 +63,7 @@ const NOT_NEEDED_BY_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudge
 /** Returns how many pods a newly created StatefulSet may have, given the objects that are still missing. */
 export function maxCreatablePods({ objects }: Observation): number {
   const missing = objects.filter(({ kind, state }) => !NOT_NEEDED_BY_PODS.has(kind) && state === "Missing");
-  return Math.min(...missing.map(({ podsWithout = 0 }) => podsWithout));
+  return Math.min(...missing.map(({ maxPodsIfMissing = 0 }) => maxPodsIfMissing));
 }
 
 /**
@@ -77,7 +77,8 @@ export function maxCreatablePods({ objects }: Observation): number {
 function awaitRequiredObjects(observation: Observation, { step }: Decision): Decision | undefined {
   if (step.kind !== "ScaleStatefulSet" || step.replicas === 0) return undefined;
   const { statefulSet } = observation;
-  if (statefulSet ? statefulSet.isFormer !== true : step.replicas <= maxCreatablePods(observation)) return undefined;
+  if (statefulSet ? statefulSet.isForFormerData !== true : step.replicas <= maxCreatablePods(observation))
+    return undefined;
   const message = `cannot create the cluster's pods: ${refusalText(observation)}`;
   return wait("ObjectRefused", message, RETRY_MS.pod, observation.recorded.operation);
 }

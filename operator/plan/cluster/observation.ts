@@ -40,7 +40,7 @@ export interface Observation {
   /** Set while a cluster that bootstraps from a backup has no cluster ID. */
   readonly seedRestore?: SeedRestore;
   /** Set while an in-place restore is requested or in progress. */
-  readonly replacement?: Replacement;
+  readonly inPlaceRestore?: InPlaceRestore;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
   /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */
@@ -70,7 +70,7 @@ export interface SurvivorBackup {
 }
 
 /** An in-place restore, which replaces the data of this cluster and keeps its name. */
-export interface Replacement {
+export interface InPlaceRestore {
   /** Whether an EtcdRestore is waiting for the cluster to begin the restore. */
   readonly isRequested: boolean;
   /**
@@ -78,7 +78,7 @@ export interface Replacement {
    */
   readonly isFromSurvivor?: boolean;
   /** Set while the restore is in progress. */
-  readonly begun?: {
+  readonly inProgress?: {
     /** Whether the restore was abandoned: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
     readonly isAbandoned: boolean;
     /** Whether the cluster can return to its former data, which holds unless an earlier restore has replaced it. */
@@ -132,7 +132,7 @@ export interface Cluster {
 export interface ObservedTls {
   readonly mode: TlsMode;
   /** Whether pods created from now on use certificates. */
-  readonly isAhead?: boolean;
+  readonly newPodsUseTls?: boolean;
   /** The earliest renewal and expiry times among the certificates. Undefined while there is no certificate. */
   readonly renewalMs?: number;
   readonly expiryMs?: number;
@@ -146,7 +146,7 @@ export interface Authentication {
   /** `spec.auth.enabled`. If it is undefined, the operator leaves authentication as it is. */
   readonly desired?: boolean;
   /** Undefined if no member could be queried. */
-  readonly isOn?: boolean;
+  readonly isEnabled?: boolean;
   /**
    * Whether the members keep TLS although the spec disables it, because authentication needs TLS and the spec does not
    * disable authentication.
@@ -155,7 +155,7 @@ export interface Authentication {
   /** Whether authentication is requested while TLS is not required. Only a person knows if all clients can use TLS. */
   readonly lacksTls?: boolean;
   /** An EtcdUser of the cluster that is not ready. Enabling authentication would lock its application out. */
-  readonly waitsFor?: string;
+  readonly unreadyUser?: string;
 }
 
 /** The state of an EtcdCluster's deletion. */
@@ -204,7 +204,7 @@ export interface ClusterObject {
    */
   readonly state: "AsWanted" | "Missing" | "Different" | "Unwanted" | "Unconfirmed" | "Aging";
   /** For a Secret: how many pods can be created without it. */
-  readonly podsWithout?: number;
+  readonly maxPodsIfMissing?: number;
 }
 
 /** The facts that the operator records in the status before it acts, so that they survive its restart. */
@@ -245,7 +245,7 @@ export interface StatefulSet extends MemberLimits {
    */
   readonly templateObserved: boolean;
   /** Whether the template is for data other than the cluster's, because an in-place restore began or was abandoned. */
-  readonly isFormer?: boolean;
+  readonly isForFormerData?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
   /** The limits in the desired pod template, if it differs from the current one. */
@@ -253,7 +253,7 @@ export interface StatefulSet extends MemberLimits {
   /** Whether it is being deleted without its pods. */
   readonly isOrphaning?: boolean;
   /** The first ordinal beyond `replicas` whose pod could not start because it has no certificate. */
-  readonly firstUncertified?: number;
+  readonly firstOrdinalWithoutCertificate?: number;
   /** The API server's explanation of why the StatefulSet controller cannot create a missing pod. */
   readonly problem?: string;
 }
@@ -279,11 +279,11 @@ export interface Pod {
   /** When the Ready condition last changed, or else when the pod was created. For a terminating pod, its deletion. */
   readonly sinceMs: number;
   /** The time since which the pod has not responded to this operator although its container is running. */
-  readonly silentSinceMs?: number;
+  readonly unresponsiveSinceMs?: number;
   /** When this operator last saw the starting member or learner make progress in catching up. */
-  readonly progressedMs?: number;
+  readonly lastProgressMs?: number;
   /** When the pod was taken out of the client Service, ahead of its member's removal. */
-  readonly withdrawnMs?: number;
+  readonly leftServiceMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly problem?: string;
   /** Why the API server would refuse the pod that replaces this one. Checked only while a restart may be next. */
@@ -293,7 +293,7 @@ export interface Pod {
   /** Whether its container has exited with an error before. */
   readonly hasCrashed?: boolean;
   /** Whether the pod was created for data that an in-place restore has since replaced. */
-  readonly isFormer?: boolean;
+  readonly isForFormerData?: boolean;
   /** Whether no StatefulSet owns the pod, or its owner is about to release it. */
   readonly isOrphan?: boolean;
   readonly process: Process;
@@ -391,7 +391,7 @@ export interface Member {
    * Set during a takeover: whether all peer URLs of such a member are plaintext URLs in this namespace. `source` holds
    * the member's state.
    */
-  readonly isNeighbor?: boolean;
+  readonly hasNamespacePeerUrls?: boolean;
   /** The state that a member of the existing etcd reports during a takeover. */
   readonly source?: SourceMember;
 }

@@ -47,8 +47,8 @@ export function healthyVoters(observation: Observation): readonly Member[] {
 }
 
 /** Whether a majority of the remaining voters is healthy if `leaver` is removed. */
-export function keepsQuorumWithout(observation: Observation, leaver: HexId): boolean {
-  const healthy = healthyVoters(observation).filter((voter) => voter.id !== leaver);
+export function keepsQuorumWithout(observation: Observation, removedId: HexId): boolean {
+  const healthy = healthyVoters(observation).filter((voter) => voter.id !== removedId);
   return healthy.length >= majority(voters(observation).length - 1);
 }
 

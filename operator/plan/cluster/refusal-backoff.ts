@@ -7,7 +7,7 @@ import type { Step } from "./step.ts";
 /** The number of refusal messages that are reported in full. The rest are only counted. */
 const MAX_REPORTED_REFUSALS = 3;
 /** From the error of Kubernetes' admission plugin PersistentVolumeClaimResize. */
-const NO_EXPANSION = "must support resize";
+const EXPANSION_UNSUPPORTED_TEXT = "must support resize";
 
 /**
  * Returns the key under which a step backs off after the API server refuses it. The rules in this file use it to hold
@@ -47,13 +47,15 @@ export function seriousRefusals({ refusals, cluster }: Observation): readonly Re
   const foreignConfig = refusalKey({ kind: "ApplyObject", object: "ConfigMap", name: "" });
   return refusals
     .filter(({ key, reason }) => reason !== "ForeignObject" || !key.startsWith(foreignConfig))
-    .filter(({ message }) => cluster.renewsVolumes !== true || !message.includes(NO_EXPANSION));
+    .filter(({ message }) => cluster.renewsVolumes !== true || !message.includes(EXPANSION_UNSUPPORTED_TEXT));
 }
 
 /** Whether the claim's StorageClass cannot expand it, and the spec allows replacing it instead. */
 export function isExpansionUnsupported({ refusals, cluster }: Observation, claim: string): boolean {
-  const growth = refusalKey({ kind: "ApplyObject", object: "PersistentVolumeClaim", name: claim });
-  const isRefused = refusals.some(({ key, message }) => key === growth && message.includes(NO_EXPANSION));
+  const expansionKey = refusalKey({ kind: "ApplyObject", object: "PersistentVolumeClaim", name: claim });
+  const isRefused = refusals.some(
+    ({ key, message }) => key === expansionKey && message.includes(EXPANSION_UNSUPPORTED_TEXT),
+  );
   return isRefused && cluster.renewsVolumes === true;
 }
 

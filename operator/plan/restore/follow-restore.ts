@@ -23,13 +23,17 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
   };
   if (status?.clusterID === undefined) return followBootstrap(observation, cluster, progress);
   if (isComplete(cluster)) return { kind: "Complete", ...progress };
-  const joined = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
+  const readyMessage = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
   const waiting = { kind: "Wait", phase: "Joining", ...progress } as const;
   const available = findCondition(status.conditions, "Available");
   if (available?.reason !== "NoSpace")
-    return { ...waiting, reason: "Joining", message: `${metadata.name}: ${joined}${progressSuffix(cluster)}` };
+    return { ...waiting, reason: "Joining", message: `${metadata.name}: ${readyMessage}${progressSuffix(cluster)}` };
   const alarm = "the restore completes when the alarm NOSPACE is disarmed";
-  return { ...waiting, reason: "NoSpace", message: `${metadata.name}: ${joined}, and ${alarm}: ${available.message}` };
+  return {
+    ...waiting,
+    reason: "NoSpace",
+    message: `${metadata.name}: ${readyMessage}, and ${alarm}: ${available.message}`,
+  };
 }
 
 /**

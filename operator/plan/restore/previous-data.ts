@@ -11,11 +11,12 @@ export function previousDataText(
   restoredRevision = 0,
 ): string | undefined {
   if (archives.length === 0) return undefined;
-  const ends = archives.flatMap((archive) => previousEndRevision(archive, cluster?.status?.clusterID) ?? []);
-  if (ends.length === 0) return "The archive cannot restore the previous data";
-  const archived = Math.max(...ends);
-  const reached = reachedRevision(restoredRevision, restore.status?.snapshot?.revision);
-  const missing = reached > archived ? `, and lacks revisions ${String(archived + 1)} to ${String(reached)}` : "";
+  const endRevisions = archives.flatMap((archive) => previousEndRevision(archive, cluster?.status?.clusterID) ?? []);
+  if (endRevisions.length === 0) return "The archive cannot restore the previous data";
+  const archived = Math.max(...endRevisions);
+  const lastRevision = lastPreviousRevision(restoredRevision, restore.status?.snapshot?.revision);
+  const missing =
+    lastRevision > archived ? `, and lacks revisions ${String(archived + 1)} to ${String(lastRevision)}` : "";
   return `The archive has the previous data up to revision ${String(archived)}${missing}`;
 }
 
@@ -31,7 +32,7 @@ function previousEndRevision(archive: ArchiveStatus, clusterId: string | undefin
  * Returns the last revision of the previous data, or 0 if it is unknown. The restored revision is a fixed distance
  * above that of the previous data or the snapshot, whichever is higher.
  */
-function reachedRevision(restoredRevision: number, snapshotRevision = Infinity): number {
+function lastPreviousRevision(restoredRevision: number, snapshotRevision = Infinity): number {
   const highest = restoredRevision - REVISION_BUMP;
   return highest > snapshotRevision ? highest : 0;
 }

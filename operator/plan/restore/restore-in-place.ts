@@ -23,7 +23,7 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   const hasBegun =
     cluster !== undefined && incarnationOf(cluster) === incarnationAfterRestore(cluster.metadata.uid, metadata.uid);
   // Check this first, because a namespace restore may create this object before the EtcdCluster.
-  if (!hasBegun && observation.recorded.includes(metadata.name)) return { kind: "Skip" };
+  if (!hasBegun && observation.completedRestores.includes(metadata.name)) return { kind: "Skip" };
   if (!cluster || isTerminating || (recordedUid ?? cluster.metadata.uid) !== cluster.metadata.uid)
     return failForMissingCluster(name, recordedUid);
   if (hasBegun) return completeOnceRecorded(observation, followRestore(observation, cluster));
@@ -54,7 +54,7 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
  */
 function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep): RestoreStep {
   if (step.kind !== "Complete") return step;
-  if (observation.recorded.includes(observation.restore.metadata.name)) {
+  if (observation.completedRestores.includes(observation.restore.metadata.name)) {
     const note = previousDataText(observation, step.restoredRevision);
     return { ...step, ...(note !== undefined && { note }) };
   }
@@ -63,28 +63,28 @@ function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep
 }
 
 function verifySnapshot(
-  { check, restore, cluster }: RestoreObservation,
+  { verifyJob, restore, cluster }: RestoreObservation,
   snapshot: RestoreSnapshot,
 ): RestoreStep | undefined {
   const checking = `a Job is verifying ${snapshot.key} before the cluster stops`;
-  switch (check.kind) {
+  switch (verifyJob.kind) {
     case "Missing":
       return { kind: "Check", snapshot };
     case "Terminating":
       return { kind: "Wait", phase: "Validating", reason: "CheckingBackup", message: checking };
     case "Running": {
-      const { reason = "CheckingBackup", message = "" } = check.problem ?? {};
+      const { reason = "CheckingBackup", message = "" } = verifyJob.problem ?? {};
       const detail =
         reason === "Unschedulable" ? `but ${message}. ${placementAdvice(restore)}` : `and is retrying: ${message}`;
-      const fullMessage = check.problem ? `${checking}, ${detail}` : checking;
+      const fullMessage = verifyJob.problem ? `${checking}, ${detail}` : checking;
       return { kind: "Wait", phase: "Validating", reason, message: fullMessage };
     }
     case "Succeeded":
-      return check.result?.ok && check.result.command === "backup-verify"
-        ? checkFreeSpace(cluster, check.result.sizeBytes)
+      return verifyJob.result?.ok && verifyJob.result.command === "backup-verify"
+        ? checkFreeSpace(cluster, verifyJob.result.sizeBytes)
         : undefined;
     case "Failed":
-      return { kind: "Fail", reason: check.reason, message: `${check.message}. Nothing was changed` };
+      return { kind: "Fail", reason: verifyJob.reason, message: `${verifyJob.message}. Nothing was changed` };
   }
 }
 

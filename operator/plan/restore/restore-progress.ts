@@ -15,9 +15,9 @@ export interface RestoreObservation {
   /** The claims that an earlier cluster with that name left behind. */
   readonly retainedClaims: readonly string[];
   /** The names of the in-place restores that the cluster's claims record as completed. */
-  readonly recorded: readonly string[];
+  readonly completedRestores: readonly string[];
   /** The Job that verifies the snapshot before the cluster is stopped. */
-  readonly check: JobOutcome;
+  readonly verifyJob: JobOutcome;
   /** The progress of restoring the snapshot into the first member's volume. */
   readonly fetch: FetchOutcome;
   /** The archive status of each of the cluster's schedules. */

@@ -129,7 +129,7 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
           ...(sha256 !== undefined && { sha256 }),
           ...(revision !== undefined && { revision }),
           ...(clusterID !== undefined && { clusterID }),
-          ...(backup.spec.member !== undefined && !isFinal(backup) && { member: backup.spec.member }),
+          ...(backup.spec.member !== undefined && !isFinalBackup(backup) && { member: backup.spec.member }),
         },
         objects,
       );
@@ -140,7 +140,7 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
  * Checks whether this is the final backup of a deleted cluster. Such a backup names one member, but holds the writes of
  * all.
  */
-function isFinal({ metadata, spec, status }: EtcdBackup): boolean {
+function isFinalBackup({ metadata, spec, status }: EtcdBackup): boolean {
   return metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
 }
 
@@ -162,7 +162,7 @@ function waitForMissingObject(
 ): ResolvedSource {
   const message = `${problem} in namespace ${metadata.namespace}`;
   const sinceMs = Date.parse(status?.startedAt ?? "");
-  const isOver = nowMs - sinceMs >= MISSING_LIMIT_MS;
-  if (isOver) return { kind: "Fail", reason, message: `${message}: create it, then create another EtcdRestore` };
+  const hasTimedOut = nowMs - sinceMs >= MISSING_LIMIT_MS;
+  if (hasTimedOut) return { kind: "Fail", reason, message: `${message}: create it, then create another EtcdRestore` };
   return { kind: "Wait", reason, message };
 }

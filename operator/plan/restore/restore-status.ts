@@ -1,6 +1,6 @@
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/restore/etcd-restore.ts";
-import { START_DELAYS, type JobProblem } from "../backup/job-outcome.ts";
+import { START_DELAY_REASONS, type JobProblem } from "../backup/job-outcome.ts";
 import { truncateMessage, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
@@ -48,7 +48,7 @@ export function progressStatus(
  */
 function retryingCondition({ status }: EtcdRestore, current: JobProblem): readonly ConditionUpdate<"Retrying">[] {
   const previous = findCondition(status?.conditions, "Retrying");
-  const { reason, message } = previous && !START_DELAYS.has(previous.reason) ? previous : current;
+  const { reason, message } = previous && !START_DELAY_REASONS.has(previous.reason) ? previous : current;
   return reason === "Fetching" ? [] : [{ type: "Retrying", status: "True", reason, message }];
 }
 

@@ -11,7 +11,9 @@ export function restoreStep(observation: RestoreObservation): RestoreStep {
   const { status } = restore;
   if (status?.phase === "Completed" || status?.phase === "Failed") return { kind: "None" };
   if (status?.phase === undefined)
-    return { kind: restore.spec.inPlace && observation.recorded.includes(restore.metadata.name) ? "Skip" : "Start" };
+    return {
+      kind: restore.spec.inPlace && observation.completedRestores.includes(restore.metadata.name) ? "Skip" : "Start",
+    };
   if (restore.spec.inPlace) return restoreInPlace(observation);
   if (status.clusterUID !== undefined) return followCreatedCluster(observation, status.clusterUID);
   if (!cluster) return planClusterCreation(observation);

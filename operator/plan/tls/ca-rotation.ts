@@ -1,8 +1,8 @@
 import {
   CERTIFICATE_LIFETIME_MS,
   CLOCK_SKEW_MS,
-  DELIVERY_MS,
-  INTRODUCTION_MS,
+  SECRET_DELIVERY_MS,
+  CA_INTRODUCTION_MS,
   MIN_REMAINING_VALIDITY_MS,
 } from "./certificate-lifetime.ts";
 
@@ -48,7 +48,7 @@ export type CaRotation = "Announcing" | "Introducing" | "Retiring";
 export function caRotation({ current }: ClusterCAs, leaves: readonly Leaf[], nowMs: number): CaRotation | undefined {
   if (current.trustedSinceMs === Infinity) return "Announcing";
   if (leaves.every(({ trusted }) => trusted.every(({ id }) => id === current.id))) return undefined;
-  return nowMs < current.trustedSinceMs + INTRODUCTION_MS ? "Introducing" : "Retiring";
+  return nowMs < current.trustedSinceMs + CA_INTRODUCTION_MS ? "Introducing" : "Retiring";
 }
 
 /**
@@ -74,7 +74,7 @@ export function isAnnouncementComplete(cas: ClusterCAs, leaves: readonly Leaf[],
  * certificate may be needed at any time, and running programs trust only the CAs that they loaded at startup.
  */
 export function activeSigner({ current, predecessor }: ClusterCAs, nowMs: number): SigningCA {
-  const isIntroduced = nowMs >= current.trustedSinceMs + INTRODUCTION_MS;
+  const isIntroduced = nowMs >= current.trustedSinceMs + CA_INTRODUCTION_MS;
   return !isIntroduced && predecessor && predecessor.endMs > nowMs + MIN_REMAINING_VALIDITY_MS ? predecessor : current;
 }
 
@@ -84,7 +84,7 @@ export function activeSigner({ current, predecessor }: ClusterCAs, nowMs: number
  */
 export function canReissueSafely(cas: ClusterCAs, { issuers }: Leaf, nowMs: number): boolean {
   const { id, trustedSinceMs } = activeSigner(cas, nowMs);
-  return issuers.includes(id) || nowMs >= trustedSinceMs + INTRODUCTION_MS;
+  return issuers.includes(id) || nowMs >= trustedSinceMs + CA_INTRODUCTION_MS;
 }
 
 /**
@@ -94,7 +94,7 @@ export function canReissueSafely(cas: ClusterCAs, { issuers }: Leaf, nowMs: numb
 export function replaceableFromMs(cas: ClusterCAs, { issuers }: Leaf, nowMs: number): number {
   const { id, trustedSinceMs } = activeSigner(cas, nowMs);
   // A Secret that received the current CA also received the signing CA.
-  return issuers.includes(id) ? -Infinity : Math.min(trustedSinceMs, cas.current.trustedSinceMs) + DELIVERY_MS;
+  return issuers.includes(id) ? -Infinity : Math.min(trustedSinceMs, cas.current.trustedSinceMs) + SECRET_DELIVERY_MS;
 }
 
 /**
@@ -104,11 +104,11 @@ export function replaceableFromMs(cas: ClusterCAs, { issuers }: Leaf, nowMs: num
 export function renewalMs(cas: ClusterCAs | undefined, leaf: Leaf, nowMs: number): number {
   if (!cas) return twoThirdsMs(leaf);
   const { id, trustedSinceMs } = cas.current;
-  const introducedMs = leaf.issuers.includes(id) ? -Infinity : trustedSinceMs + INTRODUCTION_MS;
+  const introducedMs = leaf.issuers.includes(id) ? -Infinity : trustedSinceMs + CA_INTRODUCTION_MS;
   return Math.max(
     twoThirdsMs(leaf),
     Math.min(introducedMs, leaf.endMs - MIN_REMAINING_VALIDITY_MS),
-    Math.min(replaceableFromMs(cas, leaf, nowMs), leaf.endMs - DELIVERY_MS),
+    Math.min(replaceableFromMs(cas, leaf, nowMs), leaf.endMs - SECRET_DELIVERY_MS),
   );
 }
 

@@ -27,9 +27,9 @@ export function accountChanges(desired: DesiredAccount, account: UserAccount): r
     ...(roles ? [] : [{ kind: "AddUser" } as const]),
     ...[...currentRoles]
       .filter((role) => !desired.roles.includes(role))
-      .map((role) => ({ kind: "TakeRole", role }) as const),
+      .map((role) => ({ kind: "RevokeRole", role }) as const),
     // Grant roles last, because a role that does not exist would block the changes after it.
-    ...desired.roles.filter((role) => !currentRoles.has(role)).map((role) => ({ kind: "GiveRole", role }) as const),
+    ...desired.roles.filter((role) => !currentRoles.has(role)).map((role) => ({ kind: "GrantRole", role }) as const),
   ];
 }
 

@@ -38,19 +38,19 @@ export type UserStep =
   /** `isRepair` means that the account matched the spec until it was changed outside the operator. */
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
   /** `isSettled` means that no other step remains. */
-  | { readonly kind: "WriteSecret"; readonly isSettled: boolean }
+  | { readonly kind: "WriteSecret"; readonly isLastStep: boolean }
   /** Set the password in etcd to the one in the Secret. Everything else matches the spec. */
   | { readonly kind: "SetPassword" }
   | { readonly kind: "None" };
 
 /** Chooses the next step for an EtcdUser: check its preconditions, update the etcd account, then write the Secret. */
 export function userStep(observation: UserObservation): UserStep {
-  return refusal(observation) ?? accountStep(observation) ?? secretStep(observation);
+  return preconditionStep(observation) ?? accountStep(observation) ?? secretStep(observation);
 }
 
 function secretStep({ user, account, hasSecret }: UserObservation): UserStep {
   const hasPassword = user.spec.login === "Password";
-  if (!hasSecret) return { kind: "WriteSecret", isSettled: !hasPassword };
+  if (!hasSecret) return { kind: "WriteSecret", isLastStep: !hasPassword };
   return { kind: hasPassword && account !== "AsWanted" ? "SetPassword" : "None" };
 }
 
@@ -59,7 +59,7 @@ export function isUserRecorded({ status }: EtcdUser, cluster: EtcdCluster): bool
   return status?.user !== undefined && status.clusterUID === cluster.metadata.uid;
 }
 
-function refusal({ user, cluster, isReserved, conflictingUser }: UserObservation): UserStep | undefined {
+function preconditionStep({ user, cluster, isReserved, conflictingUser }: UserObservation): UserStep | undefined {
   const name = userName(user);
   const { name: clusterName } = user.spec.clusterRef;
   if (isReserved)
@@ -101,7 +101,7 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
   const wasReady = wasReconciled(user);
   if ("problem" in account) {
     // Signing a certificate needs no member, and a cluster may be hibernated for longer than a certificate is valid.
-    if (!hasSecret && wasReady && isUserRecorded(user, cluster)) return { kind: "WriteSecret", isSettled: false };
+    if (!hasSecret && wasReady && isUserRecorded(user, cluster)) return { kind: "WriteSecret", isLastStep: false };
     return wasReady ? { kind: "Requeue" } : wait("ClusterUnavailable", account.problem);
   }
   const name = userName(user);
@@ -116,11 +116,11 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
   const changes = accountChanges(desired, account);
   if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
     const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
-    return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isSettled: false };
+    return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isLastStep: false };
   }
   // An additional role may be missing for a long time, and the certificate must still be renewed.
-  const isUsable = changes.every((change) => change.kind === "GiveRole" && change.role !== desired.roles[0]);
-  if (!hasSecret && isUsable && changes.length > 0) return { kind: "WriteSecret", isSettled: false };
+  const isUsable = changes.every((change) => change.kind === "GrantRole" && change.role !== desired.roles[0]);
+  if (!hasSecret && isUsable && changes.length > 0) return { kind: "WriteSecret", isLastStep: false };
   return changes.length > 0 ? { kind: "Change", changes, isRepair: wasReady } : undefined;
 }
 

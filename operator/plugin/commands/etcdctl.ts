@@ -46,7 +46,7 @@ export function addEtcdctl(program: Command, open: OpenSession): void {
       const exitCode = await run(etcdctl, args, withoutOverriddenVariables(settings, args));
       if (exitCode === 0) return;
       const advice = loginAdvice(cluster, flags);
-      if (advice !== undefined && exitCode < 128) session.note(advice);
+      if (advice !== undefined && exitCode < 128) session.printNote(advice);
       throw new ChildProcessError(exitCode);
     });
 }

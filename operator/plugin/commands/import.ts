@@ -119,7 +119,7 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
   const source = name.slice(0, CLUSTER_NAME_MAX - SOURCE_SUFFIX.length) + SOURCE_SUFFIX;
   const external = buildExternalSpec(flags);
   const storeRef = { name: await chooseStore(session, source, flags.store) };
-  const [backup, restore] = [
+  const [backupKey, restoreKey] = [
     session.key(timestampedName(source, BACKUP_NAME_MAX)),
     session.key(timestampedName(name, RESTORE_NAME_MAX)),
   ];
@@ -127,15 +127,15 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
   const access = clientNamespaces && { clients: accessPeersFor(clientNamespaces) };
   const template = { ...restoreTemplate(undefined, undefined, flags.size), tls: { mode }, access };
   if (!access)
-    session.note(
+    session.printNote(
       `warning: ${name} will admit only pods in ${session.namespace}. For clients in other namespaces, pass --client-namespaces, or set spec.access.clients afterwards.`,
     );
   const objects = [
-    { kind: backupKind, metadata: backup, spec: { clusterRef: { name: source }, storeRef, external } },
+    { kind: backupKind, metadata: backupKey, spec: { clusterRef: { name: source }, storeRef, external } },
     {
       kind: restoreKind,
-      metadata: restore,
-      spec: { clusterName: name, template, source: { backupRef: { name: backup.name } } },
+      metadata: restoreKey,
+      spec: { clusterName: name, template, source: { backupRef: { name: backupKey.name } } },
     },
   ];
   await makeChange(session, flags, {
@@ -144,12 +144,12 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
       object: { apiVersion: API_VERSION, kind: kind.kind, ...rest },
     })),
     progress: async (): Promise<Progress> => {
-      const currentBackup = await session.client.get(backupKind, backup);
+      const currentBackup = await session.client.get(backupKind, backupKey);
       const backupState = backupProgress(currentBackup);
       if (backupState.state === "Failed" && backupState.message.includes("tlsServerName"))
         return { state: "Failed", message: `${backupState.message}. ${TLS_FLAGS_ADVICE}` };
       if (backupState.state !== "Done") return backupState;
-      const restoreState = restoreProgress(await session.client.get(restoreKind, restore));
+      const restoreState = restoreProgress(await session.client.get(restoreKind, restoreKey));
       return restoreState.state === "Done"
         ? { state: "Done", message: `${restoreState.message}\n${describeLaterWrites(currentBackup)}` }
         : restoreState;

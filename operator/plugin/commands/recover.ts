@@ -36,7 +36,7 @@ export function addRecover(program: Command, open: OpenSession): void {
     const object = { ...cluster, spec: { ...cluster.spec, recovery } };
     await makeChange(session, flags, {
       writes: [{ kind: clusterKind, object, patch: { spec: { recovery } } }],
-      loss:
+      dataLossWarning:
         `This rebuilds ${name} from one member, and deletes the other members' volumes after a backup to ${store}.\n` +
         `${description}.\nAcknowledged writes can be among them. Continue only if the other members cannot return.`,
       progress: async () => recoveryProgress(cluster, await rereadCluster(session, cluster), recovery),

@@ -33,7 +33,7 @@ export function addRenew(program: Command, open: OpenSession): void {
       const writes = claims.map((claim) => renewAnnotationWrite(claim, undefined));
       return makeChange(session, flags, {
         writes,
-        progress: () => Promise.resolve({ state: "Done", message: CANCELED }),
+        progress: () => Promise.resolve({ state: "Done", message: CANCELED_MESSAGE }),
       });
     }
     requireActive(cluster);
@@ -45,7 +45,7 @@ export function addRenew(program: Command, open: OpenSession): void {
     const originalUids = new Set(claims.map(({ metadata }) => metadata.uid));
     await makeChange(session, flags, {
       writes: claims.map((claim) => renewAnnotationWrite(claim, "true")),
-      loss:
+      dataLossWarning:
         `This deletes ${names}, one at a time. Each member gets its data again from the others, so no write is lost.\n` +
         `Meanwhile ${name} has one member fewer${cluster.spec.replicas === 3 ? ", and tolerates no failure" : ""}.`,
       progress: async () => {
@@ -65,15 +65,15 @@ export function addRenew(program: Command, open: OpenSession): void {
   });
 }
 
-const CANCELED = "the renewal is canceled; a member that has already left still gets its new volume";
+const CANCELED_MESSAGE = "the renewal is canceled; a member that has already left still gets its new volume";
 
 /**
  * Describes the outcome for the chosen claims, or returns undefined while any of them still exists. A claim that a
  * scale-down deleted is not replaced.
  */
-export function renewalResult(chosen: readonly Claim[], current: readonly Claim[]): string | undefined {
-  if (chosen.some((old) => current.some(({ metadata }) => metadata.uid === old.metadata.uid))) return undefined;
-  const names = chosen.map(({ metadata }) => metadata.name);
+export function renewalResult(selectedClaims: readonly Claim[], current: readonly Claim[]): string | undefined {
+  if (selectedClaims.some((old) => current.some(({ metadata }) => metadata.uid === old.metadata.uid))) return undefined;
+  const names = selectedClaims.map(({ metadata }) => metadata.name);
   const replaced = names.filter((name) =>
     current.some(({ metadata }) => metadata.name === name && !metadata.deletionTimestamp),
   );

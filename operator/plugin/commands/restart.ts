@@ -22,7 +22,7 @@ export function addRestart(program: Command, open: OpenSession): void {
     const session = await open();
     const cluster = await session.cluster(name);
     requireActive(cluster);
-    if (cluster.spec.replicas < 3) session.note(`warning: ${name} is briefly unavailable during each restart`);
+    if (cluster.spec.replicas < 3) session.printNote(`warning: ${name} is briefly unavailable during each restart`);
     const object = await session.client.get(statefulSetKind, session.key(statefulSetName(name)));
     const requestedAt = new Date().toISOString();
     const annotations = { [ANNOTATIONS.restartedAt]: requestedAt };

@@ -16,7 +16,7 @@ import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 
 export const RESTORE_NAME_MAX = 63;
-const SUFFIX = "-restored";
+const RESTORED_SUFFIX = "-restored";
 
 interface Flags extends ChangeFlags {
   readonly backup?: string;
@@ -55,7 +55,7 @@ export function addRestore(program: Command, open: OpenSession): void {
       new Option("--source-uid <uid>", "the cluster's UID, if several clusters have had its name").conflicts("backup"),
     )
     .option("--source-cluster-id <hex>", "with --to, the cluster ID, if the cluster has had several")
-    .option("--into <name>", `the name of the new cluster (default: CLUSTER${SUFFIX})`)
+    .option("--into <name>", `the name of the new cluster (default: CLUSTER${RESTORED_SUFFIX})`)
     .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
     .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
   addChangeFlags(command).action(async (name: string, flags: Flags) => restore(await open(), name, flags));
@@ -64,11 +64,11 @@ export function addRestore(program: Command, open: OpenSession): void {
 async function restore(session: Session, name: string, flags: Flags): Promise<void> {
   if (flags.sourceClusterId !== undefined && !flags.to)
     throw new PluginError("--source-cluster-id chooses a part of the archive: add --to, or remove it");
-  const replaced = flags.inPlace && (await session.cluster(name));
-  if (replaced) requireActive(replaced);
+  const inPlaceCluster = flags.inPlace && (await session.cluster(name));
+  if (inPlaceCluster) requireActive(inPlaceCluster);
   const backup = await chooseBackup(session, name, flags);
   const { source, writes } = await buildRestoreSource(session, name, flags, backup);
-  const target = replaced
+  const target = inPlaceCluster
     ? { clusterName: name, inPlace: true }
     : {
         clusterName: await chooseClusterName(session, name, flags.into),
@@ -78,7 +78,7 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
   await makeChange(session, flags, {
     writes: [...writes, { kind: restoreKind, object }],
-    ...(replaced && { loss: describeDataLoss(replaced, flags.to ?? backup) }),
+    ...(inPlaceCluster && { dataLossWarning: describeDataLoss(inPlaceCluster, flags.to ?? backup) }),
     progress: async () => withFlagAdvice(restoreProgress(await session.client.get(restoreKind, metadata))),
   });
 }
@@ -88,7 +88,7 @@ async function findOriginalCluster(session: Session, name: string, flags: Flags)
   const { sourceNamespace: namespace = session.namespace, sourceUid } = flags;
   const cluster = await session.client.find(clusterKind, { namespace, name }).catch((error: unknown) => {
     if (namespace === session.namespace || !isFault(error, "Forbidden")) throw error;
-    session.note(`warning: you may not read ${namespace}/${name}, so the new cluster gets the default settings`);
+    session.printNote(`warning: you may not read ${namespace}/${name}, so the new cluster gets the default settings`);
   });
   return cluster && (sourceUid ?? cluster.metadata.uid) === cluster.metadata.uid ? cluster : undefined;
 }
@@ -125,15 +125,15 @@ async function buildRestoreSource(
 /** Returns the EtcdBackup to restore, or undefined if the operator has to find the newest backup in a store. */
 async function chooseBackup(session: Session, cluster: string, flags: Flags): Promise<EtcdBackup | undefined> {
   if ((flags.store ?? flags.sourceNamespace ?? flags.sourceUid) !== undefined) return undefined;
-  const stored = (await session.list(backupKind)).filter(({ metadata, status }) => {
+  const completedBackups = (await session.list(backupKind)).filter(({ metadata, status }) => {
     return (status?.phase === "Completed" || status?.phase === "Verified") && !metadata.deletionTimestamp;
   });
   if (flags.backup !== undefined) {
-    const named = stored.find(({ metadata }) => metadata.name === flags.backup);
+    const named = completedBackups.find(({ metadata }) => metadata.name === flags.backup);
     if (named) return named;
     throw new PluginError(`there is no completed EtcdBackup ${flags.backup}: "kubectl get etcdbackups" lists them`);
   }
-  return stored
+  return completedBackups
     .filter((backup) => backup.spec.clusterRef.name === cluster && hasEveryWrite(backup))
     .toSorted((a, b) => Date.parse(b.status?.completedAt ?? "") - Date.parse(a.status?.completedAt ?? ""))[0];
 }
@@ -149,7 +149,7 @@ function hasEveryWrite({ metadata, spec, status }: EtcdBackup): boolean {
 }
 
 async function chooseClusterName(session: Session, original: string, into: string | undefined): Promise<string> {
-  const name = into ?? original.slice(0, CLUSTER_NAME_MAX - SUFFIX.length) + SUFFIX;
+  const name = into ?? original.slice(0, CLUSTER_NAME_MAX - RESTORED_SUFFIX.length) + RESTORED_SUFFIX;
   if (await session.client.find(clusterKind, session.key(name)))
     throw new PluginError(`the EtcdCluster ${name} exists: choose another name with --into, or pass --in-place`);
   return name;
@@ -168,11 +168,11 @@ function describeDataLoss(
   const sourceCluster = backup.spec.clusterRef.name;
   const backupDescription = `EtcdBackup ${backup.metadata.name} of ${sourceCluster}, taken at ${startedAt} (${relativeTime(startedAt, Date.now())})`;
   const newerRevisions = (status?.highestRevision ?? 0) - revision;
-  const lost =
+  const lostWritesText =
     clusterID === status?.clusterID
       ? `Every write after revision ${String(revision)} is lost${newerRevisions > 0 ? ` (at least ${String(newerRevisions)} revisions)` : ""}.`
       : "All current data is lost, because the backup has another cluster ID.";
-  return `This replaces the data of ${name} with ${backupDescription}. ${lost} ${outage}`;
+  return `This replaces the data of ${name} with ${backupDescription}. ${lostWritesText} ${outage}`;
 }
 
 /** Returns the progress of an EtcdRestore. */

@@ -7,7 +7,7 @@ import { scrapeMembers } from "../members/member-metrics.ts";
 import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
-import { statusText, type Paint } from "../status/status-text.ts";
+import { statusText, type Colorize } from "../status/status-text.ts";
 
 /** Registers `kubectl kvorum status CLUSTER`. The command reads no Secret. */
 export function addStatus(program: Command, open: OpenSession): void {
@@ -22,7 +22,7 @@ export function addStatus(program: Command, open: OpenSession): void {
       const summary = clusterSummary(inputs);
       const { stdout } = session.streams;
       // styleText adds no color unless the stream is a terminal that supports it.
-      const paint: Paint = (style, text) => styleText(style, text, { stream: stdout });
+      const paint: Colorize = (style, text) => styleText(style, text, { stream: stdout });
       stdout.write(output ? serialize(summary, output) : statusText(summary, inputs.nowMs, paint));
     });
 }

@@ -37,18 +37,21 @@ export function addTop(program: Command, open: OpenSession): void {
   addAccessFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
     const usage = await measure(session, await session.cluster(name), flags);
-    const shown = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
+    const topPrefixes = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
     const sum = (column: Flags["sortBy"]): number => usage.reduce((total, row) => total + row[column], 0);
     const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
     const seconds = flags.duration / 1000;
     const cells = ({ prefix, keys, bytes, writes }: PrefixUsage): readonly string[] => {
       return [prefix, String(keys), formatBytes(bytes), seconds > 0 ? (writes / seconds).toFixed(1) : "-"];
     };
-    const label = shown.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
+    const label = topPrefixes.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
     session.streams.stdout.write(
       flags.output
-        ? serialize({ seconds, prefixes: shown, total }, flags.output)
-        : formatTable([["PREFIX", "KEYS", "BYTES", "WRITES/S"], ...[...shown, { prefix: label, ...total }].map(cells)]),
+        ? serialize({ seconds, prefixes: topPrefixes, total }, flags.output)
+        : formatTable([
+            ["PREFIX", "KEYS", "BYTES", "WRITES/S"],
+            ...[...topPrefixes, { prefix: label, ...total }].map(cells),
+          ]),
     );
   });
 }
@@ -56,13 +59,13 @@ export function addTop(program: Command, open: OpenSession): void {
 async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Promise<readonly PrefixUsage[]> {
   using cleanUp = new DisposableStack();
   const client = await etcdClient(session, cluster, flags, cleanUp);
-  let shownMs = performance.now();
+  let lastProgressAtMs = performance.now();
   const onProgress = (readKeys: number, totalKeys: number): void => {
-    if (performance.now() - shownMs < PROGRESS_INTERVAL_MS) return;
-    shownMs = performance.now();
-    session.note(`read ${String(readKeys)} of ${String(totalKeys)} keys`);
+    if (performance.now() - lastProgressAtMs < PROGRESS_INTERVAL_MS) return;
+    lastProgressAtMs = performance.now();
+    session.printNote(`read ${String(readKeys)} of ${String(totalKeys)} keys`);
   };
-  if (flags.duration > 0) session.note(`counting writes for ${String(flags.duration / 1000)}s`);
+  if (flags.duration > 0) session.printNote(`counting writes for ${String(flags.duration / 1000)}s`);
   try {
     return await measureUsage(client, {
       prefix: flags.prefix,

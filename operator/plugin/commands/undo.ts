@@ -50,11 +50,11 @@ async function undo(session: Session, name: string, flags: Flags): Promise<void>
   const cluster = await session.cluster(name);
   const revision = flags.from === undefined ? await resolveRevision(session, name, flags.to) : 0;
   using cleanUp = new DisposableStack();
-  const present = await etcdClient(session, cluster, flags, cleanUp);
-  const client = flags.from === undefined ? present : await sourceClient(session, flags.from, flags, cleanUp);
-  const writer = new GuardedWriter(present);
+  const targetClient = await etcdClient(session, cluster, flags, cleanUp);
+  const client = flags.from === undefined ? targetClient : await sourceClient(session, flags.from, flags, cleanUp);
+  const writer = new GuardedWriter(targetClient);
   try {
-    await compareAndRestore(session, flags, { client, revision }, { present, writer });
+    await compareAndRestore(session, flags, { client, revision }, { targetClient, writer });
   } catch (error) {
     const { message } = error as Error;
     const partialWriteNote =
@@ -93,20 +93,20 @@ async function resolveRevision(session: Session, cluster: string, to: PointInTim
   if (to?.revision !== undefined) return to.revision;
   if (to?.time === undefined) throw new PluginError("pass --to with a time, a duration or a revision, or pass --from");
   const revision = await revisionAt(session, cluster, to.time);
-  session.note(`at ${to.time}, ${cluster} had revision ${String(revision)}`);
+  session.printNote(`at ${to.time}, ${cluster} had revision ${String(revision)}`);
   return revision;
 }
 
 async function compareAndRestore(
   session: Session,
   flags: Flags,
-  past: PastSource,
-  { present, writer }: { readonly present: Client; readonly writer: GuardedWriter },
+  earlierSource: PastSource,
+  { targetClient, writer }: { readonly targetClient: Client; readonly writer: GuardedWriter },
 ): Promise<void> {
   const { stdout } = session.streams;
   const keys: object[] = [];
   let count = 0;
-  for await (const difference of differences(past, present, flags.prefix)) {
+  for await (const difference of differences(earlierSource, targetClient, flags.prefix)) {
     const skipped = skipReason(difference, flags);
     const [key, bytes, { kind }] = [printable(difference.past.key), difference.past.value.length, difference];
     if (flags.output) keys.push({ key, bytes, difference: kind, skipped: skipped !== undefined });
@@ -120,7 +120,8 @@ async function compareAndRestore(
   }
   await writer.flush();
   const overtaken = writer.overtaken.map(printable);
-  for (const key of overtaken) session.note(`warning: ${key} was not written, because a client has just changed it`);
+  for (const key of overtaken)
+    session.printNote(`warning: ${key} was not written, because a client has just changed it`);
   if (flags.output) return void stdout.write(serialize({ keys, written: writer.written, overtaken }, flags.output));
   const planned = count === 0 ? "Nothing to bring back." : `Pass --apply to write ${String(count)} keys.`;
   stdout.write(`${flags.apply && count > 0 ? `Wrote ${String(writer.written)} keys.` : planned}\n`);

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { PluginError } from "../plugin-error.ts";
 import { kubectlFlags, type ConnectionFlags } from "./kubectl-flags.ts";
 
-const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
+const SERVICE_ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount";
 const MAX_KUBECONFIG_BYTES = 64 * 2 ** 20;
 
 /** The server and namespace of the selected kubeconfig context. */
@@ -29,12 +29,12 @@ export async function kubectlContext(flags: ConnectionFlags): Promise<KubectlCon
   const contexts = config.contexts ?? [];
   const context = contexts.find((entry) => entry.name === name)?.context;
   if (name && !context) {
-    const known = contexts.map((entry) => entry.name).join(", ");
-    throw new PluginError(`the kubeconfig has no context "${name}" (contexts: ${known || "none"})`);
+    const contextNames = contexts.map((entry) => entry.name).join(", ");
+    throw new PluginError(`the kubeconfig has no context "${name}" (contexts: ${contextNames || "none"})`);
   }
   return {
     server: config.clusters?.find((entry) => entry.name === context?.cluster)?.cluster.server,
-    namespace: context?.namespace || podNamespace(process.env, SERVICE_ACCOUNT),
+    namespace: context?.namespace || podNamespace(process.env, SERVICE_ACCOUNT_FOLDER),
   };
 }
 

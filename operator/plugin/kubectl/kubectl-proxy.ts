@@ -108,8 +108,8 @@ export class KubectlProxy implements Connection {
       this.#isLoginInteractive = true;
       stderr.write(shown);
     };
-    let printed = "";
-    const capture = (text: string): void => void (printed += text);
+    let capturedStderr = "";
+    const capture = (text: string): void => void (capturedStderr += text);
     child.stderr.setEncoding("utf8").on("data", capture);
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       if (text.includes("Starting to serve")) return resolve();
@@ -117,10 +117,10 @@ export class KubectlProxy implements Connection {
       if (isatty(0)) show(text);
     });
     child.once("error", ({ message }) => fail(message));
-    child.once("close", () => fail(printed.trim().replace(/^error: /, "") || "kubectl proxy has exited"));
+    child.once("close", () => fail(capturedStderr.trim().replace(/^error: /, "") || "kubectl proxy has exited"));
     await promise;
     child.stderr.off("data", capture).on("data", show);
-    show(printed);
+    show(capturedStderr);
   }
 
   /**

@@ -55,7 +55,7 @@ export async function clientAccess(session: Session, cluster: EtcdCluster, flags
     const advice = `no member is running: see "kubectl kvorum status ${cluster.metadata.name}"`;
     throw new PluginError(forwards.failures[0] ?? advice);
   }
-  for (const failure of forwards.failures) session.note(`warning: ${failure}`);
+  for (const failure of forwards.failures) session.printNote(`warning: ${failure}`);
   const endpoints = forwards.open.map(({ port }) => hostUrl("127.0.0.1", port, certificate !== undefined));
   return { endpoints, certificate, [Symbol.dispose]: forwards[Symbol.dispose] };
 }

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { PluginError } from "../plugin-error.ts";
 
 /** The possible paths of the script that fetches the pinned etcdctl: beside the bundle, or in a checkout. */
-const FETCHERS = ["./tools/pinned-etcdctl.js", "../../../tools/pinned-etcdctl.ts"];
+const FETCH_SCRIPT_PATHS = ["./tools/pinned-etcdctl.js", "../../../tools/pinned-etcdctl.ts"];
 
 /** Returns the path of the etcdctl on the PATH, or else of the pinned one, which is fetched once. */
 export function etcdctlPath(): string {
@@ -14,12 +14,12 @@ export function etcdctlPath(): string {
 }
 
 function pinnedEtcdctl(): string {
-  const fetcher = FETCHERS.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync);
-  const fetched =
-    fetcher === undefined
+  const fetchScript = FETCH_SCRIPT_PATHS.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync);
+  const fetchResult =
+    fetchScript === undefined
       ? undefined
-      : spawnSync(process.execPath, [fetcher], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" });
-  if (fetched?.status === 0) return fetched.stdout.trim();
+      : spawnSync(process.execPath, [fetchScript], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" });
+  if (fetchResult?.status === 0) return fetchResult.stdout.trim();
   throw new PluginError("etcdctl is not on the PATH, and could not be fetched: install it from etcd's release");
 }
 

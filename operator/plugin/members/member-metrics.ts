@@ -29,7 +29,7 @@ export async function scrapeMembers(session: Session, pods: readonly MemberPod[]
 }
 
 /** Returns the value of a metric that has no labels. */
-export function gauge(metrics: string | undefined, name: string): number | undefined {
+export function metricValue(metrics: string | undefined, name: string): number | undefined {
   return seriesValue(metrics ?? "", name);
 }
 

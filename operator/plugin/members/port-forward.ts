@@ -22,16 +22,16 @@ export interface Forwards extends Disposable {
  * would hold a whole snapshot in memory.
  */
 export async function forwardPorts(session: Session, pods: readonly MemberPod[], port: number): Promise<Forwards> {
-  const stops: (() => void)[] = [];
+  const stopFunctions: (() => void)[] = [];
   const stop = (): void => {
     process.off("exit", stop);
-    for (const stopForward of stops) stopForward();
+    for (const stopForward of stopFunctions) stopForward();
   };
   process.on("exit", stop);
   const running = pods.filter(({ metadata, status }) => status?.phase === "Running" && !metadata.deletionTimestamp);
   const started: Promise<Forward>[] = [];
   for (const pod of running) {
-    started.push(forward(session, pod, port, stops));
+    started.push(forward(session, pod, port, stopFunctions));
     // Each kubectl process logs in separately, and the user can respond to only one prompt at a time.
     if (session.isLoginInteractive) await Promise.allSettled(started);
   }
@@ -45,14 +45,14 @@ export async function forwardPorts(session: Session, pods: readonly MemberPod[],
   };
 }
 
-function forward(session: Session, pod: MemberPod, port: number, stops: (() => void)[]): Promise<Forward> {
+function forward(session: Session, pod: MemberPod, port: number, stopFunctions: (() => void)[]): Promise<Forward> {
   const target = [`--namespace=${session.namespace}`, `pod/${pod.metadata.name}`, `:${String(port)}`];
   // kubectl runs in its own process group, so that it survives Ctrl-C until etcdctl has released its locks.
   const child = spawn("kubectl", [...session.kubectlFlags, "port-forward", "--address=127.0.0.1", ...target], {
     stdio: [kubectlInput(), "pipe", "pipe"],
     detached: true,
   });
-  stops.push(() => killGroup(child));
+  stopFunctions.push(() => killGroup(child));
   const { promise, resolve, reject } = Promise.withResolvers<Forward>();
   const fail = (reason: string): void =>
     reject(new PluginError(`cannot forward a port to ${pod.metadata.name}: ${reason}`));
@@ -65,8 +65,8 @@ function forward(session: Session, pod: MemberPod, port: number, stops: (() => v
   if (isLoginInteractive) child.stderr.on("data", show);
   child.stderr.on("data", (data: Buffer) => (lastError = data.toString().trim()));
   child.stdout.on("data", (data: Buffer) => {
-    const local = /Forwarding from 127\.0\.0\.1:(\d+)/.exec(data.toString())?.[1];
-    if (local !== undefined) resolve({ pod, port: Number(local) });
+    const localPort = /Forwarding from 127\.0\.0\.1:(\d+)/.exec(data.toString())?.[1];
+    if (localPort !== undefined) resolve({ pod, port: Number(localPort) });
   });
   child.once("error", (error) => reject(new PluginError(`cannot run kubectl (${error.message}): put it on the PATH`)));
   child.once("close", () => fail(lastError));

@@ -22,10 +22,10 @@ import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts"
 import { statusText } from "../status/status-text.ts";
 import { redactedLog, redactedObject, redactedText } from "./redact.ts";
 
-const LOG_LINES = 10_000;
+const MAX_LOG_LINES = 10_000;
 const MAX_LOG_BYTES = 64 * 2 ** 20;
 const LOG_TIMEOUT_MS = 60_000;
-const DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container";
+const DEFAULT_CONTAINER_ANNOTATION = "kubectl.kubernetes.io/default-container";
 
 /**
  * The kinds that carry the cluster's label. The report never reads Secrets. It also omits EtcdUsers, because their
@@ -49,12 +49,12 @@ export async function reportFiles(session: Session, inputs: StatusInputs): Promi
   files.set("status.txt", `kubectl-kvorum ${OPERATOR_VERSION}, ${new Date(inputs.nowMs).toISOString()}\n\n${summary}`);
   for (const [pod, metrics] of inputs.scrapes.texts) files.set(`metrics/${pod}.txt`, metrics);
   missing.push(...inputs.scrapes.failures);
-  session.note("reading the objects and events");
+  session.printNote("reading the objects and events");
   await report.addObjects();
   for (const pod of inputs.pods) await report.addLogs(pod, MEMBER_CONTAINER);
   await report.addOperatorLogs();
   if (missing.length > 0) files.set("missing.txt", `${missing.join("\n")}\n`);
-  for (const line of missing) session.note(`warning: ${line}`);
+  for (const line of missing) session.printNote(`warning: ${line}`);
   return files;
 }
 
@@ -73,14 +73,14 @@ class Report {
     const { name } = this.#cluster.metadata;
     this.files.set("objects/etcdcluster.yaml", serialize(redactedObject(this.#cluster), "yaml"));
     const found = await Promise.all([
-      ...LABELED_KINDS.map((kind) => this.#add(kind, () => true, { [LABELS.cluster]: name })),
-      this.#add(backupKind, ({ spec }) => spec.clusterRef.name === name),
-      this.#add(backupScheduleKind, ({ spec }) => spec.clusterRef.name === name),
-      this.#add(restoreKind, ({ spec }) => spec.clusterName === name),
-      this.#add(backupStoreKind, () => true),
+      ...LABELED_KINDS.map((kind) => this.#addObjectsOfKind(kind, () => true, { [LABELS.cluster]: name })),
+      this.#addObjectsOfKind(backupKind, ({ spec }) => spec.clusterRef.name === name),
+      this.#addObjectsOfKind(backupScheduleKind, ({ spec }) => spec.clusterRef.name === name),
+      this.#addObjectsOfKind(restoreKind, ({ spec }) => spec.clusterName === name),
+      this.#addObjectsOfKind(backupStoreKind, () => true),
     ]);
     const names = new Set([this.#cluster, ...found.flat()].map(({ kind, metadata }) => `${kind}/${metadata.name}`));
-    await this.#add(coreEventKind, ({ involvedObject: subject }) =>
+    await this.#addObjectsOfKind(coreEventKind, ({ involvedObject: subject }) =>
       names.has(`${subject.kind ?? ""}/${subject.name ?? ""}`),
     );
   }
@@ -96,20 +96,20 @@ class Report {
       (entry["key"] === `${namespace}/${name}` && entry["controller"] === "etcdcluster") ||
       "stack" in entry;
     const selection = { labelSelector: `${LABELS.name}=kvorum-operator` };
-    const found = await this.#attempt("the operator's pods", () => this.#session.client.list(podKind, selection));
+    const found = await this.#tryRead("the operator's pods", () => this.#session.client.list(podKind, selection));
     for (const pod of found?.items ?? []) {
-      const container = pod.metadata.annotations?.[DEFAULT_CONTAINER] ?? pod.spec?.containers[0]?.name ?? "";
+      const container = pod.metadata.annotations?.[DEFAULT_CONTAINER_ANNOTATION] ?? pod.spec?.containers[0]?.name ?? "";
       await this.addLogs(pod, container, shouldInclude);
     }
   }
 
   async addLogs(pod: MemberPod, container: string, shouldInclude?: Parameters<typeof redactedLog>[1]): Promise<void> {
     const { name } = pod.metadata;
-    this.#session.note(`reading the log of ${name}`);
+    this.#session.printNote(`reading the log of ${name}`);
     const hasRestarted = pod.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) === true;
     for (const isPrevious of hasRestarted ? [false, true] : [false]) {
       const path = `logs/${name}${isPrevious ? ".previous" : ""}.log`;
-      const log = await this.#attempt(path, () => this.#readLog(pod, container, isPrevious));
+      const log = await this.#tryRead(path, () => this.#readLog(pod, container, isPrevious));
       if (log !== undefined) this.files.set(path, redactedLog(log, shouldInclude));
     }
   }
@@ -122,7 +122,7 @@ class Report {
     const query = new URLSearchParams({
       container,
       previous: String(isPrevious),
-      tailLines: String(LOG_LINES),
+      tailLines: String(MAX_LOG_LINES),
       limitBytes: String(MAX_LOG_BYTES),
     });
     const path = `${resourcePath(podKind, { namespace, name, subresource: "log" })}?${query.toString()}`;
@@ -131,13 +131,13 @@ class Report {
     throw new Error(text.startsWith("{") ? statusMessage(status, JSON.parse(text) as StatusBody) : text.trim());
   }
 
-  async #add<T extends KubeObject>(
+  async #addObjectsOfKind<T extends KubeObject>(
     kind: ResourceKind<T>,
     shouldInclude: (object: T) => boolean,
     labels?: Record<string, string>,
   ): Promise<readonly T[]> {
     const objects =
-      (await this.#attempt(kind.plural, () => this.#session.list(kind, labels)))?.filter(shouldInclude) ?? [];
+      (await this.#tryRead(kind.plural, () => this.#session.list(kind, labels)))?.filter(shouldInclude) ?? [];
     if (objects.length > 0)
       this.files.set(`objects/${kind.plural}.yaml`, serialize(objects.map(redactedObject), "yaml"));
     return objects;
@@ -147,7 +147,7 @@ class Report {
    * Runs a read, and records a failure in `missing`. A report matters most when things are broken, so one failure must
    * not abort it.
    */
-  async #attempt<T>(description: string, read: () => Promise<T>): Promise<T | undefined> {
+  async #tryRead<T>(description: string, read: () => Promise<T>): Promise<T | undefined> {
     try {
       return await read();
     } catch (error) {

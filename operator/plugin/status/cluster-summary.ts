@@ -5,7 +5,7 @@ import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { gauge, type Scrapes } from "../members/member-metrics.ts";
+import { metricValue, type Scrapes } from "../members/member-metrics.ts";
 import type { MemberPod } from "../session.ts";
 import { findProblems, type Problem } from "./problems.ts";
 
@@ -96,10 +96,10 @@ function memberSummary(inputs: StatusInputs, member: MemberStatus): MemberSummar
     healthy,
     node: pod?.spec?.nodeName,
     lagEntries: memberLag(inputs, member),
-    keys: gauge(metrics, "etcd_debugging_mvcc_keys_total"),
-    dbSizeBytes: gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? member.dbSizeBytes,
-    dbSizeInUseBytes: gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? member.dbSizeInUseBytes,
-    quotaBytes: gauge(metrics, "etcd_server_quota_backend_bytes") ?? quotaFromCommand(containerCommands(pod)),
+    keys: metricValue(metrics, "etcd_debugging_mvcc_keys_total"),
+    dbSizeBytes: metricValue(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? member.dbSizeBytes,
+    dbSizeInUseBytes: metricValue(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? member.dbSizeInUseBytes,
+    quotaBytes: metricValue(metrics, "etcd_server_quota_backend_bytes") ?? quotaFromCommand(containerCommands(pod)),
   };
 }
 
@@ -108,12 +108,12 @@ function memberSummary(inputs: StatusInputs, member: MemberStatus): MemberSummar
  * compared, so the status is used only if no member's metrics were read.
  */
 function memberLag({ scrapes, cluster }: StatusInputs, { name, raftIndex, role }: MemberStatus): number | undefined {
-  const isLive = scrapes.texts.size > 0;
-  const applied = isLive ? gauge(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
+  const hasMetrics = scrapes.texts.size > 0;
+  const applied = hasMetrics ? metricValue(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
   // The members are read at slightly different times, and none is ahead of the leader.
   if (role === "Leader") return applied === undefined ? undefined : 0;
-  const committed = isLive
-    ? [...scrapes.texts.values()].map((metrics) => gauge(metrics, "etcd_server_proposals_committed_total") ?? 0)
+  const committed = hasMetrics
+    ? [...scrapes.texts.values()].map((metrics) => metricValue(metrics, "etcd_server_proposals_committed_total") ?? 0)
     : (cluster.status?.members ?? []).map((member) => member.raftIndex ?? 0);
   return applied === undefined ? undefined : Math.max(applied, ...committed) - applied;
 }

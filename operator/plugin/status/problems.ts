@@ -6,7 +6,7 @@ import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { relativeTime } from "../output.ts";
 
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
-const RUNBOOK = "; see docs/runbooks/";
+const RUNBOOK_SEPARATOR = "; see docs/runbooks/";
 
 /** Something that needs the user's attention. */
 export interface Problem {
@@ -59,7 +59,7 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
   return PROBLEM_CONDITIONS.flatMap(([type, problemStatus]) => {
     const condition = findCondition(status?.conditions, type);
     if (condition?.status !== problemStatus || IGNORED_REASONS.has(condition.reason)) return [];
-    const [message = "", runbook] = condition.message.split(RUNBOOK);
+    const [message = "", runbook] = condition.message.split(RUNBOOK_SEPARATOR);
     const remedies: Readonly<Record<string, string>> = {
       SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
       Paused: "Set spec.paused to false.",

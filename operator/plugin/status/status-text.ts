@@ -3,35 +3,35 @@ import { formatBytes, relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
 
 /** Adds a color or a style to text, if the terminal supports it. */
-export type Paint = (style: "bold" | "green" | "red" | "yellow", text: string) => string;
+export type Colorize = (style: "bold" | "green" | "red" | "yellow", text: string) => string;
 
 const UNKNOWN = "-";
 
 /** Renders a summary as one screen. */
-export function statusText(summary: ClusterSummary, nowMs: number, paint: Paint): string {
+export function statusText(summary: ClusterSummary, nowMs: number, colorize: Colorize): string {
   const heading = ["MEMBER", "ROLE", "HEALTH", "LAG", "KEYS", "SIZE", "IN USE", "NODE"];
-  const members = summary.members.map((member) => memberRow(member, paint));
+  const members = summary.members.map((member) => memberRow(member, colorize));
   const problems = summary.problems.map(({ reason, message, remedy }) => {
-    return `${paint("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
+    return `${colorize("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
   });
   const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
   return [
-    formatTable(overview(summary, nowMs, paint)),
+    formatTable(overview(summary, nowMs, colorize)),
     members.length > 0 ? formatTable([heading, ...members]) : "",
-    problems.length > 0 ? `${paint("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
+    problems.length > 0 ? `${colorize("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
     warnings[0] ?? "",
   ]
     .filter((part) => part !== "")
     .join("\n");
 }
 
-function overview(summary: ClusterSummary, nowMs: number, paint: Paint): readonly (readonly string[])[] {
+function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): readonly (readonly string[])[] {
   const { namespace, name, ready, reason, message, replicas, members, version, etcdVersion } = summary;
   const isExplained = summary.problems.some((problem) => problem.reason === reason);
-  const state = ready ? paint("green", "Ready") : paint("red", "Not ready");
+  const state = ready ? colorize("green", "Ready") : colorize("red", "Not ready");
   const healthy = members.filter((member) => member.healthy).length;
   return [
-    ["Cluster:", paint("bold", `${namespace}/${name}`)],
+    ["Cluster:", colorize("bold", `${namespace}/${name}`)],
     ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
     ["Members:", `${String(healthy)} of ${String(replicas)} healthy, leader ${summary.leader ?? "none"}`],
     ["Version:", version === undefined ? UNKNOWN : `${version}, compatible with etcd ${etcdVersion ?? UNKNOWN}`],
@@ -82,12 +82,12 @@ function archiveText({ recoverableFrom, time = "", revision, untimed }: ArchiveS
   return `any moment from ${recoverableFrom} to ${time} (revision ${String(revision)})${exception}`;
 }
 
-function memberRow(member: MemberSummary, paint: Paint): readonly string[] {
+function memberRow(member: MemberSummary, colorize: Colorize): readonly string[] {
   const { name, role, phase, healthy, lagEntries, keys, dbSizeBytes, dbSizeInUseBytes, node } = member;
   return [
     name,
     role ?? UNKNOWN,
-    healthy ? paint("green", "Healthy") : paint("red", phase === "Running" ? "Unhealthy" : phase),
+    healthy ? colorize("green", "Healthy") : colorize("red", phase === "Running" ? "Unhealthy" : phase),
     ...[lagEntries, keys].map((count) => String(count ?? UNKNOWN)),
     ...[dbSizeBytes, dbSizeInUseBytes].map((bytes) => (bytes === undefined ? UNKNOWN : formatBytes(bytes))),
     node ?? UNKNOWN,

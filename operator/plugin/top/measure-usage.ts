@@ -23,8 +23,8 @@ export async function measureUsage(client: Client, query: UsageQuery): Promise<r
     { ...range, countOnly: true, serializable: true },
     { timeoutMs: COUNT_TIMEOUT_MS },
   );
-  const failure = new AbortController();
-  const signal = AbortSignal.any([failure.signal, AbortSignal.timeout(query.durationMs)]);
+  const watchAbort = new AbortController();
+  const signal = AbortSignal.any([watchAbort.signal, AbortSignal.timeout(query.durationMs)]);
   try {
     await Promise.all([
       countKeys(client, range, counter, (readKeys) => query.onProgress(readKeys, Number(count))),
@@ -32,7 +32,7 @@ export async function measureUsage(client: Client, query: UsageQuery): Promise<r
         countWrites(client, { ...range, startRevision: Number(header?.revision) + 1, signal }, counter),
     ]);
   } finally {
-    failure.abort();
+    watchAbort.abort();
   }
   return counter.rows;
 }

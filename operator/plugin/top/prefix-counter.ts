@@ -17,11 +17,11 @@ export interface PrefixUsage {
 /** Adds up keys, bytes and writes by the first `depth` path segments that follow a base prefix. */
 export class PrefixCounter {
   readonly #rows = new Map<string, PrefixUsage>();
-  readonly #baseBytes: number;
+  readonly #basePrefixBytes: number;
   readonly #depth: number;
 
-  constructor(baseBytes: number, depth: number) {
-    this.#baseBytes = baseBytes;
+  constructor(basePrefixBytes: number, depth: number) {
+    this.#basePrefixBytes = basePrefixBytes;
     this.#depth = depth;
   }
 
@@ -49,7 +49,7 @@ export class PrefixCounter {
 
   /** Returns the length of a key's prefix. A prefix ends with a slash, so it never includes the key's last segment. */
   #prefixEnd(key: Uint8Array): number {
-    let end = this.#baseBytes + Number(key[this.#baseBytes] === SLASH);
+    let end = this.#basePrefixBytes + Number(key[this.#basePrefixBytes] === SLASH);
     for (let segment = 0; segment < this.#depth; segment++) {
       const slash = key.indexOf(SLASH, end);
       if (slash < 0) break;

@@ -31,9 +31,9 @@ export interface PastSource {
  * Compares the earlier and current keys below a prefix, in key order. It holds one page of each in memory. Keys that
  * were created later are ignored.
  */
-export async function* differences(past: PastSource, present: Client, prefix: string): AsyncGenerator<Difference> {
+export async function* differences(past: PastSource, targetClient: Client, prefix: string): AsyncGenerator<Difference> {
   const range = prefixRange(prefix);
-  const current = flattenPages(readPages(present, range));
+  const current = flattenPages(readPages(targetClient, range));
   let cursor = await current.next();
   for await (const key of flattenPages(readPages(past.client, { ...range, revision: BigInt(past.revision) }))) {
     while (!cursor.done && Buffer.compare(cursor.value.key, key.key) < 0) cursor = await current.next();

@@ -31,7 +31,7 @@ export interface ArchiverInputs {
   readonly store: EtcdBackupStore;
 }
 
-const STATE_PORT: Partial<Container> = {
+const STATE_PORT_AND_PROBE: Partial<Container> = {
   ports: [{ name: "state", containerPort: PORTS.metrics, protocol: "TCP" }],
   livenessProbe: {
     httpGet: { path: "/livez", port: "state" },
@@ -88,6 +88,6 @@ function podSpec({ schedule, cluster, store }: ArchiverInputs, platform: Platfor
     { name: "archiver", command, access, cluster: cluster.spec, resources: jobResources(store) },
     platform,
   );
-  const containers = pod.containers.map((container) => ({ ...container, ...STATE_PORT }));
+  const containers = pod.containers.map((container) => ({ ...container, ...STATE_PORT_AND_PROBE }));
   return { ...pod, restartPolicy: "Always", terminationGracePeriodSeconds: 30, containers };
 }

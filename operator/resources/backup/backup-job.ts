@@ -26,7 +26,7 @@ export interface BackupJobInputs {
    * Whether the certificate for backup Jobs does not exist yet. A cluster that was paused under an earlier release does
    * not get one.
    */
-  readonly lacksCertificate?: boolean;
+  readonly lacksBackupCertificate?: boolean;
 }
 
 /**
@@ -65,7 +65,7 @@ export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
   };
 }
 
-function podInputs({ backup, store, task, cluster, lacksCertificate }: BackupJobInputs): StorePodInputs {
+function podInputs({ backup, store, task, cluster, lacksBackupCertificate }: BackupJobInputs): StorePodInputs {
   const access =
     task.purpose === "delete"
       ? storeAccess(store, "Write")
@@ -83,7 +83,7 @@ function podInputs({ backup, store, task, cluster, lacksCertificate }: BackupJob
     name: task.purpose,
     command: [...backupCommand(task, access), ...(isSecure ? [`--tls-folder=${TLS_FOLDER}`] : [])],
     access: isSecure
-      ? withCertificate(access, backup.spec.clusterRef.name, lacksCertificate === true ? "Operator" : "Backup")
+      ? withCertificate(access, backup.spec.clusterRef.name, lacksBackupCertificate === true ? "Operator" : "Backup")
       : access,
     ...(cluster && { cluster }),
   };

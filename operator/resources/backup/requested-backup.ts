@@ -36,7 +36,7 @@ export interface RequestedBackup {
  */
 export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: number): RequestedBackup {
   return {
-    ...backupEnvelope(scheduledBackupName(metadata.name, timeMs), metadata.namespace, {
+    ...backupWithoutSpec(scheduledBackupName(metadata.name, timeMs), metadata.namespace, {
       labels: { [LABELS.cluster]: spec.clusterRef.name, [LABELS.schedule]: metadata.name },
       annotations: { [ANNOTATIONS.scheduledFor]: timestamp(timeMs) },
     }),
@@ -52,7 +52,7 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
 /**
  * Builds an unscheduled backup that a schedule's archive needs. The retention policy counts it like any other backup.
  */
-export function extraBackup(schedule: EtcdBackupSchedule, timeMs: number, cause: string): RequestedBackup {
+export function unscheduledBackup(schedule: EtcdBackupSchedule, timeMs: number, cause: string): RequestedBackup {
   const { metadata, ...backup } = scheduledBackup(schedule, timeMs);
   return { ...backup, metadata: { ...metadata, annotations: { [ANNOTATIONS.takenFor]: cause } } };
 }
@@ -72,7 +72,7 @@ export function finalBackup(
   const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
   const backupName = purpose === "Final" ? finalBackupName(name, uid) : comparisonBackupName(name, uid, ordinal);
   return {
-    ...backupEnvelope(backupName, namespace, { labels }),
+    ...backupWithoutSpec(backupName, namespace, { labels }),
     spec: {
       clusterRef: { name },
       member: podName(name, ordinal),
@@ -95,7 +95,7 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume
   const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
   const member = podName(name, ordinal);
   return {
-    ...backupEnvelope(survivorBackupName(name, id, ordinal, fromVolume), namespace, { labels }),
+    ...backupWithoutSpec(survivorBackupName(name, id, ordinal, fromVolume), namespace, { labels }),
     spec: {
       clusterRef: { name },
       member,
@@ -106,7 +106,7 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume
   };
 }
 
-function backupEnvelope(
+function backupWithoutSpec(
   name: string,
   namespace: string,
   { labels, annotations }: { readonly labels: Labels; readonly annotations?: Labels },

@@ -37,7 +37,7 @@ export type BackupTask =
        */
       readonly clusterId: string;
       /** Whether to take the snapshot from the member even without a quorum, because the other members may be lost. */
-      readonly isAlone?: boolean;
+      readonly allowWithoutQuorum?: boolean;
       /** The claim to read instead of connecting to a member. */
       readonly claim?: string;
       /** The time or revision to rebuild from the archive instead of connecting to a member. */
@@ -122,7 +122,7 @@ function taskArguments(task: BackupTask): readonly string[] {
         `--backup-uid=${task.backupUid}`,
         `--cluster-uid=${task.clusterUid}`,
         `--cluster-id=${task.clusterId}`,
-        ...(task.isAlone ? ["--alone"] : []),
+        ...(task.allowWithoutQuorum ? ["--alone"] : []),
       ];
     case "verify":
       return task.sha256 === undefined ? [] : [`--sha256=${task.sha256}`];

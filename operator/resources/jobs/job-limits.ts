@@ -10,7 +10,7 @@ const EXIT_PERMANENT_FAILURE = 2;
 /** The Jobs whose duration does not depend on the size of a snapshot. */
 const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
 /** The deadline of a Job that does not rely on stall detection. */
-export const DEADLINE_SECONDS = 6 * 3600;
+export const SHORT_DEADLINE_SECONDS = 6 * 3600;
 
 /**
  * Returns the retry limit, the deadline and the failure policy of a Job. `containerName` is the container that does the
@@ -24,7 +24,7 @@ export function jobLimits(
 ): Pick<Job["spec"], "backoffLimit" | "activeDeadlineSeconds" | "podFailurePolicy"> {
   return {
     backoffLimit: RETRIES,
-    activeDeadlineSeconds: SHORT_JOBS.has(containerName) ? DEADLINE_SECONDS : SNAPSHOT_JOB_DEADLINE_SECONDS,
+    activeDeadlineSeconds: SHORT_JOBS.has(containerName) ? SHORT_DEADLINE_SECONDS : SNAPSHOT_JOB_DEADLINE_SECONDS,
     podFailurePolicy: {
       rules: [
         {

@@ -33,7 +33,7 @@ export function storeAccess(
   mode: "Read" | "Write",
 ): StoreAccess {
   if (s3) return bucketAccess(s3);
-  if (azure) return containerAccess(azure);
+  if (azure) return blobContainerAccess(azure);
   if (!persistentVolumeClaim) throw new Error("invariant violated: a store has s3, azure or persistentVolumeClaim");
   const { claimName, path } = persistentVolumeClaim;
   const readOnly = mode === "Read" ? { readOnly: true as const } : {};
@@ -82,11 +82,11 @@ function bucketAccess(s3: Bucket): StoreAccess {
     caMount("s3", s3),
     credentialsMount("s3", s3, Object.values(CREDENTIAL_KEYS)),
     tokenMount(s3),
-    proxyLoginMount("s3", s3),
+    proxyCredentialsMount("s3", s3),
   ]);
 }
 
-function containerAccess(azure: BlobContainer): StoreAccess {
+function blobContainerAccess(azure: BlobContainer): StoreAccess {
   const locationArgs = [
     `--store=az://${[azure.container, azure.prefix].filter((part) => part !== "").join("/")}`,
     `--azure-account=${azure.account}`,
@@ -95,7 +95,7 @@ function containerAccess(azure: BlobContainer): StoreAccess {
   return withMounts(networkAccess("azure", azure, locationArgs), [
     caMount("azure", azure),
     credentialsMount("azure", azure, [AZURE_ACCOUNT_KEY]),
-    proxyLoginMount("azure", azure),
+    proxyCredentialsMount("azure", azure),
   ]);
 }
 
@@ -145,7 +145,7 @@ function credentialsMount(
   return storeFiles(files, [`--${field}-credentials-folder=${storeFolder(name)}`]);
 }
 
-function proxyLoginMount(field: StoreField, { proxy }: Bucket | BlobContainer): StoreMount | undefined {
+function proxyCredentialsMount(field: StoreField, { proxy }: Bucket | BlobContainer): StoreMount | undefined {
   const ref = proxy?.credentialsSecretRef;
   if (!ref) return undefined;
   const name = `${field}-proxy`;

@@ -6,7 +6,7 @@ import type { NetworkPolicy, PolicyPort } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
 /** The label that holds the name of every namespace, since Kubernetes 1.21. */
-const NAMESPACE_NAME = "kubernetes.io/metadata.name";
+const NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name";
 
 const tcp = (port: number): PolicyPort => ({ port, protocol: "TCP" });
 
@@ -26,14 +26,14 @@ function clientRules({ access, service }: EtcdCluster["spec"]): NetworkPolicy["s
  * The default sources for the metrics port. They select namespaces and not pod labels, because any tenant can label its
  * own pods.
  */
-const MONITORING: readonly AccessPeer[] = [
-  { namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: "monitoring" } } },
+const MONITORING_PEERS: readonly AccessPeer[] = [
+  { namespaceSelector: { matchLabels: { [NAMESPACE_NAME_LABEL]: "monitoring" } } },
   { namespaceSelector: { matchLabels: { [LABELS.monitoring]: "true" } } },
 ];
 
 function metricsRules({ access }: EtcdCluster["spec"], staysOpen: boolean): NetworkPolicy["spec"]["ingress"] {
   const ports = [tcp(PORTS.metrics)];
-  return staysOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING, ports);
+  return staysOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING_PEERS, ports);
 }
 
 /**
@@ -72,7 +72,7 @@ export function networkPolicy(
   const { metadata, spec } = cluster;
   if (spec.access?.networkPolicy === "None" || !(isRestricted || spec.access?.clients)) return undefined;
   const members = { podSelector: { matchLabels: memberSelector(metadata.name) } };
-  const operator = { namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: operatorNamespace } } };
+  const operator = { namespaceSelector: { matchLabels: { [NAMESPACE_NAME_LABEL]: operatorNamespace } } };
   const jobs = { podSelector: { matchExpressions: [{ key: LABELS.backup, operator: "Exists" }] } } as const;
   const staysOpen = areMetricsOpen && !spec.access?.metrics;
   return {

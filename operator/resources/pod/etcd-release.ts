@@ -27,10 +27,10 @@ export function podEtcdRelease(pod: PodWithCommands): EtcdRelease {
 export function desiredEtcdRelease(
   cluster: EtcdCluster,
   template: PodWithCommands | undefined,
-  recorded?: EtcdRelease,
+  recordedRelease?: EtcdRelease,
 ): EtcdRelease {
   const configured = cluster.spec.server.compatibility ?? (template && podEtcdRelease(template));
   if (configured !== undefined) return configured;
-  if (recorded !== undefined && !wasBootstrapped(cluster)) return recorded;
+  if (recordedRelease !== undefined && !wasBootstrapped(cluster)) return recordedRelease;
   return !wasBootstrapped(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "v3.7" : "v3.6";
 }

@@ -37,7 +37,7 @@ export interface PreservedSettings {
   /** Defaults to half of the desired volume size. */
   readonly quota?: Quota;
   /** The name of the ServiceAccount. Defaults to the name that new clusters use. */
-  readonly account?: string;
+  readonly serviceAccountName?: string;
   /** The members' TLS mode at the current step. Defaults to Disabled. */
   readonly tlsMode?: TlsMode;
   /** Defaults to Shared. */
@@ -62,13 +62,13 @@ export function podTemplate(cluster: EtcdCluster, platform: Platform, preserved:
 }
 
 function podSpec(cluster: EtcdCluster, platform: Platform, preserved: PreservedSettings): PodSpec {
-  const { account, tlsMode = "Disabled", layout } = preserved;
+  const { serviceAccountName, tlsMode = "Disabled", layout } = preserved;
   const { metadata, spec } = cluster;
   const { pullSecrets } = spec.image;
   const certificates =
     layout === "PerMember" ? memberCertificatesVolume(metadata.name) : certificateVolume(metadata.name, "Members");
   return {
-    serviceAccountName: account ?? memberObjectName(metadata.name),
+    serviceAccountName: serviceAccountName ?? memberObjectName(metadata.name),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     // Allows a leader to transfer leadership, and the last batch to be written to disk.

@@ -16,7 +16,7 @@ import {
   restoreCommand,
   type StoredSnapshot,
 } from "../jobs/backup-commands.ts";
-import { DEADLINE_SECONDS, jobLimits } from "../jobs/job-limits.ts";
+import { SHORT_DEADLINE_SECONDS, jobLimits } from "../jobs/job-limits.ts";
 import type { Job, Labels, PodSpec } from "../kubernetes-objects.ts";
 import { DATA_VOLUME } from "../storage/member-claim.ts";
 import { memberImage } from "../pod/member-image.ts";
@@ -54,7 +54,9 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     spec: {
       ...jobLimits(),
       // A different image may be too old to detect its own stall.
-      ...(pod.containers.some(({ image }) => image !== platform.image) && { activeDeadlineSeconds: DEADLINE_SECONDS }),
+      ...(pod.containers.some(({ image }) => image !== platform.image) && {
+        activeDeadlineSeconds: SHORT_DEADLINE_SECONDS,
+      }),
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(source.store) } }, cluster.spec),
         spec: pod,

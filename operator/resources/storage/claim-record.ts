@@ -9,7 +9,7 @@ const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
 export interface ClaimRecord {
   /** Undefined if no claim has a record. */
   readonly tlsMode: TlsMode | undefined;
-  readonly authorityDigest: string | undefined;
+  readonly caDigest: string | undefined;
   readonly release: EtcdRelease | undefined;
   /** Whether the members get a NetworkPolicy when the spec does not configure one. */
   readonly isRestricted: boolean | undefined;
@@ -43,7 +43,7 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
     release: NEWEST_FIRST.find((release) => releases.includes(release)),
     isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
     tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
-    authorityDigest: annotationValues(ANNOTATIONS.authorityDigest)[0],
+    caDigest: annotationValues(ANNOTATIONS.authorityDigest)[0],
     autoGrowSize: annotationValues(ANNOTATIONS.autoGrowSize)[0],
     restores: annotationValues(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
   };
@@ -51,12 +51,12 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
 
 /** Returns the patch that writes the record to a claim, or undefined if the claim is up to date. */
 export function recordPatch(
-  { tlsMode, authorityDigest, release, isRestricted, autoGrowSize, restores }: ClaimRecord,
+  { tlsMode, caDigest, release, isRestricted, autoGrowSize, restores }: ClaimRecord,
   { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
     ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
-    ...(authorityDigest !== undefined && { [ANNOTATIONS.authorityDigest]: authorityDigest }),
+    ...(caDigest !== undefined && { [ANNOTATIONS.authorityDigest]: caDigest }),
     ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),
     ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
     ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),

@@ -12,8 +12,8 @@ export function renewalCause(cluster: EtcdCluster, claim: ExistingClaim): string
   if (actual.generation !== desired.generation) return "it was made for another spec.storage.generation";
   if (isTooLarge(cluster, claim)) return `it is larger than ${largestVolumeSize(cluster)}`;
   // An admission webhook may rewrite the class. Another claim from the same template would get the same one.
-  const isOtherClass = actual.className !== desired.className && actual.fingerprint !== desired.fingerprint;
-  return desired.className !== undefined && isOtherClass ? `its StorageClass is not ${desired.className}` : undefined;
+  const hasWrongClass = actual.className !== desired.className && actual.fingerprint !== desired.fingerprint;
+  return desired.className !== undefined && hasWrongClass ? `its StorageClass is not ${desired.className}` : undefined;
 }
 
 /** Checks whether a claim requests more than the spec allows. The granted capacity does not count. */
@@ -41,9 +41,9 @@ export function isTemplateOutdated(
 ): boolean {
   const [actual, desired] = [claimSettings(template), desiredClaimSettings(cluster)];
   if (actual.fingerprint !== desired.fingerprint) return true;
-  const followsSize = cluster.status?.autoGrowSize !== undefined || claims.some(isRenewalRequested);
+  const mustMatchSize = cluster.status?.autoGrowSize !== undefined || claims.some(isRenewalRequested);
   // The API server rewrites a quantity in its canonical form, and rounds a fraction of a byte.
-  return followsSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(desired.size) ?? 0)) >= 1;
+  return mustMatchSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(desired.size) ?? 0)) >= 1;
 }
 
 /** Checks whether a claim has the annotation that requests a new volume. */

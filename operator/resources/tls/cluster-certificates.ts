@@ -56,7 +56,7 @@ export function allowedPeerNames(cluster: string): readonly string[] {
  */
 export function clusterCertificates(
   cluster: EtcdCluster,
-  outsideHosts: readonly string[] = [],
+  externalHosts: readonly string[] = [],
   { hasShared, ordinals }: MemberSecrets = { hasShared: true, ordinals: [] },
   domain = CLUSTER_DOMAIN,
 ): readonly DesiredCertificate[] {
@@ -78,7 +78,7 @@ export function clusterCertificates(
   const memberCertificate = (secret: string, pod: string): DesiredCertificate =>
     buildCertificate("Members", memberCommonName(name), {
       secret,
-      hosts: [...memberHosts(cluster, pod, domain), ...outsideHosts],
+      hosts: [...memberHosts(cluster, pod, domain), ...externalHosts],
     });
   const certificates = [
     buildCertificate("Authority", `Kvorum ${namespace}/${name}`),

@@ -21,7 +21,7 @@ export interface LayoutState {
    * Whether the shared Secret exists and the StatefulSet does not. A re-created StatefulSet can then use the shared
    * Secret instead of waiting for the per-member ones.
    */
-  readonly canFallBack: boolean;
+  readonly canFallBackToShared: boolean;
   /** The layouts of the pods that have TLS. */
   readonly pods: readonly SecretLayout[];
   /** Whether the operator can sign certificates that are trusted by every client that trusts the shared certificate. */
@@ -40,8 +40,8 @@ export function desiredSecretLayout({ template, canSign }: LayoutState): SecretL
 }
 
 /** Returns the layout that the pods mount until the Secrets of the desired layout exist. */
-export function interimLayout({ template, canFallBack }: LayoutState): SecretLayout | undefined {
-  return canFallBack ? "Shared" : template;
+export function interimLayout({ template, canFallBackToShared }: LayoutState): SecretLayout | undefined {
+  return canFallBackToShared ? "Shared" : template;
 }
 
 /** Returns the Secrets that these layouts need. */

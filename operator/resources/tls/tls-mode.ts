@@ -41,7 +41,7 @@ export function podTlsMode(pod: PodWithCommands | undefined): TlsMode {
  * A cluster that has neither is bootstrapped with TLS, unless its status has already published a plaintext address. A
  * cluster that adopts volumes uses the mode that is `recorded` on their claims.
  */
-export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recorded?: TlsMode): TlsMode {
+export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recordedMode?: TlsMode): TlsMode {
   const { spec, status } = cluster;
   const configured = spec.tls?.mode ?? template;
   if (configured !== undefined) return configured;
@@ -50,7 +50,8 @@ export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefin
   if (wasBootstrapped(cluster)) return statusMode;
   // Without a record, the clients of the former cluster may not use TLS. If authentication is enabled, they have
   // certificates.
-  if (spec.bootstrap?.adopt !== undefined) return recorded ?? (spec.auth?.enabled === true ? "Required" : "Optional");
+  if (spec.bootstrap?.adopt !== undefined)
+    return recordedMode ?? (spec.auth?.enabled === true ? "Required" : "Optional");
   const isAddressPublished = status?.endpoints !== undefined;
   return isAddressPublished && statusMode === "Disabled" ? "Disabled" : "Required";
 }

@@ -5,7 +5,7 @@ interface Annotated {
 }
 
 /** The fields of a StatefulSet that matter for `kubectl rollout restart`. */
-export interface RestartableSet extends Annotated {
+export interface RestartableStatefulSet extends Annotated {
   readonly spec?: { readonly template: Annotated };
 }
 
@@ -13,7 +13,7 @@ export interface RestartableSet extends Annotated {
  * Returns the `restartedAt` value that triggers no restart, because it was set before the operator began to honor such
  * requests.
  */
-export function restartBaseline(statefulSet: RestartableSet | undefined): string {
+export function restartBaseline(statefulSet: RestartableStatefulSet | undefined): string {
   return (
     statefulSet?.metadata?.annotations?.[ANNOTATIONS.restartBaseline] ??
     restartedAt(statefulSet?.spec?.template) ??
@@ -25,7 +25,7 @@ export function restartBaseline(statefulSet: RestartableSet | undefined): string
  * Checks whether `kubectl rollout restart` was run after the pod was created. New pods inherit the annotation from the
  * template.
  */
-export function needsRestart(pod: Annotated, statefulSet: RestartableSet | undefined): boolean {
+export function needsRestart(pod: Annotated, statefulSet: RestartableStatefulSet | undefined): boolean {
   const requested = restartedAt(statefulSet?.spec?.template);
   return requested !== undefined && requested !== restartBaseline(statefulSet) && requested !== restartedAt(pod);
 }

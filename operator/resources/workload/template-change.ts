@@ -61,22 +61,22 @@ export function templateChange(
   const source = annotations[ANNOTATIONS.templateSource];
   const isSameSpec = source === undefined || matchesTemplateSource(cluster, source, tlsMode);
   const lastCause: RolloutCause = annotations[ANNOTATIONS.rolloutCause] === "Operator" ? "Operator" : "Spec";
-  const { serviceAccountName: account, containers = [] } = statefulSet.spec?.template.spec ?? {};
+  const { serviceAccountName, containers = [] } = statefulSet.spec?.template.spec ?? {};
   const currentBytes = quotaFromCommand(containers[0]?.command ?? []);
   const grownBytes = grownQuotaBytes(cluster, diskBytes, currentBytes);
   const ceilingBytes = quotaCeilingBytes(cluster, diskBytes);
   const loweredBytes = (currentBytes ?? 0) > ceilingBytes ? ceilingBytes : undefined;
-  const immediateBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
-  const preservedBytes = immediateBytes ?? (isSameSpec ? currentBytes : undefined);
+  const immediateQuotaBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
+  const preservedBytes = immediateQuotaBytes ?? (isSameSpec ? currentBytes : undefined);
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
     release: desiredEtcdRelease(cluster, statefulSet.spec?.template),
-    ...(account !== undefined && { account }),
+    ...(serviceAccountName !== undefined && { serviceAccountName }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),
   });
   const preserved = preservedBytes === undefined ? freshSettings() : { ...freshSettings(), quota: { preservedBytes } };
   const isUpToDate = isFromTemplate(podTemplate(cluster, platform, preserved).metadata, statefulSet.spec?.template);
   if (isUpToDate) return { cause: "None", lastCause, preserved };
-  const isResized = immediateBytes !== undefined && immediateBytes !== currentBytes;
+  const isResized = immediateQuotaBytes !== undefined && immediateQuotaBytes !== currentBytes;
   return { cause: isSameSpec && !isResized ? "Operator" : "Spec", lastCause, preserved: freshSettings() };
 }

@@ -35,15 +35,23 @@ export function templateSource(
   { metadata: { generation = 0 }, spec, status }: EtcdCluster,
   tlsMode: TlsMode = "Disabled",
 ): string {
-  const { image, version, server, resources, scheduling, ...optional } = hashedFields(spec);
+  const { image, version, server, resources, scheduling, ...optionalFields } = hashedFields(spec);
   // A new incarnation and each step of a TLS mode change count as spec changes too, so they are not queued with
   // operator upgrades.
   const transitions = [
     ...(status?.life === undefined ? [] : [status.life]),
     ...(tlsMode === "Disabled" ? [] : [tlsMode]),
   ];
-  const added = Object.values(optional).filter((value) => value !== undefined);
-  const specHash = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...transitions, ...added]);
+  const optionalValues = Object.values(optionalFields).filter((value) => value !== undefined);
+  const specHash = templateHash([
+    image,
+    version ?? "",
+    server,
+    resources ?? "",
+    scheduling,
+    ...transitions,
+    ...optionalValues,
+  ]);
   return `${[String(generation), ...transitions].join(".")}/${specHash}`;
 }
 

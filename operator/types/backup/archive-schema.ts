@@ -1,6 +1,6 @@
 import { DURATION, DURATION_PATTERN } from "../schema/duration.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
-import { counter, text, time } from "../schema/status-fields.ts";
+import { int64, text, time } from "../schema/status-fields.ts";
 
 /** `EtcdBackupSchedule.spec.archive`. */
 export const ARCHIVE = {
@@ -42,7 +42,7 @@ export const ARCHIVE_STATUS = {
     ),
     recoverableFrom: time("The earliest time from which the archive has no gap. Absent until a backup starts it."),
     time: time("The latest time that can be restored."),
-    revision: counter("The latest revision that can be restored."),
+    revision: int64("The latest revision that can be restored."),
     untimed: {
       type: "array",
       description:
@@ -59,20 +59,20 @@ export const ARCHIVE_STATUS = {
         },
       },
     },
-    lagSeconds: counter(
+    lagSeconds: int64(
       "For how long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.",
     ),
     lastGap: text(
       "The newest revisions that were compacted before the archiver read them, or whose segments are lost.",
     ),
-    skippedBackups: counter("The number of backups whose manifest cannot be read. The archiver's log names them."),
+    skippedBackups: int64("The number of backups whose manifest cannot be read. The archiver's log names them."),
     previous: {
       type: "object",
       description: "Where the archive of the data before the last in-place restore or recovery ends.",
       required: ["clusterID"],
       properties: {
         clusterID: text("The ID of the cluster that had those data, in hex."),
-        revision: counter("The latest revision of those data that could be restored when their archive ended."),
+        revision: int64("The latest revision of those data that could be restored when their archive ended."),
       },
     },
   },

@@ -3,14 +3,14 @@ import { CONDITIONS } from "../condition.ts";
 import { cronSchedule } from "../schema/cron.ts";
 import { DURATION, DURATION_PATTERN } from "../schema/duration.ts";
 import { EXTERNAL } from "./external-schema.ts";
-import { AGE } from "../kind.ts";
+import { AGE_COLUMN } from "../kind.ts";
 import type { KindDefinition } from "../kind.ts";
 import { nameRule } from "../schema/name-rule.ts";
 import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import { LAST_REHEARSAL, REHEARSAL, REHEARSAL_STATUS } from "./rehearsal-schema.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
-import { counter, text, time } from "../schema/status-fields.ts";
+import { int64, text, time } from "../schema/status-fields.ts";
 
 /** The maximum length of a schedule's name. The names of its backups append `-` and a 14-digit timestamp. */
 export const SCHEDULE_NAME_MAX = 41;
@@ -120,11 +120,11 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
   type: "object",
   description: "The observed state of the schedule.",
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is based on."),
+    observedGeneration: int64("The metadata.generation that this status is based on."),
     lastScheduleTime: time("The scheduled time of the last backup that was started."),
     lastSuccessfulTime: time("When the last successful backup completed."),
     nextScheduleTime: time("When the next backup is due."),
-    skippedRuns: counter(
+    skippedRuns: int64(
       "The number of backups skipped because another was running or the starting deadline had passed.",
     ),
     active: {
@@ -215,7 +215,7 @@ export const ETCD_BACKUP_SCHEDULE: KindDefinition = {
       description: "Time since the last successful backup.",
     },
     { name: "Next", type: "string", jsonPath: ".status.nextScheduleTime", description: "When the next backup is due." },
-    AGE,
+    AGE_COLUMN,
   ],
   hasStatus: true,
 };

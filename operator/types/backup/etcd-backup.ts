@@ -1,13 +1,13 @@
 import { FROM_ARCHIVE } from "./archive-schema.ts";
 import { CONDITIONS } from "../condition.ts";
 import { EXTERNAL } from "./external-schema.ts";
-import { AGE } from "../kind.ts";
+import { AGE_COLUMN } from "../kind.ts";
 import type { KindDefinition } from "../kind.ts";
 import { nameRule } from "../schema/name-rule.ts";
 import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
-import { counter, text, time } from "../schema/status-fields.ts";
+import { int64, text, time } from "../schema/status-fields.ts";
 
 /**
  * The maximum length of a backup's name. The names of its Jobs append `-` and up to six letters, and a Job's name must
@@ -83,7 +83,7 @@ export const ETCD_BACKUP_STATUS = {
   type: "object",
   description: "The observed state of the backup.",
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is based on."),
+    observedGeneration: int64("The metadata.generation that this status is based on."),
     phase: {
       type: "string",
       description:
@@ -93,18 +93,18 @@ export const ETCD_BACKUP_STATUS = {
     member: text("The pod that the snapshot was taken from."),
     clusterID: text("The cluster ID, in hex."),
     clusterUID: text("The UID of the EtcdCluster."),
-    revision: counter("The exact revision of the snapshot."),
-    sourceRevision: counter(
+    revision: int64("The exact revision of the snapshot."),
+    sourceRevision: int64(
       "For an external etcd, its revision when the backup ended. Writes after status.revision are not in the snapshot.",
     ),
-    raftTerm: counter("The member's Raft term when the snapshot was taken."),
-    raftIndex: counter("The index of the last Raft log entry in the snapshot."),
+    raftTerm: int64("The member's Raft term when the snapshot was taken."),
+    raftIndex: int64("The index of the last Raft log entry in the snapshot."),
     logTrouble: text("For a fromVolume backup, the reason why the member's latest writes may be missing."),
     uri: text("The URL of the snapshot, such as s3://bucket/key."),
     key: text("The snapshot's key in the store. An EtcdRestore accepts it as source.snapshot.key."),
-    sizeBytes: counter("The size of the snapshot in bytes."),
+    sizeBytes: int64("The size of the snapshot in bytes."),
     sha256: text("The SHA-256 checksum of the stored snapshot."),
-    hashKV: counter("The HashKV at the snapshot's revision, for comparison with a restored cluster."),
+    hashKV: int64("The HashKV at the snapshot's revision, for comparison with a restored cluster."),
     serverVersion: text("The Kvorum version that produced the snapshot."),
     startedAt: time("When the backup started."),
     completedAt: time("When the snapshot was stored."),
@@ -163,7 +163,7 @@ export const ETCD_BACKUP: KindDefinition = {
       jsonPath: ".status.completedAt",
       description: "Time since the snapshot was stored.",
     },
-    AGE,
+    AGE_COLUMN,
     { name: "URI", type: "string", jsonPath: ".status.uri", description: "The URL of the snapshot.", priority: 1 },
   ],
   hasStatus: true,

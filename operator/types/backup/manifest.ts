@@ -117,19 +117,19 @@ const areAllFieldsListed: [Exclude<keyof Manifest, ListedField>, Exclude<ListedF
 /** Parses a manifest. Unknown fields are dropped. */
 export function parseManifest(text: string): ParsedManifest {
   const value = areAllFieldsListed && parseJsonObject(text);
-  if (!value) return foreignManifest("it is not a JSON object");
+  if (!value) return invalidManifest("it is not a JSON object");
   const { formatVersion } = value;
-  if (typeof formatVersion !== "number") return foreignManifest("it has no formatVersion");
+  if (typeof formatVersion !== "number") return invalidManifest("it has no formatVersion");
   if (formatVersion > MANIFEST_FORMAT) {
-    return foreignManifest(
+    return invalidManifest(
       `it has formatVersion ${String(formatVersion)}, written by a newer release; restore it with that release`,
     );
   }
   const invalidField =
     STRING_FIELDS.find((name) => typeof value[name] !== "string") ??
     INTEGER_FIELDS.find((name) => !Number.isSafeInteger(value[name]) || Number(value[name]) < -1);
-  if (invalidField !== undefined) return foreignManifest(`its field ${invalidField} is missing or invalid`);
-  if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return foreignManifest("its field sha256 is missing or invalid");
+  if (invalidField !== undefined) return invalidManifest(`its field ${invalidField} is missing or invalid`);
+  if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return invalidManifest("its field sha256 is missing or invalid");
   const optionalFields = [
     ...OPTIONAL_STRING_FIELDS.filter((name) => typeof value[name] === "string"),
     ...OPTIONAL_INTEGER_FIELDS.filter((name) => Number.isSafeInteger(value[name])),
@@ -141,7 +141,7 @@ export function parseManifest(text: string): ParsedManifest {
   return { kind: "Manifest", manifest: Object.fromEntries(fields) as Manifest };
 }
 
-function foreignManifest(reason: string): ParsedManifest {
+function invalidManifest(reason: string): ParsedManifest {
   return { kind: "Foreign", reason };
 }
 

@@ -1,6 +1,6 @@
 import { cronSchedule } from "../schema/cron.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
-import { counter, text, time } from "../schema/status-fields.ts";
+import { int64, text, time } from "../schema/status-fields.ts";
 
 /** `EtcdBackupSchedule.spec.rehearsal`. */
 export const REHEARSAL = {
@@ -33,9 +33,9 @@ export const LAST_REHEARSAL = {
   required: ["backup", "revision", "time", "seconds"],
   properties: {
     backup: text("The EtcdBackup that was restored."),
-    revision: counter("The revision of that backup."),
+    revision: int64("The revision of that backup."),
     time: time("When the member was ready."),
-    seconds: counter("The time from the creation of the Job until the member was ready."),
+    seconds: int64("The time from the creation of the Job until the member was ready."),
   },
 } as const satisfies Schema;
 

@@ -2,7 +2,7 @@ import { CONDITIONS } from "../condition.ts";
 import { MAINTENANCE_STATUS } from "../cluster-spec/maintenance-schema.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
-import { count, counter, flag, text, time } from "../schema/status-fields.ts";
+import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
 import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
 
@@ -22,7 +22,7 @@ const OPERATION = {
     memberID: text("The ID of the affected member, in hex."),
     podUid: text("The UID of the pod that received the permit to join as this member."),
     startedAt: time("When the operation started."),
-    attempt: count("The number of the current attempt at this step, starting at 1."),
+    attempt: int32("The number of the current attempt at this step, starting at 1."),
   },
 } as const satisfies Schema;
 
@@ -38,7 +38,7 @@ const RESTORING = {
       description:
         "For a recovery, the ordinals of the members that were not running. Their volumes are backed up first.",
       maxItems: 32,
-      items: counter("A pod ordinal."),
+      items: int64("A pod ordinal."),
       "x-kubernetes-list-type": "atomic",
     },
     storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
@@ -73,17 +73,17 @@ const MEMBER = {
     },
     healthy: flag("Whether the member serves a linearizable read."),
     version: text("The Kvorum version that the member runs."),
-    dbSizeBytes: counter("The size of the member's database in bytes."),
-    dbSizeInUseBytes: counter(
+    dbSizeBytes: int64("The size of the member's database in bytes."),
+    dbSizeInUseBytes: int64(
       "The size of the member's database in bytes, excluding space that defragmentation would free.",
     ),
-    volumeFreeBytes: counter("The free space on the member's volume in bytes, rounded up to two significant digits."),
-    revision: counter("The member's revision. Without a quorum, this is the last recorded value."),
+    volumeFreeBytes: int64("The free space on the member's volume in bytes, rounded up to two significant digits."),
+    revision: int64("The member's revision. Without a quorum, this is the last recorded value."),
     lastContactTime: time(
       "When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.",
     ),
-    raftTerm: counter("The member's Raft term."),
-    raftIndex: counter("The index of the last committed entry in the member's Raft log."),
+    raftTerm: int64("The member's Raft term."),
+    raftIndex: int64("The index of the last committed entry in the member's Raft log."),
     message: text("Why the member is unhealthy, or what it is waiting for."),
     lastTransitionTime: time("When the phase last changed."),
   },
@@ -96,12 +96,12 @@ export const ETCD_CLUSTER_STATUS = {
   // This default makes generic tools (kstatus) treat the object as not ready until the operator has reconciled it.
   default: { observedGeneration: -1 },
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is based on."),
-    replicas: count("The number of pods."),
-    readyReplicas: count("The number of pods that serve clients."),
+    observedGeneration: int64("The metadata.generation that this status is based on."),
+    replicas: int32("The number of pods."),
+    readyReplicas: int32("The number of pods that serve clients."),
     selector: text("The label selector of the pods, for the scale subresource."),
-    voters: count("The number of voting members."),
-    learners: count("The number of learners."),
+    voters: int32("The number of voting members."),
+    learners: int32("The number of learners."),
     volumeSize: {
       type: "string",
       maxLength: 32,
@@ -117,7 +117,7 @@ export const ETCD_CLUSTER_STATUS = {
     ),
     restoring: RESTORING,
     takeOver: TAKE_OVER_STATUS,
-    highestRevision: counter(
+    highestRevision: int64(
       "The highest revision that the operator has recorded. An in-place restore starts well above it, even if all volumes are lost.",
     ),
     quorumLostAt: time("When the operator detected the loss of quorum. Absent while the cluster is available."),
@@ -156,7 +156,7 @@ export const ETCD_CLUSTER_STATUS = {
       required: ["mode"],
       properties: {
         mode: TLS_MODE_STATUS,
-        plainConnections: counter(
+        plainConnections: int64(
           "In mode Optional, the number of open plaintext client connections, which mode Required would close. Absent unless every member has responded.",
         ),
         notice: text(
@@ -194,7 +194,7 @@ export const ETCD_CLUSTER_STATUS = {
       required: ["name", "revision", "time"],
       properties: {
         name: text("The name of the EtcdBackup."),
-        revision: counter("The revision of the snapshot."),
+        revision: int64("The revision of the snapshot."),
         time: time("When the backup completed."),
       },
     },

@@ -2,7 +2,7 @@ import { ETCD_CLUSTER_SPEC } from "./etcd-cluster-spec.ts";
 import type { EtcdClusterSpec } from "./etcd-cluster-spec.ts";
 import { ETCD_CLUSTER_STATUS } from "./etcd-cluster-status.ts";
 import type { EtcdClusterStatus } from "./etcd-cluster-status.ts";
-import { AGE, conditionColumn } from "../kind.ts";
+import { AGE_COLUMN, conditionColumn } from "../kind.ts";
 import type { KindDefinition } from "../kind.ts";
 import { nameRule } from "../schema/name-rule.ts";
 import type { CustomResource } from "../object-meta.ts";
@@ -99,7 +99,7 @@ export const ETCD_CLUSTER: KindDefinition = {
       jsonPath: ".status.lastBackup.time",
       description: "Time since the last backup.",
     },
-    AGE,
+    AGE_COLUMN,
     {
       name: "Endpoint",
       type: "string",

@@ -1,12 +1,12 @@
 import { CONDITIONS } from "../condition.ts";
 import { ETCD_CLUSTER_TEMPLATE } from "../cluster/etcd-cluster-spec.ts";
 import { CLUSTER_NAME_MAX } from "../cluster/etcd-cluster.ts";
-import { AGE, type KindDefinition } from "../kind.ts";
+import { AGE_COLUMN, type KindDefinition } from "../kind.ts";
 import { nameRule } from "../schema/name-rule.ts";
 import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
-import { counter, text, time } from "../schema/status-fields.ts";
+import { int64, text, time } from "../schema/status-fields.ts";
 
 const SOURCE = {
   type: "object",
@@ -105,7 +105,7 @@ export const ETCD_RESTORE_STATUS = {
   type: "object",
   description: "The observed state of the restore.",
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is based on."),
+    observedGeneration: int64("The metadata.generation that this status is based on."),
     phase: {
       type: "string",
       description:
@@ -121,14 +121,14 @@ export const ETCD_RESTORE_STATUS = {
         storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
         key: text("The snapshot's key in the bucket, or its path in the volume."),
         sha256: text("The SHA-256 checksum of the stored snapshot."),
-        revision: counter("The revision of the snapshot."),
+        revision: int64("The revision of the snapshot."),
         clusterID: text("The ID of the cluster that the snapshot was taken from, in hex."),
         member: text(
           "The pod that the snapshot was taken from, if the backup named a member and did not require a quorum.",
         ),
       },
     },
-    restoredRevision: counter("The revision at which the restored cluster started."),
+    restoredRevision: int64("The revision at which the restored cluster started."),
     startedAt: time("When the restore started."),
     completedAt: time("When the restore completed."),
     message: text("What the restore is waiting for, or why it failed."),
@@ -180,7 +180,7 @@ export const ETCD_RESTORE: KindDefinition = {
       description: "What the restore is waiting for, or why it failed.",
       priority: 1,
     },
-    AGE,
+    AGE_COLUMN,
   ],
   hasStatus: true,
 };

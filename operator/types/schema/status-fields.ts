@@ -1,10 +1,10 @@
 /** Returns the schema of a 32-bit integer field in a status. */
-export function count<const D extends string>(description: D): { type: "integer"; format: "int32"; description: D } {
+export function int32<const D extends string>(description: D): { type: "integer"; format: "int32"; description: D } {
   return { type: "integer", format: "int32", description };
 }
 
 /** Returns the schema of a 64-bit integer field in a status, such as a revision, a term or a size in bytes. */
-export function counter<const D extends string>(description: D): { type: "integer"; format: "int64"; description: D } {
+export function int64<const D extends string>(description: D): { type: "integer"; format: "int64"; description: D } {
   return { type: "integer", format: "int64", description };
 }
 

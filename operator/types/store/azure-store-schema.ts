@@ -1,6 +1,6 @@
 import { referenceTo } from "../schema/reference.ts";
 import type { Schema } from "../schema/schema.ts";
-import { CA_CERTIFICATE_REF, immutable, PREFIX, PROXY, SERVICE_ACCOUNT } from "./store-schema.ts";
+import { CA_CERTIFICATE_REF, immutableRule, PREFIX, PROXY, SERVICE_ACCOUNT } from "./store-schema.ts";
 
 /** `EtcdBackupStore.spec.azure`. */
 export const AZURE = {
@@ -17,7 +17,7 @@ export const AZURE = {
           rule: "self.matches('^[a-z0-9]{3,24}$')",
           message: "account must be a storage account name of 3 to 24 lower-case letters and digits",
         },
-        immutable("account"),
+        immutableRule("account"),
       ],
     },
     container: {
@@ -30,7 +30,7 @@ export const AZURE = {
           message:
             "container must be a container name of 3 to 63 lower-case letters, digits and single hyphens; put a path in spec.azure.prefix",
         },
-        immutable("container"),
+        immutableRule("container"),
       ],
     },
     prefix: PREFIX,

@@ -1,11 +1,18 @@
 import { AZURE } from "./azure-store-schema.ts";
-import { AGE } from "../kind.ts";
+import { AGE_COLUMN } from "../kind.ts";
 import type { KindDefinition } from "../kind.ts";
 import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import { RESOURCES } from "../cluster-spec/scheduling-schema.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
-import { CA_CERTIFICATE_REF, immutable, PREFIX, PROXY, RELATIVE_PATH, SERVICE_ACCOUNT } from "./store-schema.ts";
+import {
+  CA_CERTIFICATE_REF,
+  immutableRule,
+  PREFIX,
+  PROXY,
+  RELATIVE_PATH_RULE,
+  SERVICE_ACCOUNT,
+} from "./store-schema.ts";
 
 const S3 = {
   type: "object",
@@ -22,7 +29,7 @@ const S3 = {
           message:
             "bucket must be a bucket name of 3 to 63 lower-case letters, digits, '-' and '.'; put a path in spec.s3.prefix",
         },
-        immutable("bucket"),
+        immutableRule("bucket"),
       ],
     },
     prefix: PREFIX,
@@ -107,7 +114,7 @@ const VOLUME = {
           rule: "self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')",
           message: "claimName must be the name of a PersistentVolumeClaim, such as backups",
         },
-        immutable("claimName"),
+        immutableRule("claimName"),
       ],
     },
     path: {
@@ -117,11 +124,11 @@ const VOLUME = {
       maxLength: 256,
       "x-kubernetes-validations": [
         {
-          rule: RELATIVE_PATH,
+          rule: RELATIVE_PATH_RULE,
           message:
             "path must be a directory within the volume, without a leading or trailing '/' and without '..', such as etcd",
         },
-        immutable("path"),
+        immutableRule("path"),
       ],
     },
   },
@@ -225,7 +232,7 @@ export const ETCD_BACKUP_STORE: KindDefinition = {
       description: "The PersistentVolumeClaim.",
     },
     { name: "Container", type: "string", jsonPath: ".spec.azure.container", description: "The Azure blob container." },
-    AGE,
+    AGE_COLUMN,
   ],
   hasStatus: false,
 };

@@ -2,7 +2,7 @@ import { NAME_REFERENCE, referenceTo } from "../schema/reference.ts";
 import type { Schema } from "../schema/schema.ts";
 
 /** The rule for a path without a leading or trailing slash, and without `..`. */
-export const RELATIVE_PATH =
+export const RELATIVE_PATH_RULE =
   "self == '' || (!self.startsWith('/') && !self.endsWith('/') && self.matches('^[A-Za-z0-9._/=-]+$') && !self.matches('(^|/)[.]{0,2}(/|$)'))";
 
 /** `caCertificateRef` of an object store. */
@@ -62,10 +62,10 @@ export const PREFIX = {
   maxLength: 256,
   "x-kubernetes-validations": [
     {
-      rule: RELATIVE_PATH,
+      rule: RELATIVE_PATH_RULE,
       message: "prefix must be a path without a leading or trailing '/' and without '..', such as team-a/production",
     },
-    immutable("prefix"),
+    immutableRule("prefix"),
   ],
 } as const satisfies Schema;
 
@@ -82,7 +82,7 @@ export const SERVICE_ACCOUNT = {
 } as const;
 
 /** Returns the rule that makes a field immutable, for the fields that determine where the backups are stored. */
-export function immutable(field: string): { readonly rule: string; readonly message: string } {
+export function immutableRule(field: string): { readonly rule: string; readonly message: string } {
   return {
     rule: "self == oldSelf",
     message: `${field} is immutable, because existing backups would become unreachable: create another EtcdBackupStore`,

@@ -1,17 +1,17 @@
 import { CONDITIONS } from "../condition.ts";
 import { MAX_REPLICAS } from "../cluster/etcd-cluster-spec.ts";
-import { AGE, conditionColumn, type KindDefinition } from "../kind.ts";
+import { AGE_COLUMN, conditionColumn, type KindDefinition } from "../kind.ts";
 import { nameRule } from "../schema/name-rule.ts";
 import { clusterSecretNames } from "../names.ts";
 import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
-import { counter, text } from "../schema/status-fields.ts";
+import { int64, text } from "../schema/status-fields.ts";
 import { MEMBER_NAME_PREFIX, ROOT_USER, USER_ROLE_PREFIX } from "./user-names.ts";
 
-const KEY_MAX = 1024;
+const MAX_KEY_LENGTH = 1024;
 
-const KEY = { type: "string", minLength: 1, maxLength: KEY_MAX } as const satisfies Schema;
+const KEY = { type: "string", minLength: 1, maxLength: MAX_KEY_LENGTH } as const satisfies Schema;
 
 const PERMISSION = {
   type: "object",
@@ -133,7 +133,7 @@ export const ETCD_USER_STATUS = {
   // This default makes generic tools (kstatus) treat the object as not ready until the operator has reconciled it.
   default: { observedGeneration: -1 },
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is based on."),
+    observedGeneration: int64("The metadata.generation that this status is based on."),
     user: text(
       "The user name in etcd. The operator records it before creating the user, and manages that user from then on.",
     ),
@@ -194,7 +194,7 @@ export const ETCD_USER: KindDefinition = {
     { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "The user's cluster." },
     { name: "User", type: "string", jsonPath: ".status.user", description: "The user name in etcd." },
     conditionColumn("Ready", "Whether the user matches its spec and its Secret exists."),
-    AGE,
+    AGE_COLUMN,
     {
       name: "Message",
       type: "string",

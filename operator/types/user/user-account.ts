@@ -23,6 +23,6 @@ export type AccountChange =
   | { readonly kind: "AddRole" }
   | { readonly kind: "Grant" | "Revoke"; readonly permission: KeyPermission }
   | { readonly kind: "AddUser" }
-  | { readonly kind: "GiveRole" | "TakeRole"; readonly role: string }
+  | { readonly kind: "GrantRole" | "RevokeRole"; readonly role: string }
   | { readonly kind: "DeleteUser" }
   | { readonly kind: "DeleteRole" };

@@ -42,7 +42,7 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
         : readAuthStatus(node, access, call),
     authenticate(request, call) {
       refuseOnLearner(node);
-      return login({ node, access, hasher, newPrefix: () => tokenPrefix(randomInt) }, request, call);
+      return login({ node, access, hasher, newTokenPrefix: () => tokenPrefix(randomInt) }, request, call);
     },
     async userAdd({ name, options, password }, call) {
       refuseOnLearner(node);

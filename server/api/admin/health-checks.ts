@@ -26,7 +26,7 @@ export type CheckName = (typeof CHECK_NAMES)["readyz"][number];
 /** Runs one check of /livez or /readyz, and counts the result for the metrics. */
 export async function runCheck(node: Node, name: CheckName, probe: keyof typeof CHECK_NAMES): Promise<CheckResult> {
   const result = await check(node, name);
-  node.stats.onCheck(probe, name, result.isHealthy);
+  node.stats.onHealthCheck(probe, name, result.isHealthy);
   return result;
 }
 

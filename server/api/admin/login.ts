@@ -18,7 +18,7 @@ export interface LoginOptions {
   readonly access: Access;
   readonly hasher: PasswordHasher;
   /** Generates the random part of a simple token. */
-  readonly newPrefix: () => string;
+  readonly newTokenPrefix: () => string;
 }
 
 /**
@@ -36,7 +36,7 @@ export async function login(
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const revision = await verifyPassword(options, name, password, call);
     checkCanIssueTokens(access);
-    const simpleToken = access.tokens.kind === "simple" ? options.newPrefix() : "";
+    const simpleToken = access.tokens.kind === "simple" ? options.newTokenPrefix() : "";
     // A login needs no credentials, because the client's existing token may have become invalid.
     const command = { authenticate: { name, simpleToken } };
     const response = await writeAs<AuthenticateResponse>(node, undefined, call, command);

@@ -139,17 +139,17 @@ function status(node: Node): StatusResponse {
 async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotResponse>): Promise<void> {
   const startMs = node.clock.monotonicMs();
   // As in etcd, the version is read before the snapshot is taken.
-  const version = node.machine.storageVersion.row ?? "";
+  const version = node.machine.storageVersion.storedVersion ?? "";
   const snapshotFile = await node.takeSnapshot(
     must(call.consumer, "the call has a response consumer"),
     () => !call.isCancelled,
   );
   try {
     const hash = createHash("sha256");
-    let remaining = snapshotFile.sizeBytes;
+    let remainingSnapshotBytes = snapshotFile.sizeBytes;
     // `send` encodes immediately, so the chunk's buffer may be reused.
     const send = async (blob: Uint8Array): Promise<void> => {
-      const message = { blob, remainingBytes: BigInt(remaining), version };
+      const message = { blob, remainingBytes: BigInt(remainingSnapshotBytes), version };
       if (!call.send({ $typeName: "etcdserverpb.SnapshotResponse", ...message }))
         await drainWithTimeout(call, node.clock);
     };
@@ -158,7 +158,7 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
       for (let from = 0; from < chunk.length; from += SNAPSHOT_CHUNK_BYTES) {
         if (call.isCancelled) throw new DomainError("canceled");
         const blob = chunk.subarray(from, from + SNAPSHOT_CHUNK_BYTES);
-        remaining -= blob.length;
+        remainingSnapshotBytes -= blob.length;
         await send(blob);
       }
     }

@@ -41,7 +41,7 @@ export function kvService(
     range(request, call) {
       refuseOnLearner(node, request.serializable);
       checkRange(request);
-      return timed(node, "Range", () => {
+      return withLatencyMetric(node, "Range", () => {
         const consistencyWait = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request));
         return consistencyWait
           ? consistencyWait.then(() => authorizedRange(request, call))
@@ -57,15 +57,16 @@ export function kvService(
     async deleteRange(request, call) {
       refuseOnLearner(node);
       checkDeleteRange(request);
-      if (deletesRange(request)) await admitDeletion(node, access, call, request);
+      if (deletesRange(request)) await checkDeletionFits(node, access, call, request);
       return write<DeleteRangeResponse>(node, access, call, { deleteRange: request });
     },
     async txn(request, call) {
       refuseOnLearner(node);
       const check = node.read(checkTxn(request, limits.maxTxnOps), call);
       if (check) await check;
-      if (isReadOnly(request)) return timed(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
-      if (deletesRange(request)) await admitDeletion(node, access, call, request);
+      if (isReadOnly(request))
+        return withLatencyMetric(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
+      if (deletesRange(request)) await checkDeletionFits(node, access, call, request);
       return write<TxnResponse>(node, access, call, { txn: request });
     },
     async compact(request, call) {
@@ -79,7 +80,7 @@ export function kvService(
 }
 
 /** Rejects a deletion that does not fit in memory. Only a caller that may delete the keys learns their number. */
-async function admitDeletion(
+async function checkDeletionFits(
   node: Node,
   access: Access,
   call: CallContext,
@@ -108,7 +109,7 @@ function range(node: Node, request: RangeRequest, call: CallContext): RangeRespo
 }
 
 /** Records the duration of a whole read, including the wait for linearizability, if etcd 3.7's metrics are on. */
-function timed<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
+function withLatencyMetric<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
   if (!node.machine.compatibility.hasLatencyMetrics) return read();
   const startMs = node.clock.monotonicMs();
   return observeOutcome(read, (isSuccess) => {
@@ -142,7 +143,7 @@ async function observeAsyncOutcome<T>(pending: Promise<T>, observe: (isSuccess: 
 function executeRange(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
   // The fast path is skipped for a client that is not reading its responses, so that small responses wait too.
-  const pointResponse = call.consumer?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
+  const pointResponse = call.consumer?.hasSendBacklog === true ? undefined : readPoint(node.machine.mvcc, request);
   return pointResponse ? completeHeader(node, pointResponse) : node.read(buildRangeResponse(node, request, call), call);
 }
 

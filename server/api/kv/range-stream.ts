@@ -29,7 +29,7 @@ const RESERVED_BYTES = 4 * 1024 * 1024;
  * After this time, a stream that blocks a compaction is aborted. Otherwise a client that reads very slowly could delay
  * the compaction until the quota is full.
  */
-const MAX_HOLD_MS = 5 * 60 * 1000;
+const MAX_BLOCKING_STREAM_MS = 5 * 60 * 1000;
 
 type RangeCall = StreamCall<RangeRequest, RangeStreamResponse>;
 
@@ -63,22 +63,23 @@ async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): P
   refuseIfCorrupt(node);
   // One reservation covers all chunks, because only two are in flight at a time.
   await node.reserveMemory(call, RESERVED_BYTES);
-  const reads = node.holdReads();
-  const holdDeadlineMs = node.clock.monotonicMs() + MAX_HOLD_MS;
+  const pinnedReads = node.holdReads();
+  const blockingDeadlineMs = node.clock.monotonicMs() + MAX_BLOCKING_STREAM_MS;
   const send = async (message: StreamedRange): Promise<void> => {
     if (call.isCancelled) throw new DomainError("canceled");
     if (!call.send(message)) await drainWithTimeout(call, node.clock);
     // The client is reading. Reserving 0 bytes resets the memory budget's stall timer for this call.
     await node.reserveMemory(call, 0);
-    if (reads.isBlockingOthers() && node.clock.monotonicMs() > holdDeadlineMs) throw new DomainError("compacted");
+    if (pinnedReads.isBlockingOthers() && node.clock.monotonicMs() > blockingDeadlineMs)
+      throw new DomainError("compacted");
   };
   const inFlight: Promise<StreamedRange>[] = [];
   try {
     const { mvcc } = node.machine;
     const chunks = new RangeChunks(mvcc, mvcc, request);
     while (!chunks.isDone) {
-      const { read } = await reads.run(chunks.next(), call);
-      const message = reads.run(buildChunkMessage(node, request, read), call);
+      const { read } = await pinnedReads.run(chunks.next(), call);
+      const message = pinnedReads.run(buildChunkMessage(node, request, read), call);
       // A rejection is handled later, when this message is awaited.
       message.catch(() => undefined);
       // LevelDB reads this chunk while the previous one is assembled and sent.
@@ -87,7 +88,7 @@ async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): P
     await send(await must(inFlight[0]));
   } finally {
     await Promise.allSettled(inFlight);
-    reads.release();
+    pinnedReads.release();
   }
 }
 

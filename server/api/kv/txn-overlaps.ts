@@ -30,13 +30,15 @@ class WriteSet {
   readonly #deletes: Uint8Array[] = [];
   readonly #fingerprints = new KeyFingerprints();
   #hasRepeatedPut = false;
-  #hasRange = false;
+  #hasRangeDelete = false;
   #operationCount = 0;
 
   /** True if no key can be written twice, whichever branches run. Most transactions need no further check. */
   get areDisjoint(): boolean {
     if (this.#puts.length === 0) return true;
-    return !this.#hasRepeatedPut && !this.#hasRange && !this.#deletes.some((key) => this.#fingerprints.mayHave(key));
+    return (
+      !this.#hasRepeatedPut && !this.#hasRangeDelete && !this.#deletes.some((key) => this.#fingerprints.mayHave(key))
+    );
   }
 
   /** Returns the distinct keys that are put. */
@@ -56,7 +58,7 @@ class WriteSet {
         this.#puts.push(key);
         if (this.#fingerprints.add(key)) this.#hasRepeatedPut = true;
       } else if (request.case === "requestDeleteRange") {
-        if (request.value.rangeEnd.length > 0) this.#hasRange = true;
+        if (request.value.rangeEnd.length > 0) this.#hasRangeDelete = true;
         else this.#deletes.push(request.value.key);
       } else if (request.case === "requestTxn") {
         yield* this.collect(request.value.success);
@@ -77,14 +79,14 @@ class OverlapChecker {
    * covers.
    */
   readonly #keys: readonly ByteString[];
-  readonly #written: IntervalCounter;
+  readonly #writeCounts: IntervalCounter;
   /** The writes so far, as pairs of start and end positions in `#keys`. */
   readonly #journal: number[] = [];
   #operationCount = 0;
 
   constructor(keys: readonly ByteString[]) {
     this.#keys = keys;
-    this.#written = new IntervalCounter(keys.length);
+    this.#writeCounts = new IntervalCounter(keys.length);
   }
 
   *checkOperations(operations: readonly RequestOp[]): Slices<void> {
@@ -101,7 +103,7 @@ class OverlapChecker {
     for (const { request } of operations) {
       if (request.case !== "requestPut") continue;
       const key = byteString(request.value.key);
-      if (this.#written.at(lowerBound(this.#keys, key)) > 0) throw new DomainError("duplicate-key");
+      if (this.#writeCounts.at(lowerBound(this.#keys, key)) > 0) throw new DomainError("duplicate-key");
       this.#recordWrite(key, `${key}\0`);
       if (this.#shouldYield()) yield;
     }
@@ -132,12 +134,12 @@ class OverlapChecker {
     const end = lowerBound(this.#keys, to);
     if (first >= end) return;
     this.#journal.push(first, end);
-    this.#written.add(first, end, 1);
+    this.#writeCounts.add(first, end, 1);
   }
 
   *#replayJournal(start: number, end: number, change: number): Slices<void> {
     for (let index = start; index < end; index += 2) {
-      this.#written.add(this.#journal[index] as number, this.#journal[index + 1] as number, change);
+      this.#writeCounts.add(this.#journal[index] as number, this.#journal[index + 1] as number, change);
       if (this.#shouldYield()) yield;
     }
   }

@@ -24,7 +24,7 @@ export function registerConsensusMetrics(node: Node, metrics: Metrics): void {
 
 function counters({ leadership, stats: { consensus, apply, log } }: Node): readonly MetricRow[] {
   return [
-    ["etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => leadership.changes],
+    ["etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => leadership.leaderChanges],
     [
       "etcd_server_proposals_failed_total",
       "The total number of failed proposals seen.",

@@ -115,7 +115,7 @@ function indexMemory(node: Node): readonly MetricRow[] {
     [
       "kvorum_index_memory_bytes",
       "Memory that counts for the key index and the leases.",
-      () => node.machine.indexMemory.bytes,
+      () => node.machine.indexMemory.usedBytes,
     ],
     [
       "kvorum_index_memory_limit_bytes",
@@ -132,6 +132,6 @@ function indexMemory(node: Node): readonly MetricRow[] {
 
 function hasMemoryAlarm({ machine, selfId }: Node): boolean {
   // A snapshot from the leader includes the alarm, but not its cause.
-  const isMemory = machine.indexMemory.hasCausedAlarm || machine.indexMemory.isFull;
-  return isMemory && machine.alarms.list(AlarmType.NOSPACE).some(({ memberID }) => memberID === selfId);
+  const isCausedByMemory = machine.indexMemory.hasCausedNoSpaceAlarm || machine.indexMemory.isFull;
+  return isCausedByMemory && machine.alarms.list(AlarmType.NOSPACE).some(({ memberID }) => memberID === selfId);
 }

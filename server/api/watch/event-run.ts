@@ -7,7 +7,7 @@ import { MAX_MERGED_BYTES } from "./watch-sender.ts";
 /** The maximum number of revisions in one response when a watcher is far behind (etcd's watchBatchMaxRevs). */
 export const MAX_MERGED_REVISIONS = 1000;
 /** The memory overhead of a run, in addition to its events. */
-const RUN_BYTES = 96;
+const RUN_OVERHEAD_BYTES = 96;
 
 /**
  * The events of one watch response, accumulated revision by revision. A run is an immutable linked list: a longer run
@@ -27,14 +27,14 @@ export class EventRun {
   constructor(previous: EventRun | undefined, events: readonly Event[], revision: Revision) {
     this.revision = revision;
     this.eventCount = (previous?.eventCount ?? 0) + events.length;
-    this.bytes = (previous?.bytes ?? 0) + RUN_BYTES + totalEventBytes(events);
+    this.bytes = (previous?.bytes ?? 0) + RUN_OVERHEAD_BYTES + totalEventBytes(events);
     this.#revisionCount = previous ? previous.#revisionCount + 1 : 1;
     this.#previous = previous;
     this.#lastEvents = events;
   }
 
   /** Whether the run exceeds the limits for one response. If it does, no more events may be added. */
-  get isLarge(): boolean {
+  get exceedsResponseLimits(): boolean {
     return (
       this.#revisionCount > MAX_MERGED_REVISIONS ||
       this.bytes > MAX_MERGED_BYTES ||
@@ -54,7 +54,7 @@ export class EventRun {
   }
 
   /** Checks whether this run was built from exactly this previous run and this list of events. */
-  isMadeOf(previous: EventRun | undefined, events: readonly Event[]): boolean {
+  isBuiltFrom(previous: EventRun | undefined, events: readonly Event[]): boolean {
     return this.#lastEvents === events && this.#previous === previous;
   }
 }

@@ -37,21 +37,21 @@ function* addPreviousValues(
   tryReserve: (bytes: number) => boolean,
   from: number,
 ): Fetching<PreviousValuesResult> {
-  const previous: (KeyVersion | undefined)[] = [];
+  const previousVersions: (KeyVersion | undefined)[] = [];
   let bytes = 0;
   for (let index = from; index < events.length; index++) {
     const event = must(events[index]);
-    const isFull = bytes >= GROUP_BYTES || previous.length >= SLICE_EVENTS;
+    const isFull = bytes >= GROUP_BYTES || previousVersions.length >= SLICE_EVENTS;
     if (isFull && event.kv?.modRevision !== events[index - 1]?.kv?.modRevision) break;
     const version = previousVersion(mvcc, event);
     bytes += eventBytes(event) + (version ? version.rowBytes + RECORD_OVERHEAD_BYTES : 0);
-    if (previous.push(version) % SLICE_EVENTS === 0) yield;
+    if (previousVersions.push(version) % SLICE_EVENTS === 0) yield;
   }
   if (!tryReserve(bytes)) return bytes;
   const completed: Event[] = [];
-  while (completed.length < previous.length) {
+  while (completed.length < previousVersions.length) {
     if (completed.length > 0) yield;
-    const slice = previous.slice(completed.length, completed.length + SLICE_EVENTS);
+    const slice = previousVersions.slice(completed.length, completed.length + SLICE_EVENTS);
     const found = (yield* fetchKeyValues(mvcc, slice)).values();
     for (const version of slice) {
       const event = must(events[from + completed.length]);

@@ -6,7 +6,7 @@ import type { Clock, Timer } from "../../ports/clock.ts";
  */
 const REPEAT_WINDOW_MS = 100;
 /** The time that each counted response is charged. It limits a stream to 2000 of them per second. */
-const RESPONSE_COST_MS = 0.5;
+const RESPONSE_INTERVAL_MS = 0.5;
 /** The burst allowance: how far a stream may run ahead of the rate limit. */
 const BURST_MS = 100;
 /** The longest time that an event waits to be batched with others, unless the event rate is high. */
@@ -31,7 +31,7 @@ export class WatchBatcher {
   /** The time at which the rate limit allows the next round, given the responses sent so far. */
   #nextSendMs = Number.NEGATIVE_INFINITY;
   /** 2 while the event rate is high, and otherwise 1. */
-  #weight = 1;
+  #rateMultiplier = 1;
   #delay: { readonly timer: Timer; readonly end: () => void } | undefined;
 
   constructor(clock: Clock) {
@@ -44,7 +44,10 @@ export class WatchBatcher {
    */
   beforeRound(responses: number): Promise<void> | undefined {
     const nowMs = (this.#roundStartMs = this.#clock.monotonicMs());
-    this.#nextSendMs = Math.min(Math.max(this.#nextSendMs, nowMs - BURST_MS), nowMs + this.#weight * MAX_DELAY_MS);
+    this.#nextSendMs = Math.min(
+      Math.max(this.#nextSendMs, nowMs - BURST_MS),
+      nowMs + this.#rateMultiplier * MAX_DELAY_MS,
+    );
     if (responses < MIN_RESPONSES_TO_DELAY || this.#nextSendMs <= nowMs) return undefined;
     return new Promise((end) => {
       this.#delay = { end, timer: this.#clock.after(this.#nextSendMs - nowMs, () => this.wake()) };
@@ -52,9 +55,9 @@ export class WatchBatcher {
   }
 
   onResponse(watcher: { lastResponseMs: number }, events: number): void {
-    this.#weight = events < HIGH_RATE_EVENTS ? 1 : 2;
-    if (this.#roundStartMs - watcher.lastResponseMs < this.#weight * REPEAT_WINDOW_MS)
-      this.#nextSendMs += this.#weight * RESPONSE_COST_MS;
+    this.#rateMultiplier = events < HIGH_RATE_EVENTS ? 1 : 2;
+    if (this.#roundStartMs - watcher.lastResponseMs < this.#rateMultiplier * REPEAT_WINDOW_MS)
+      this.#nextSendMs += this.#rateMultiplier * RESPONSE_INTERVAL_MS;
     watcher.lastResponseMs = this.#roundStartMs;
   }
 

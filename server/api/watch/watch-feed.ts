@@ -47,13 +47,13 @@ export class CallWatches {
     const feed = new WatchFeed(this.#node, keys, from);
     this.#feed = feed;
     const bytes = KEY_COPIES * (keys.key.length + keys.rangeEnd.length);
-    this.#memory?.keep(bytes);
+    this.#memory?.charge(bytes);
     try {
       return await use(feed);
     } finally {
       this.#feed = undefined;
       feed.close();
-      this.#memory?.keep(-bytes);
+      this.#memory?.charge(-bytes);
     }
   }
 }

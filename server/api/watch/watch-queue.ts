@@ -12,7 +12,7 @@ import {
 } from "../../proto/gen/rpc_pb.js";
 import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "../header.ts";
-import { HeldRevisions } from "./held-revisions.ts";
+import { LargeRevisionTracker } from "./large-revision-tracker.ts";
 import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 import { WatchBatcher } from "./watch-batcher.ts";
 import { MAX_MERGED_BYTES, WatchSender, type WatchResponseOptions, type WatchSenderOptions } from "./watch-sender.ts";
@@ -23,7 +23,7 @@ import { MAX_MERGED_BYTES, WatchSender, type WatchResponseOptions, type WatchSen
  */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
 /** The memory that a queued control response uses. A control response is one without events. */
-const CONTROL_BYTES = 512;
+const CONTROL_RESPONSE_BYTES = 512;
 /** The maximum size of the responses that canceled watchers may leave in the queue before it is purged of them. */
 const MAX_CANCELED_BYTES = MAX_QUEUED_BYTES / 4;
 /** The maximum size of the responses that a stream may accumulate during a batching delay. */
@@ -34,7 +34,7 @@ interface QueuedEvents {
   readonly queueState: WatcherQueueState;
   run: EventRun;
   /** The number of control responses that had been queued before this response. */
-  readonly controlsBefore: number;
+  readonly controlResponsesBefore: number;
 }
 
 type QueueItem = QueuedEvents | { readonly queueState: undefined; readonly response: WatchResponse };
@@ -54,29 +54,29 @@ export interface WatcherQueueState extends WatchResponseOptions {
   queuedBytes: number;
   queuedEvents: number;
   /** The number of progress responses that had been queued before this watcher's oldest queued event. */
-  progressBefore: number;
+  progressResponsesBefore: number;
   /** The time of this watcher's last response. */
   lastResponseMs: number;
   /** If true, this watcher's queued responses are dropped instead of sent. */
   isCancelled: boolean;
   /** This watcher's last queued response. New events are merged into it if possible. */
-  last: QueuedEvents | undefined;
+  lastQueued: QueuedEvents | undefined;
   /** The events collected so far by the current history scan. Undefined outside a scan. */
-  history: HistoryBatch | undefined;
+  historyBatch: HistoryBatch | undefined;
 }
 
 export function createWatcherQueueState(id: bigint, { prevKv, fragment }: WatchCreateRequest): WatcherQueueState {
   return {
     id,
-    wantsPrevious: prevKv,
+    wantsPrevKv: prevKv,
     wantsFragments: fragment,
     queuedBytes: 0,
     queuedEvents: 0,
-    progressBefore: 0,
+    progressResponsesBefore: 0,
     lastResponseMs: Number.NEGATIVE_INFINITY,
     isCancelled: false,
-    last: undefined,
-    history: undefined,
+    lastQueued: undefined,
+    historyBatch: undefined,
   };
 }
 
@@ -93,7 +93,7 @@ export class WatchQueue {
   readonly #stats: Node["stats"]["watches"];
   readonly #sender: WatchSender;
   readonly #batcher: WatchBatcher;
-  readonly #heldRevisions: HeldRevisions;
+  readonly #largeRevisions: LargeRevisionTracker;
   readonly #queue = new Fifo<QueueItem>();
   #queuedBytes = 0;
   /** The size of the events that history scans have collected and that are not queued yet. */
@@ -126,7 +126,7 @@ export class WatchQueue {
     this.#options = options;
     this.#sender = new WatchSender(options);
     this.#batcher = new WatchBatcher(options.node.clock);
-    this.#heldRevisions = new HeldRevisions(options.call.consumer?.memory);
+    this.#largeRevisions = new LargeRevisionTracker(options.call.consumer?.memory);
     this.#stats = options.node.stats.watches;
   }
 
@@ -159,45 +159,45 @@ export class WatchQueue {
     const response = create(WatchResponseSchema, { ...fields, header: headerOf(this.#options.node, revision) });
     if (!response.created && !response.canceled) this.#progressCount++;
     this.#controlCount++;
-    this.#enqueue({ queueState: undefined, response }, CONTROL_BYTES, 0);
+    this.#enqueue({ queueState: undefined, response }, CONTROL_RESPONSE_BYTES, 0);
   }
 
   /** Queues the events of one revision. During a history scan, adds them to the scan's batch instead. */
   pushEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
-    let { history } = queueState;
+    let { historyBatch } = queueState;
     const isLarge = events.length > MAX_EVENTS_AT_ONCE;
-    if (isLarge && history) {
+    if (isLarge && historyBatch) {
       // A large revision is shared with other watchers, so it is sent without being merged.
       this.endHistoryScan(queueState);
-      queueState.history = emptyHistoryBatch();
+      queueState.historyBatch = emptyHistoryBatch();
     }
-    if (!history || isLarge) {
+    if (!historyBatch || isLarge) {
       this.#enqueueEvents(queueState, events, revision);
       return;
     }
     const bytes = totalEventBytes(events);
-    if (history.revisions === MAX_MERGED_REVISIONS || history.bytes + bytes > MAX_MERGED_BYTES) {
+    if (historyBatch.revisions === MAX_MERGED_REVISIONS || historyBatch.bytes + bytes > MAX_MERGED_BYTES) {
       this.endHistoryScan(queueState);
-      history = queueState.history = emptyHistoryBatch();
+      historyBatch = queueState.historyBatch = emptyHistoryBatch();
     }
-    for (const event of events) history.events.push(event);
-    history.bytes += bytes;
+    for (const event of events) historyBatch.events.push(event);
+    historyBatch.bytes += bytes;
     this.#historyBytes += bytes;
-    history.revisions++;
-    history.headerRevision = revision;
+    historyBatch.revisions++;
+    historyBatch.headerRevision = revision;
   }
 
   /** Starts a history scan, in which the watcher catches up. Its events are merged into few responses. */
   beginHistoryScan(queueState: WatcherQueueState): void {
-    queueState.history = emptyHistoryBatch();
+    queueState.historyBatch = emptyHistoryBatch();
   }
 
   /** Ends a history scan, and queues the events that it has collected. */
   endHistoryScan(queueState: WatcherQueueState): void {
-    const { history } = queueState;
-    queueState.history = undefined;
-    if (!history || history.events.length === 0) return;
-    const { events, bytes, headerRevision } = history;
+    const { historyBatch } = queueState;
+    queueState.historyBatch = undefined;
+    if (!historyBatch || historyBatch.events.length === 0) return;
+    const { events, bytes, headerRevision } = historyBatch;
     this.#historyBytes -= bytes;
     this.#enqueueEvents(queueState, events, headerRevision);
   }
@@ -207,9 +207,9 @@ export class WatchQueue {
    * because that response implies that the client has received them.
    */
   cancelWatcher(queueState: WatcherQueueState): void {
-    this.#historyBytes -= queueState.history?.bytes ?? 0;
-    queueState.history = undefined;
-    if (queueState.queuedEvents > 0 && queueState.progressBefore < this.#progressCount) return;
+    this.#historyBytes -= queueState.historyBatch?.bytes ?? 0;
+    queueState.historyBatch = undefined;
+    if (queueState.queuedEvents > 0 && queueState.progressResponsesBefore < this.#progressCount) return;
     queueState.isCancelled = true;
     this.#countEvents(-queueState.queuedEvents);
     this.#queuedBytes -= queueState.queuedBytes;
@@ -230,24 +230,24 @@ export class WatchQueue {
     this.#batcher.wake();
     this.#countEvents(-this.#queuedEvents);
     this.#queue.clear();
-    this.#heldRevisions.clear();
+    this.#largeRevisions.clear();
     this.#lastBuiltRun = this.#lastSentRun = undefined;
     this.#queuedBytes = 0;
     this.#onCapacity();
   }
 
   #enqueueEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
-    if (this.#isClosed || this.#tryMerge(queueState.last, events, revision)) return;
-    if (queueState.queuedEvents === 0) queueState.progressBefore = this.#progressCount;
+    if (this.#isClosed || this.#tryMerge(queueState.lastQueued, events, revision)) return;
+    if (queueState.queuedEvents === 0) queueState.progressResponsesBefore = this.#progressCount;
     const run = this.#buildRun(undefined, events, revision);
-    queueState.last = { queueState, run, controlsBefore: this.#controlCount };
-    this.#enqueue(queueState.last, run.bytes, run.eventCount);
-    if (run.isLarge && !this.#isClosed) this.#heldRevisions.add(events);
+    queueState.lastQueued = { queueState, run, controlResponsesBefore: this.#controlCount };
+    this.#enqueue(queueState.lastQueued, run.bytes, run.eventCount);
+    if (run.exceedsResponseLimits && !this.#isClosed) this.#largeRevisions.add(events);
   }
 
   /** Releases the memory charged for a response that has left the queue, whether it was sent or dropped. */
   #release(item: QueueItem): void {
-    if (item.queueState && item.run.isLarge) this.#heldRevisions.remove(item.run.events());
+    if (item.queueState && item.run.exceedsResponseLimits) this.#largeRevisions.remove(item.run.events());
   }
 
   /**
@@ -255,16 +255,16 @@ export class WatchQueue {
    * queued after it, or if it would become too large.
    */
   #tryMerge(last: QueuedEvents | undefined, events: readonly Event[], revision: Revision): boolean {
-    if (last?.controlsBefore !== this.#controlCount) return false;
+    if (last?.controlResponsesBefore !== this.#controlCount) return false;
     const run = this.#buildRun(last.run, events, revision);
-    if (run.isLarge) return false;
+    if (run.exceedsResponseLimits) return false;
     this.#countQueued(last.queueState, run.bytes - last.run.bytes, events.length);
     last.run = run;
     return true;
   }
 
   #buildRun(previous: EventRun | undefined, events: readonly Event[], revision: Revision): EventRun {
-    if (this.#lastBuiltRun?.revision === revision && this.#lastBuiltRun.isMadeOf(previous, events))
+    if (this.#lastBuiltRun?.revision === revision && this.#lastBuiltRun.isBuiltFrom(previous, events))
       return this.#lastBuiltRun;
     return (this.#lastBuiltRun = new EventRun(previous, events, revision));
   }
@@ -273,7 +273,7 @@ export class WatchQueue {
   #takeResponse(item: QueuedEvents): WatchResponse {
     const { queueState, run } = item;
     this.#batcher.onResponse(queueState, run.eventCount);
-    if (queueState.last === item) queueState.last = undefined;
+    if (queueState.lastQueued === item) queueState.lastQueued = undefined;
     queueState.queuedBytes -= run.bytes;
     queueState.queuedEvents -= run.eventCount;
     this.#countEvents(-run.eventCount);
@@ -342,7 +342,7 @@ export class WatchQueue {
     if (delay) await delay;
     for (let head = this.#queue.take(); head !== undefined; head = this.#queue.take()) {
       const { queueState } = head;
-      const bytes = head.queueState ? head.run.bytes : CONTROL_BYTES;
+      const bytes = head.queueState ? head.run.bytes : CONTROL_RESPONSE_BYTES;
       if (queueState?.isCancelled === true) {
         this.#canceledBytes -= bytes;
         this.#release(head);

@@ -16,11 +16,11 @@ export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
  * The events that are charged to a stream while it waits for memory. Many streams may wait with the same events, which
  * are charged only once.
  */
-const chargedEvents = new WeakSet<Event>();
+const countedEvents = new WeakSet<Event>();
 
 /** The response options that a watcher requested. */
 export interface WatchResponseOptions {
-  readonly wantsPrevious: boolean;
+  readonly wantsPrevKv: boolean;
   readonly wantsFragments: boolean;
 }
 
@@ -42,7 +42,7 @@ export class WatchSender {
   #responseBytes = 0;
   #backlogBytes = 0;
   #isDraining = false;
-  #isWaiting = false;
+  #isWaitingForMemory = false;
   #isClosed = false;
 
   constructor(options: WatchSenderOptions) {
@@ -52,7 +52,7 @@ export class WatchSender {
 
   /** Whether the memory budget allows this stream to hold more than it does now. */
   get hasMemoryBudget(): boolean {
-    return !this.#isWaiting && (this.#memory?.hasBudget(0) ?? true);
+    return !this.#isWaitingForMemory && (this.#memory?.hasBudget(0) ?? true);
   }
 
   /**
@@ -73,7 +73,7 @@ export class WatchSender {
     bytes: number,
     responseOptions: WatchResponseOptions | undefined,
   ): Promise<void> | undefined {
-    if (responseOptions?.wantsPrevious) return this.#sendWithPrevious(response, responseOptions);
+    if (responseOptions?.wantsPrevKv) return this.#sendWithPrevious(response, responseOptions);
     if (responseOptions?.wantsFragments || isLargeResponse(response) || this.#memory?.hasBudget(bytes) === false)
       return this.#sendWithinBudget(response, bytes, responseOptions);
     return this.#options.call.send(response) ? undefined : this.#waitForDrain();
@@ -111,24 +111,24 @@ export class WatchSender {
       return part.events.length > 0 ? this.#sendParts(part, responseOptions) : undefined;
     };
     for (let from = 0; from < response.events.length;) {
-      let completed = await withPreviousValues(
+      let eventsOrRequiredBytes = await withPreviousValues(
         node,
         response.events,
         (additionalBytes) => this.#tryReserve(additionalBytes),
         from,
       );
-      while (typeof completed === "number") {
+      while (typeof eventsOrRequiredBytes === "number") {
         // Flush first, because streams that held memory while waiting for more could deadlock.
         await flush();
-        await this.#waitForMemory(completed, response);
+        await this.#waitForMemory(eventsOrRequiredBytes, response);
         if (this.#isFinished) return;
-        completed = await withPreviousValues(node, response.events, () => true, from);
+        eventsOrRequiredBytes = await withPreviousValues(node, response.events, () => true, from);
       }
-      from += completed.length;
-      for (const revision of byRevision(completed)) {
-        const additionalBytes = totalEventBytes(revision);
+      from += eventsOrRequiredBytes.length;
+      for (const revisionEvents of byRevision(eventsOrRequiredBytes)) {
+        const additionalBytes = totalEventBytes(revisionEvents);
         if (bytes + additionalBytes > MAX_MERGED_BYTES) await flush();
-        for (const event of revision) events.push(event);
+        for (const event of revisionEvents) events.push(event);
         bytes += additionalBytes;
       }
       this.#reserve(bytes);
@@ -171,16 +171,16 @@ export class WatchSender {
   }
 
   async #waitForMemory(bytes: number, { events }: WatchResponse): Promise<void> {
-    const newlyCharged = events.filter((event) => !chargedEvents.has(event));
-    const chargedBytes = totalEventBytes(newlyCharged);
-    for (const event of newlyCharged) chargedEvents.add(event);
-    this.#memory?.keep(chargedBytes);
-    this.#isWaiting = true;
+    const newlyCountedEvents = events.filter((event) => !countedEvents.has(event));
+    const countedBytes = totalEventBytes(newlyCountedEvents);
+    for (const event of newlyCountedEvents) countedEvents.add(event);
+    this.#memory?.charge(countedBytes);
+    this.#isWaitingForMemory = true;
     this.#responseBytes = bytes;
     await this.#memory?.waitForBudget(bytes);
-    this.#isWaiting = false;
-    this.#memory?.keep(0 - chargedBytes);
-    for (const event of newlyCharged) chargedEvents.delete(event);
+    this.#isWaitingForMemory = false;
+    this.#memory?.charge(0 - countedBytes);
+    for (const event of newlyCountedEvents) countedEvents.delete(event);
   }
 
   #reserve(responseBytes: number): void {

@@ -30,11 +30,11 @@ const ID_BYTES = 128;
 export class WatchStream {
   readonly #node: Node;
   readonly #stats: Node["stats"]["watches"];
-  #watches = new IdMap<Watcher>();
+  #watchers = new IdMap<Watcher>();
   /**
    * The IDs of watchers that a compaction has canceled. As in etcd, they stay in use until the client cancels them too.
    */
-  readonly #compacted = new IdMap<true>();
+  readonly #compactedIds = new IdMap<true>();
   /**
    * The watchers that may be behind. They are tracked separately, because clients request progress often and a stream
    * may have tens of thousands of watchers.
@@ -44,13 +44,13 @@ export class WatchStream {
   readonly #queue: WatchQueue;
   readonly #memory: CallMemory | undefined;
   readonly #owner: WatcherOwner = {
-    onBehind: (watch) => {
-      if (this.#watches.get(watch.queueState.id) === watch) this.#unsynced.add(watch);
+    onBehind: (watcher) => {
+      if (this.#watchers.get(watcher.queueState.id) === watcher) this.#unsynced.add(watcher);
     },
-    onCompacted: (watch) => {
-      this.#unregister(watch);
-      this.#compacted.set(watch.queueState.id, true);
-      this.#memory?.keep(ID_BYTES);
+    onCompacted: (watcher) => {
+      this.#unregister(watcher);
+      this.#compactedIds.set(watcher.queueState.id, true);
+      this.#memory?.charge(ID_BYTES);
     },
   };
   #isClosed = false;
@@ -86,7 +86,7 @@ export class WatchStream {
     this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
       const stop = node.stats.start(node.stats.watchSending.progressSeconds);
       // Notifications would pile up for a client that does not read.
-      if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress(this.#watches.values());
+      if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress(this.#watchers.values());
       stop();
     });
   }
@@ -106,10 +106,10 @@ export class WatchStream {
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
     // The watch hub keeps a second copy of the keys, as strings.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
-    const watch = new Watcher(this.#queue, this.#owner, { id, request, bytes });
-    this.#watches.set(id, watch);
-    this.#memory?.keep(watch.bytes);
-    this.#unsynced.add(watch);
+    const watcher = new Watcher(this.#queue, this.#owner, { id, request, bytes });
+    this.#watchers.set(id, watcher);
+    this.#memory?.charge(watcher.bytes);
+    this.#unsynced.add(watcher);
     this.#queue.push({ watchId: id, created: true });
     const target = {
       key: key.slice(),
@@ -117,7 +117,7 @@ export class WatchStream {
       noPut: request.filters.includes(FilterType.NOPUT),
       noDelete: request.filters.includes(FilterType.NODELETE),
     };
-    watch.handle = this.#node.watch(target, Number(request.startRevision), watch);
+    watcher.handle = this.#node.watch(target, Number(request.startRevision), watcher);
   }
 
   /** Resolves when the client has read enough responses for another request to be processed. */
@@ -127,12 +127,12 @@ export class WatchStream {
 
   /** Cancels a watcher. An unknown ID gets no response. */
   cancel(id: bigint): void {
-    const watch = this.#watches.get(id);
-    if (watch) {
-      watch.handle?.remove();
-      this.#unregister(watch);
-      this.#queue.cancelWatcher(watch.queueState);
-    } else if (this.#compacted.delete(id)) this.#memory?.keep(-ID_BYTES);
+    const watcher = this.#watchers.get(id);
+    if (watcher) {
+      watcher.handle?.remove();
+      this.#unregister(watcher);
+      this.#queue.cancelWatcher(watcher.queueState);
+    } else if (this.#compactedIds.delete(id)) this.#memory?.charge(-ID_BYTES);
     else return;
     this.#queue.push({ watchId: id, canceled: true });
   }
@@ -140,11 +140,11 @@ export class WatchStream {
   /** Sends a progress response, but only if every watcher has received all events. kube-apiserver relies on that. */
   requestProgress(): void {
     // Checking any one watcher shows whether a large revision is currently being delivered to all of them.
-    const [firstWatcher] = this.#watches.values();
+    const [firstWatcher] = this.#watchers.values();
     if (!firstWatcher?.handle?.isSynced) return;
-    for (const watch of this.#unsynced) {
-      if (!watch.handle?.isSynced) return;
-      this.#unsynced.delete(watch);
+    for (const watcher of this.#unsynced) {
+      if (!watcher.handle?.isSynced) return;
+      this.#unsynced.delete(watcher);
     }
     this.#queue.push({ watchId: NO_WATCH });
   }
@@ -155,20 +155,20 @@ export class WatchStream {
     this.#stats.streams--;
     this.#progressTimer.cancel();
     this.#queue.close();
-    this.#removeAll(this.#watches.values());
-    this.#watches = new IdMap();
+    this.#removeAll(this.#watchers.values());
+    this.#watchers = new IdMap();
   }
 
   /**
    * Removes watchers in time slices, because a client may leave hundreds of thousands behind. Until a watcher is
    * removed, it still receives events, which are discarded.
    */
-  #removeAll(watches: Iterator<Watcher>): void {
+  #removeAll(watchers: Iterator<Watcher>): void {
     const pace = new Pace();
-    for (let next = watches.next(); !next.done; next = watches.next()) {
+    for (let next = watchers.next(); !next.done; next = watchers.next()) {
       next.value.handle?.remove();
-      if (pace.isDue(keyUnits(next.value.bytes - WATCHER_BYTES)))
-        return this.#node.clock.nextIteration(() => this.#removeAll(watches));
+      if (pace.shouldYield(keyUnits(next.value.bytes - WATCHER_BYTES)))
+        return this.#node.clock.nextIteration(() => this.#removeAll(watchers));
     }
   }
 
@@ -191,27 +191,27 @@ export class WatchStream {
   }
 
   #isIdInUse(id: bigint): boolean {
-    return this.#watches.has(id) || this.#compacted.has(id);
+    return this.#watchers.has(id) || this.#compactedIds.has(id);
   }
 
-  #unregister(watch: Watcher): void {
-    if (this.#watches.delete(watch.queueState.id)) this.#memory?.keep(-watch.bytes);
-    this.#unsynced.delete(watch);
+  #unregister(watcher: Watcher): void {
+    if (this.#watchers.delete(watcher.queueState.id)) this.#memory?.charge(-watcher.bytes);
+    this.#unsynced.delete(watcher);
   }
 
   /** Runs in slices, because one stream may have hundreds of thousands of watchers. */
-  #notifyProgress(watches: Iterator<Watcher>): void {
+  #notifyProgress(watchers: Iterator<Watcher>): void {
     this.#isNotifyingProgress = false;
     if (this.#isClosed) return;
     const pace = new Pace();
-    for (let next = watches.next(); !next.done; next = watches.next()) {
-      const watch = next.value;
-      if (watch.wantsProgress && !watch.hasRecentResponse && watch.handle?.isSynced)
-        this.#queue.push({ watchId: watch.queueState.id });
-      watch.hasRecentResponse = false;
-      if (!pace.isDue()) continue;
+    for (let next = watchers.next(); !next.done; next = watchers.next()) {
+      const watcher = next.value;
+      if (watcher.wantsProgress && !watcher.hasRecentResponse && watcher.handle?.isSynced)
+        this.#queue.push({ watchId: watcher.queueState.id });
+      watcher.hasRecentResponse = false;
+      if (!pace.shouldYield()) continue;
       this.#isNotifyingProgress = true;
-      return this.#node.clock.nextIteration(() => this.#notifyProgress(watches));
+      return this.#node.clock.nextIteration(() => this.#notifyProgress(watchers));
     }
   }
 }

@@ -7,9 +7,9 @@ import { createWatcherQueueState, type WatchQueue, type WatcherQueueState } from
 /** The callbacks through which a watcher notifies its stream. */
 export interface WatcherOwner {
   /** Called when the watcher may have fallen behind. */
-  onBehind(watch: Watcher): void;
+  onBehind(watcher: Watcher): void;
   /** Called when a compaction has canceled the watcher, just before its client is notified. */
-  onCompacted(watch: Watcher): void;
+  onCompacted(watcher: Watcher): void;
 }
 
 /** One watcher of a stream. It receives events from the watch hub and puts them in the stream's queue. */
@@ -46,7 +46,7 @@ export class Watcher implements WatchSink {
     this.#owner.onBehind(this);
   }
 
-  onPass(state: "begun" | "ended"): void {
+  onCatchUpPass(state: "begun" | "ended"): void {
     this.#queue.endHistoryScan(this.queueState);
     if (state === "begun") this.#queue.beginHistoryScan(this.queueState);
   }

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import { CommandError, ExitCode } from "../command-error.ts";
-import { onlyArgument, requireUtf8, subcommand } from "../command-line.ts";
+import { requireSingleArgument, requireUtf8, subcommand } from "../command-line.ts";
 import { argumentBytes } from "../io/raw-arguments.ts";
 import { clientOptions, type CommandOptions } from "./client-options.ts";
-import { addConnectionFlags, connectionFlags, isTrue } from "./connection-flags.ts";
+import { addConnectionFlags, connectionFlags, parseBooleanFlag } from "./connection-flags.ts";
 import type * as KeyRequests from "./key-requests.ts";
 import { checkUnsupportedVariables } from "./unsupported-variables.ts";
 
@@ -44,7 +44,10 @@ export function addClientCommands(program: Command): void {
       .argument("<key>")
       .option("--prefix [=true]", "all keys that begin with KEY")
       .action(async (_key: string, { prefix = "false" }: { readonly prefix?: string }, command: Command) => {
-        const keys = { key: requireBytes(onlyArgument(command.args, name)), isPrefix: isTrue("prefix", prefix) };
+        const keys = {
+          key: requireBytes(requireSingleArgument(command.args, name)),
+          isPrefix: parseBooleanFlag("prefix", prefix),
+        };
         await (await loadKeyRequests())[name](await resolveOptions(name), keys);
       });
   }

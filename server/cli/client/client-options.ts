@@ -7,7 +7,7 @@ import type { ClientOptions } from "../../client/client.ts";
 import type { UserLogin } from "../../client/login.ts";
 import { parseDuration } from "../../config/values/duration.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
-import { DEFAULT_ENDPOINT, isTrue, type ConnectionFlags } from "./connection-flags.ts";
+import { DEFAULT_ENDPOINT, parseBooleanFlag, type ConnectionFlags } from "./connection-flags.ts";
 
 /** A client's options, and how long each of its requests may take. */
 export interface CommandOptions extends ClientOptions {
@@ -28,15 +28,16 @@ export async function clientOptions(flags: ConnectionFlags): Promise<CommandOpti
 
 function parseEndpoints(list: string): readonly string[] {
   const endpoints = list.split(",").map((endpoint) => endpoint.trim());
-  const bad = endpoints.find((endpoint) => !/^(unixs?:.+|(https?:\/\/)?[^\s/]+:\d+\/?)$/.test(endpoint));
-  if (bad !== undefined) throw badFlag(`--endpoints: "${bad}" is not HOST:PORT, http://HOST:PORT or https://HOST:PORT`);
+  const invalidEndpoint = endpoints.find((endpoint) => !/^(unixs?:.+|(https?:\/\/)?[^\s/]+:\d+\/?)$/.test(endpoint));
+  if (invalidEndpoint !== undefined)
+    throw invalidFlagError(`--endpoints: "${invalidEndpoint}" is not HOST:PORT, http://HOST:PORT or https://HOST:PORT`);
   return endpoints;
 }
 
 function parseTimeoutMs(text: string): number {
   const parsed = parseDuration(text);
   if (parsed.ok && parsed.value > 0) return Math.min(Math.ceil(parsed.value), MAX_TIMEOUT_MS);
-  throw badFlag(`--command-timeout takes a positive duration such as 30s, not "${text}"`);
+  throw invalidFlagError(`--command-timeout takes a positive duration such as 30s, not "${text}"`);
 }
 
 function loadTls({
@@ -48,16 +49,17 @@ function loadTls({
 }: ConnectionFlags): ClientTls | undefined {
   // An unset shell variable must not turn TLS off.
   for (const [flag, path] of Object.entries({ cacert, cert, key }))
-    if (path === "") throw badFlag(`--${flag} is empty: name a file, or leave the flag out`);
-  if (!cert !== !key) throw badFlag("a client certificate needs both --cert and --key");
-  const isVerified = !isTrue("insecure-skip-tls-verify", insecureSkipTlsVerify ?? "false");
-  const allowsPlaintext = isTrue("insecure-transport", insecureTransport ?? "true");
+    if (path === "") throw invalidFlagError(`--${flag} is empty: name a file, or leave the flag out`);
+  if (!cert !== !key) throw invalidFlagError("a client certificate needs both --cert and --key");
+  const isVerified = !parseBooleanFlag("insecure-skip-tls-verify", insecureSkipTlsVerify ?? "false");
+  const allowsPlaintext = parseBooleanFlag("insecure-transport", insecureTransport ?? "true");
   if (!cacert && !cert && isVerified && allowsPlaintext) return undefined;
   const ca = cacert ? readPem("cacert", cacert, (pem) => new X509Certificate(pem)).pem : undefined;
   if (!cert || !key) return { isVerified, ...(ca && { ca }) };
   const certificate = readPem("cert", cert, (pem) => new X509Certificate(pem));
   const privateKey = readPem("key", key, createPrivateKey);
-  if (!certificate.parsed.checkPrivateKey(privateKey.parsed)) throw badFlag(`${key} is not the key of ${cert}`);
+  if (!certificate.parsed.checkPrivateKey(privateKey.parsed))
+    throw invalidFlagError(`${key} is not the key of ${cert}`);
   return { isVerified, ...(ca && { ca }), cert: certificate.pem, key: privateKey.pem };
 }
 
@@ -66,12 +68,12 @@ function readPem<T>(flag: string, path: string, parse: (pem: string) => T): { pe
   try {
     pem = readFileSync(path);
   } catch (error) {
-    throw badFlag(`--${flag}: ${(error as Error).message}`);
+    throw invalidFlagError(`--${flag}: ${(error as Error).message}`);
   }
   try {
     return { pem, parsed: parse(pem.toString()) };
   } catch {
-    throw badFlag(
+    throw invalidFlagError(
       `--${flag}: ${path} contains no ${flag === "key" ? "unencrypted private key" : "certificate"} in PEM format`,
     );
   }
@@ -86,7 +88,7 @@ async function resolveLogin({ user, password }: ConnectionFlags): Promise<UserLo
 }
 
 async function promptForPassword(): Promise<string> {
-  if (!process.stdin.isTTY) throw badFlag("--user needs a password: use --user NAME:PASSWORD or --password");
+  if (!process.stdin.isTTY) throw invalidFlagError("--user needs a password: use --user NAME:PASSWORD or --password");
   const noEcho = new Writable({ write: (_chunk, _encoding, done) => done() });
   const terminal = createInterface({ input: process.stdin, output: noEcho, terminal: true });
   process.stderr.write("Password: ");
@@ -100,6 +102,6 @@ async function promptForPassword(): Promise<string> {
   }
 }
 
-function badFlag(message: string): CommandError {
+function invalidFlagError(message: string): CommandError {
   return new CommandError(message, ExitCode.badArguments);
 }

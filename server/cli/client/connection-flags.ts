@@ -31,7 +31,7 @@ const FLAGS = [
   ["--password <password>", "the password of --user"],
 ] as const;
 
-const SWITCHES = /^--(insecure-skip-tls-verify|insecure-transport|prefix)$/;
+const BOOLEAN_FLAG_PATTERN = /^--(insecure-skip-tls-verify|insecure-transport|prefix)$/;
 
 /** Adds the flags to the root command, so that they can appear before or after a subcommand, as in etcdctl. */
 export function addConnectionFlags(program: Command): void {
@@ -58,18 +58,18 @@ export function connectionFlags(program: Command): ConnectionFlags {
  * Appends `=true` to each boolean flag that has no value. In Go a boolean flag never consumes the next argument, but
  * commander's options with an optional value do.
  */
-export function withSwitchValues(args: readonly string[]): readonly string[] {
+export function addBooleanFlagValues(args: readonly string[]): readonly string[] {
   const result = [...args];
   for (let index = 0; index < args.length && args[index] !== "--"; index++) {
     const arg = args[index] ?? "";
-    if (SWITCHES.test(arg)) result[index] = `${arg}=true`;
+    if (BOOLEAN_FLAG_PATTERN.test(arg)) result[index] = `${arg}=true`;
     else if (FLAGS.some(([flags]) => flags.startsWith(`${arg} <`))) index++;
   }
   return result;
 }
 
 /** Parses the value of a boolean flag. Throws if it is invalid. */
-export function isTrue(flag: string, text: string): boolean {
+export function parseBooleanFlag(flag: string, text: string): boolean {
   if (/^(true|false|[tf10])$/i.test(text)) return /^[t1]/i.test(text);
   throw new CommandError(`--${flag} takes true or false, not "${text}"`, ExitCode.badArguments);
 }

@@ -10,7 +10,7 @@ import { DEFAULT_ENDPOINT } from "./connection-flags.ts";
 import { isTimeout, withClient } from "./with-client.ts";
 
 /** One key, or all keys that begin with it. */
-export interface Keys {
+export interface KeySelector {
   readonly key: Uint8Array;
   readonly isPrefix: boolean;
 }
@@ -29,13 +29,13 @@ export async function put(
 }
 
 /** Implements `kvorum get`. Prints each key and its value on separate lines. */
-export async function get(options: CommandOptions, keys: Keys): Promise<void> {
+export async function get(options: CommandOptions, keys: KeySelector): Promise<void> {
   const { kvs } = await request(options, "read", (client) => client.kv.range(toKeyRange(keys), options));
   printLines(kvs.flatMap(({ key, value }) => [key, value]));
 }
 
 /** Implements `kvorum del`. Prints the number of deleted keys. */
-export async function del(options: CommandOptions, keys: Keys): Promise<void> {
+export async function del(options: CommandOptions, keys: KeySelector): Promise<void> {
   const { deleted } = await request(options, "write", (client) => client.kv.deleteRange(toKeyRange(keys), options));
   printLines([String(deleted)]);
 }
@@ -44,7 +44,7 @@ export async function del(options: CommandOptions, keys: Keys): Promise<void> {
  * Implements `kvorum watch`. Prints the type, key and value of each event. If a member fails, the watch resumes at
  * another endpoint.
  */
-export async function watch(options: CommandOptions, keys: Keys): Promise<void> {
+export async function watch(options: CommandOptions, keys: KeySelector): Promise<void> {
   await request(options, "read", async (client) => {
     // A watch retries forever, so read first to report a wrong endpoint or login.
     const { header } = await client.kv.range({ ...toKeyRange(keys), countOnly: true }, options);
@@ -86,7 +86,7 @@ async function readValueFromStdin(): Promise<Uint8Array> {
   );
 }
 
-function toKeyRange({ key, isPrefix }: Keys): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
+function toKeyRange({ key, isPrefix }: KeySelector): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
   if (!isPrefix) return { key };
   // etcd has no empty key, so the range of all keys begins at the zero byte.
   return { key: key.length === 0 ? Buffer.of(0) : key, rangeEnd: prefixEnd(key) };

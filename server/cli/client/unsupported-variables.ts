@@ -5,9 +5,9 @@ interface UnsupportedVariable {
   /** The commands that the variable affects in etcdctl. Undefined means all commands. */
   readonly commands?: readonly string[];
   /** The values that have no effect. */
-  readonly harmless?: RegExp;
+  readonly harmlessValues?: RegExp;
   /** Whether the variable affects only the output format. Users often export such variables for etcdctl. */
-  readonly isFormat?: boolean;
+  readonly affectsOnlyOutput?: boolean;
 }
 
 const KEY_COMMANDS = ["put", "get", "del", "watch"];
@@ -16,8 +16,8 @@ const KEY_COMMANDS = ["put", "get", "del", "watch"];
 const UNSUPPORTED_VARIABLES: readonly UnsupportedVariable[] = [
   { name: "ETCDCTL_DISCOVERY_SRV" },
   { name: "ETCDCTL_AUTH_JWT_TOKEN" },
-  { name: "ETCDCTL_WRITE_OUT", commands: KEY_COMMANDS, harmless: /^simple$/, isFormat: true },
-  { name: "ETCDCTL_HEX", commands: ["get", "watch"], harmless: /^(false|f|0)$/i, isFormat: true },
+  { name: "ETCDCTL_WRITE_OUT", commands: KEY_COMMANDS, harmlessValues: /^simple$/, affectsOnlyOutput: true },
+  { name: "ETCDCTL_HEX", commands: ["get", "watch"], harmlessValues: /^(false|f|0)$/i, affectsOnlyOutput: true },
   { name: "ETCDCTL_WATCH_KEY", commands: ["watch"] },
   { name: "ETCDCTL_WATCH_RANGE_END", commands: ["watch"] },
 ];
@@ -27,15 +27,15 @@ const UNSUPPORTED_VARIABLES: readonly UnsupportedVariable[] = [
  * output.
  */
 export function checkUnsupportedVariables(command: string): void {
-  const found = UNSUPPORTED_VARIABLES.filter(({ name, commands, harmless }) => {
+  const activeVariables = UNSUPPORTED_VARIABLES.filter(({ name, commands, harmlessValues }) => {
     const value = process.env[name];
-    return value && commands?.includes(command) !== false && harmless?.test(value) !== true;
+    return value && commands?.includes(command) !== false && harmlessValues?.test(value) !== true;
   });
-  const refused = found.find(({ isFormat }) => !isFormat);
-  if (refused)
+  const rejectedVariable = activeVariables.find(({ affectsOnlyOutput }) => !affectsOnlyOutput);
+  if (rejectedVariable)
     throw new CommandError(
-      `kvorum ${command} does not support ${refused.name}: unset it, or use etcdctl`,
+      `kvorum ${command} does not support ${rejectedVariable.name}: unset it, or use etcdctl`,
       ExitCode.badArguments,
     );
-  for (const { name } of found) process.stderr.write(`Warning: kvorum ${command} ignores ${name}\n`);
+  for (const { name } of activeVariables) process.stderr.write(`Warning: kvorum ${command} ignores ${name}\n`);
 }

@@ -6,12 +6,13 @@ import { CommandError, ExitCode } from "../command-error.ts";
 /** How long each endpoint may take to report its leader after a request has timed out. */
 const DIAGNOSIS_TIMEOUT_MS = 1000;
 
-const NO_LEADER = "the cluster has no leader. Start enough members for a quorum, or check the network between them.";
+const NO_LEADER_MESSAGE =
+  "the cluster has no leader. Start enough members for a quorum, or check the network between them.";
 
 /**
  * Maps patterns in gRPC's error messages to explanations. The first match wins, and `$&` stands for the matched text.
  */
-const CAUSES: readonly (readonly [RegExp, string])[] = [
+const ERROR_EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED|ENOENT/, "connection refused. Check that the member is running, and check --endpoints."],
   [/ENOTFOUND|Name resolution failed/, "the host name does not resolve. Check --endpoints."],
   [/EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/, "the host is unreachable. Check --endpoints and the network."],
@@ -71,7 +72,7 @@ export function isTimeout(error: unknown): boolean {
 }
 
 function explainFailure(message: string): string {
-  for (const [pattern, cause] of CAUSES) {
+  for (const [pattern, cause] of ERROR_EXPLANATIONS) {
     const [matched] = pattern.exec(message) ?? [];
     if (matched !== undefined) return cause.replace("$&", matched);
   }
@@ -99,6 +100,6 @@ async function diagnoseTimeout({ endpoints, tls }: ClientOptions): Promise<strin
   };
   const results = await Promise.all(endpoints.map(hasLeader));
   if (results.includes(true)) return "the request timed out. Check the members' load, or raise --command-timeout.";
-  if (results.includes(false)) return NO_LEADER;
+  if (results.includes(false)) return NO_LEADER_MESSAGE;
   return "no member responded in time. Check --endpoints and the network, or raise --command-timeout.";
 }

@@ -16,37 +16,37 @@ const PORT_STEP = 10;
 
 /** The options of `kvorum dev`. */
 export interface DevOptions {
-  readonly count: number;
+  readonly memberCount: number;
   readonly firstPort: number;
   /** Whether to write and read a key through each member and then stop (--check). */
-  readonly isCheck: boolean;
+  readonly isSmokeTest: boolean;
 }
 
 /** Runs the members until a signal arrives or all have exited, then removes their data. */
-export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): Promise<void> {
-  const ports = Array.from({ length: count }, (_, index) => firstPort + PORT_STEP * index);
-  for (const port of ports.flatMap((client) => [client, client + 1])) await requireFreePort(port);
+export async function runDevCluster({ memberCount, firstPort, isSmokeTest }: DevOptions): Promise<void> {
+  const ports = Array.from({ length: memberCount }, (_, index) => firstPort + PORT_STEP * index);
+  for (const port of ports.flatMap((clientPort) => [clientPort, clientPort + 1])) await requireFreePort(port);
   const addresses = ports.map((port, index): MemberAddress => ({
     name: `m${String(index + 1)}`,
-    client: loopbackUrl(port),
-    peer: loopbackUrl(port + 1),
+    clientUrl: loopbackUrl(port),
+    peerUrl: loopbackUrl(port + 1),
   }));
   // The handlers stay installed, because npm forwards Ctrl-C and a second signal can arrive during cleanup.
-  const signalled = new Promise<void>((resolve) => {
+  const signalReceived = new Promise<void>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => resolve());
     process.on("SIGHUP", () => isUnderNohup() || resolve());
   });
   const folder = mkdtempSync(join(tmpdir(), DEV_FOLDER_PREFIX));
   const members = addresses.map((address) => new DevMember(address, addresses, folder));
   const stopping = new AbortController();
-  const removeAll = (): void => {
+  const cleanUp = (): void => {
     for (const member of members) member.kill();
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   };
   // A closed standard output exits the process without passing through `finally`.
-  process.on("exit", removeAll);
+  process.on("exit", cleanUp);
   try {
-    await Promise.race([signalled, serve(members, folder, isCheck, stopping.signal)]);
+    await Promise.race([signalReceived, serve(members, folder, isSmokeTest, stopping.signal)]);
   } finally {
     stopping.abort();
     for (const member of members) member.kill();
@@ -57,7 +57,7 @@ export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): 
 async function serve(
   members: readonly DevMember[],
   folder: string,
-  isCheck: boolean,
+  isSmokeTest: boolean,
   stopping: AbortSignal,
 ): Promise<void> {
   const startMs = performance.now();
@@ -65,12 +65,12 @@ async function serve(
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const subject = members.length === 1 ? "1 member is" : `${String(members.length)} members are`;
   print(`${subject} ready after ${seconds} s, logs and data in ${folder}`);
-  if (isCheck) return checkMembers(members);
-  printNextSteps(members.map(({ address }) => address.client));
+  if (isSmokeTest) return checkMembers(members);
+  printNextSteps(members.map(({ address }) => address.clientUrl));
   await Promise.all(
-    members.map(async ({ address, exited, log }) => {
+    members.map(async ({ address, exited, logPath }) => {
       await exited;
-      if (!stopping.aborted) print(`${address.name} exited: see ${log}`);
+      if (!stopping.aborted) print(`${address.name} exited: see ${logPath}`);
     }),
   );
   throw new CommandError("all members have exited");
@@ -88,14 +88,14 @@ Ctrl-C stops the cluster and removes its data.`);
 }
 
 async function checkMembers(members: readonly DevMember[]): Promise<void> {
-  for (const { name, client } of members.map(({ address }) => address)) {
-    await withClient({ endpoints: [client] }, async (connection) => {
+  for (const { name, clientUrl } of members.map(({ address }) => address)) {
+    await withClient({ endpoints: [clientUrl] }, async (connection) => {
       const keys = new KeySpace(connection);
       await keys.put("check", name);
       if ((await keys.get("check"))?.text !== name)
         throw new CommandError(`${name} did not return the value that it stored`);
     });
-    print(`${name} at ${client} wrote and read a key`);
+    print(`${name} at ${clientUrl} wrote and read a key`);
   }
   print("1 passed, 0 failed");
 }

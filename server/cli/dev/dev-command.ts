@@ -21,9 +21,9 @@ export function addDevCommand(program: Command): void {
     .action(async (flags: { readonly members: string; readonly port: string; readonly check?: boolean }) => {
       const { runDevCluster } = await import("./dev-cluster.ts");
       await runDevCluster({
-        count: parseIntegerInRange(1, MEMBERS_MAX, "members", flags.members),
+        memberCount: parseIntegerInRange(1, MEMBERS_MAX, "members", flags.members),
         firstPort: parseIntegerInRange(1, FIRST_PORT_MAX, "port", flags.port),
-        isCheck: flags.check === true,
+        isSmokeTest: flags.check === true,
       });
     });
 }

@@ -16,42 +16,42 @@ const SHOWN_LOG_LINES = 5;
 /** A member's name and URLs. */
 export interface MemberAddress {
   readonly name: string;
-  readonly client: string;
-  readonly peer: string;
+  readonly clientUrl: string;
+  readonly peerUrl: string;
 }
 
 /** The process of one member of `kvorum dev`. Its data directory and log are in the cluster's directory. */
 export class DevMember {
   readonly address: MemberAddress;
-  readonly log: string;
+  readonly logPath: string;
   readonly exited: Promise<unknown>;
   readonly #child: ChildProcess;
 
-  constructor(address: MemberAddress, all: readonly MemberAddress[], folder: string) {
+  constructor(address: MemberAddress, allAddresses: readonly MemberAddress[], folder: string) {
     const flags = {
       name: address.name,
       "data-dir": join(folder, address.name),
-      "listen-client-urls": address.client,
-      "advertise-client-urls": address.client,
-      "listen-peer-urls": address.peer,
-      "initial-advertise-peer-urls": address.peer,
-      "initial-cluster": all.map(({ name, peer }) => `${name}=${peer}`).join(","),
+      "listen-client-urls": address.clientUrl,
+      "advertise-client-urls": address.clientUrl,
+      "listen-peer-urls": address.peerUrl,
+      "initial-advertise-peer-urls": address.peerUrl,
+      "initial-cluster": allAddresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
     };
     const env: NodeJS.ProcessEnv = { ...process.env, [DEV_FOLDER_VARIABLE]: folder };
     // Inherited values of these variables belong to another member. An inherited config file or WAL directory would
     // make this member use that member's data.
     for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[flagVariableName(flag)];
     this.address = address;
-    this.log = join(folder, `${address.name}.log`);
-    const log = openSync(this.log, "a");
+    this.logPath = join(folder, `${address.name}.log`);
+    const logDescriptor = openSync(this.logPath, "a");
     const [program, ...args] = [
       ...ownCommand(),
       "etcd",
       ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
     ];
     // Detached, so that Ctrl-C reaches only the parent, which then removes the data.
-    this.#child = spawn(program, args, { env, stdio: ["pipe", log, log], detached: true });
-    closeSync(log);
+    this.#child = spawn(program, args, { env, stdio: ["pipe", logDescriptor, logDescriptor], detached: true });
+    closeSync(logDescriptor);
     this.exited = once(this.#child, "exit");
   }
 
@@ -59,7 +59,7 @@ export class DevMember {
     const deadlineMs = performance.now() + START_TIMEOUT_MS;
     while (performance.now() < deadlineMs) {
       const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
-      const response = await fetch(`${this.address.client}/readyz`, { signal }).catch(() => undefined);
+      const response = await fetch(`${this.address.clientUrl}/readyz`, { signal }).catch(() => undefined);
       if (response?.ok === true) return;
       if ((this.#child.exitCode ?? this.#child.signalCode) !== null)
         throw this.#startupError("exited before it was ready");
@@ -74,7 +74,7 @@ export class DevMember {
   }
 
   #startupError(problem: string): CommandError {
-    const lines = readFileSync(this.log, "utf8").trimEnd().split("\n").slice(-SHOWN_LOG_LINES);
+    const lines = readFileSync(this.logPath, "utf8").trimEnd().split("\n").slice(-SHOWN_LOG_LINES);
     return new CommandError(`${this.address.name} ${problem}. Its log ends with:\n${lines.join("\n")}`);
   }
 }

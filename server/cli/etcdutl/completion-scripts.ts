@@ -9,7 +9,7 @@ export interface Completion {
 
 /** Generates the bash script. It completes words for the command typed so far, and falls back to file names. */
 export function bashCompletion(tool: string, completions: readonly Completion[]): string {
-  const known = completions.filter(({ path }) => path.length > 0).map(({ path }) => `"${pathText(path)}"`);
+  const pathPatterns = completions.filter(({ path }) => path.length > 0).map(({ path }) => `"${pathText(path)}"`);
   const cases = completions.map(
     (completion) => `    "${pathText(completion.path)}") words="${candidateWords(completion).join(" ")}" ;;`,
   );
@@ -18,7 +18,7 @@ _${tool}() {
   local current="\${COMP_WORDS[COMP_CWORD]}" path="" words="" word
   for word in "\${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
     case "$path $word" in
-      ${known.join(" | ")}) path="$path $word" ;;
+      ${pathPatterns.join(" | ")}) path="$path $word" ;;
     esac
   done
   case "$path" in

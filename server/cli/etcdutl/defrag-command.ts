@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { ALL_BUCKETS, bucketKey, PRIVATE, PRIVATE_ROWS } from "../../backend/buckets.ts";
+import { ALL_BUCKETS, bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../backend/buckets.ts";
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, explainError } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";
@@ -36,16 +36,16 @@ async function defragment(dataDir: string, waitMs: number): Promise<void> {
   const advice = 'stop the member, or defragment it online with "etcdctl defrag"';
   await withStoppedMember(dataDir, { waitMs, advice }, async ({ folder, store }) => {
     const startMs = performance.now();
-    const before = await store.sizeOnDisk();
-    toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": before });
+    const sizeBefore = await store.sizeOnDisk();
+    toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": sizeBefore });
     // Delete the stored database size, so that the next start recomputes it from the remaining rows.
-    await store.write([{ key: bucketKey(PRIVATE, PRIVATE_ROWS.dbSize), value: undefined }], { sync: true });
+    await store.write([{ key: bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.dbSize), value: undefined }], { sync: true });
     await store.compact(ALL_BUCKETS);
-    const after = await store.sizeOnDisk();
+    const sizeAfter = await store.sizeOnDisk();
     toolLog("info", "finished defragmenting directory", {
       path: folder.member,
-      "current-db-size-bytes-diff": after - before,
-      "current-db-size-bytes": after,
+      "current-db-size-bytes-diff": sizeAfter - sizeBefore,
+      "current-db-size-bytes": sizeAfter,
       took: `${(performance.now() - startMs).toFixed(1)}ms`,
     });
   });

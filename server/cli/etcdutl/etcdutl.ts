@@ -5,7 +5,14 @@ import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BboltReader } from "../../snapshot/bbolt-reader.ts";
 import { snapshotStatus } from "../../snapshot/snapshot-file.ts";
 import { CommandError } from "../command-error.ts";
-import { onlyArgument, requireUtf8, runTool, subcommand, toolCommand, normalizeBooleanFlags } from "../command-line.ts";
+import {
+  requireSingleArgument,
+  requireUtf8,
+  runTool,
+  subcommand,
+  toolCommand,
+  normalizeBooleanFlags,
+} from "../command-line.ts";
 import { rawArguments } from "../io/raw-arguments.ts";
 import { addCompletionCommand } from "./completion-command.ts";
 import { addDefragCommand } from "./defrag-command.ts";
@@ -16,12 +23,12 @@ import { addRestoreCommand } from "./restore-command.ts";
 import { resultPrinter } from "./result-printer.ts";
 import { statusResult } from "./snapshot-status-output.ts";
 
-const SWITCHES = ["skip-hash-check", "mark-compacted", "force"];
+const BOOLEAN_FLAGS = ["skip-hash-check", "mark-compacted", "force"];
 
 /** Runs `etcdutl`, the equivalent of etcd's tool for snapshot files, which here works on Kvorum's data directories. */
 export async function etcdutlMain(args: readonly string[]): Promise<void> {
   const program = etcdutlCommand().hook("preAction", () => requireUtf8(rawArguments(args), "ETCD_"));
-  await runTool(program, normalizeBooleanFlags(expandCommandNames(program, args), SWITCHES));
+  await runTool(program, normalizeBooleanFlags(expandCommandNames(program, args), BOOLEAN_FLAGS));
 }
 
 /** Builds the `etcdutl` command with all its subcommands. */
@@ -73,7 +80,7 @@ from the hash of 'etcdctl endpoint hashkv'. Use it to compare two snapshot files
 trailing SHA-256.`,
     )
     .action(async (_file: unknown, _options: unknown, command: Command) => {
-      const file = onlyArgument(command.args, "snapshot status");
+      const file = requireSingleArgument(command.args, "snapshot status");
       const format: { writeOut: string } = command.optsWithGlobals();
       const print = resultPrinter(format.writeOut);
       process.stdout.write(print(statusResult(await readStatus(file))));

@@ -18,7 +18,7 @@ import { isFolder, withStoppedMember } from "./stopped-member.ts";
 /** The buckets that define the key space. The leases are needed because the loader attaches keys to them. */
 const LOADED_BUCKETS: readonly Bucket[] = ["key", "lease", "meta"];
 /** The size of one batch of rows that is read from a store and hashed. */
-const SLICE_BYTES = 1024 * 1024;
+const BATCH_BYTES = 1024 * 1024;
 
 /**
  * Computes the HashKV of a snapshot file, from etcd or Kvorum, or of a stopped member's data directory. The result is
@@ -38,11 +38,11 @@ export async function hashKvOfFile(path: string, revision: Revision, waitMs: num
 }
 
 async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashKvResult> {
-  const machine = emptyMachine();
+  const machine = createEmptyStateMachine();
   try {
     const loader = machine.loader();
     for await (const rows of readDatabase(file)) {
-      for (const { bucket, key, value } of rows) if (isLoaded(bucket)) loader.bucketRow(bucket, key, value);
+      for (const { bucket, key, value } of rows) if (isLoadedBucket(bucket)) loader.loadBucketRow(bucket, key, value);
     }
     runToCompletion(loader.finish());
   } catch (error) {
@@ -50,25 +50,25 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
     const reason = messageOf(error);
     throw Object.assign(new SnapshotError(`its keys cannot be read: ${reason}`, file.path), { cause: error });
   }
-  const hash = hasherAt(machine, revision);
+  const hasher = createHasher(machine, revision);
   for await (const rows of readDatabase(file)) {
-    for (const { bucket, key, value } of rows) if (bucket === "key") hash.row(key, value);
+    for (const { bucket, key, value } of rows) if (bucket === "key") hasher.row(key, value);
   }
-  return hash.result();
+  return hasher.result();
 }
 
 function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   const advice = 'stop the member, or query it with "etcdctl endpoint hashkv"';
   return withStoppedMember(dataDir, { waitMs, advice }, async ({ store }) => {
-    const machine = emptyMachine();
+    const machine = createEmptyStateMachine();
     await loadStore(store, machine);
-    const hash = hasherAt(machine, revision);
+    const hasher = createHasher(machine, revision);
     const scan = store.scan(bucketRange("key"));
     try {
       for (;;) {
-        const rows = await scan.next(SLICE_BYTES);
-        if (rows.length === 0) return hash.result();
-        for (const [key, value] of rows) hash.row(splitBucketKey(key).key, value);
+        const rows = await scan.next(BATCH_BYTES);
+        if (rows.length === 0) return hasher.result();
+        for (const [key, value] of rows) hasher.row(splitBucketKey(key).key, value);
       }
     } finally {
       await scan.close();
@@ -76,12 +76,12 @@ function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Prom
   });
 }
 
-function isLoaded(bucket: string): bucket is Bucket {
+function isLoadedBucket(bucket: string): bucket is Bucket {
   return (LOADED_BUCKETS as readonly string[]).includes(bucket);
 }
 
 /** Creates an empty state machine that is used only for reading. */
-function emptyMachine(): StateMachine {
+function createEmptyStateMachine(): StateMachine {
   return new StateMachine({
     memberId: 0n,
     quotaBytes: 0,
@@ -92,7 +92,7 @@ function emptyMachine(): StateMachine {
   });
 }
 
-function hasherAt({ mvcc }: StateMachine, revision: Revision): HashKv {
+function createHasher({ mvcc }: StateMachine, revision: Revision): HashKv {
   try {
     const { compactRevision } = mvcc;
     // A negative revision precedes all rows. etcd's etcdutl accepts it and hashes no rows.

@@ -1,5 +1,10 @@
 import type { Command } from "commander";
-import { STORAGE_VERSION_SINCE, isBefore, formatMinorVersion, type MinorVersion } from "../../base/minor-version.ts";
+import {
+  STORAGE_VERSION_SINCE,
+  isOlderVersion,
+  formatMinorVersion,
+  type MinorVersion,
+} from "../../base/minor-version.ts";
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";
@@ -51,7 +56,7 @@ function parseTarget(text: string): MinorVersion {
     return Number(part);
   });
   const target = { major, minor };
-  if (isBefore(target, OLDEST_TARGET))
+  if (isOlderVersion(target, OLDEST_TARGET))
     fail(`target version "${formatMinorVersion(target)}" not supported. Minimal "3.5"`);
   return target;
 }

@@ -1,7 +1,7 @@
 import { DEFAULT_COMPATIBILITY } from "../../base/compatibility.ts";
 import { must } from "../../base/assert.ts";
 import {
-  isBefore,
+  isOlderVersion,
   formatMinorVersion,
   parseStoredVersion,
   STORAGE_VERSION_SINCE,
@@ -54,7 +54,7 @@ export async function migrateStorageVersion({ dataDir, target, isForced, waitMs 
     if (!isForced) throw new CommandError(refusal);
     toolLog("info", "normal migrate failed, trying with force", { error: refusal });
     await setVersion(store, target);
-    if (isBefore(target, STORAGE_VERSION_SINCE)) toolLog("warn", "forcefully cleared storage version", {});
+    if (isOlderVersion(target, STORAGE_VERSION_SINCE)) toolLog("warn", "forcefully cleared storage version", {});
     else toolLog("warn", "forcefully set storage version", { "storage-version": formatMinorVersion(target) });
   });
 }

@@ -16,7 +16,7 @@ import { dataFolder } from "../../data-dir/data-folder.ts";
 import { checkRestoreTarget, restoreSnapshot, restoreStore } from "../../data-dir/restore/restore-snapshot.ts";
 import { sameUrlsByAddress } from "../../data-dir/bootstrap/same-urls.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
-import { onlyArgument, parseCount, subcommand } from "../command-line.ts";
+import { requireSingleArgument, parseCount, subcommand } from "../command-line.ts";
 import { lockWaitMs } from "./lock-wait.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { toolLog, toolLogger } from "../io/tool-log.ts";
@@ -81,7 +81,7 @@ If clients were watching the old cluster, add --bump-revision 1000000000 --mark-
 that the old cluster reached, and the old watches fail with "compacted", so that their clients read the data again.`,
     )
     .action(async (_file: unknown, flags: RestoreFlags, command: Command) => {
-      await restore(onlyArgument(command.args, "snapshot restore"), flags, lockWaitMs(command));
+      await restore(requireSingleArgument(command.args, "snapshot restore"), flags, lockWaitMs(command));
     });
 }
 
@@ -99,11 +99,11 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   const cluster = await initialCluster(flags);
   const dataDir = flags.dataDir || `${flags.name}.etcd`;
   const folder = dataFolder(dataDir, flags.walDir || undefined);
-  const hasOwnWalFolder = flags.walDir !== "";
-  await checkRestoreTarget(nodeDisk, folder, hasOwnWalFolder);
+  const hasSeparateWalFolder = flags.walDir !== "";
+  await checkRestoreTarget(nodeDisk, folder, hasSeparateWalFolder);
   const logFields = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
   toolLog("info", "restoring snapshot", logFields);
-  const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasOwnWalFolder };
+  const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasSeparateWalFolder };
   const target = { ...storage, cluster, bumpRevision };
   if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';

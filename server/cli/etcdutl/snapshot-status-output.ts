@@ -16,7 +16,7 @@ export function statusResult({ hash, revision, totalKey, totalSize, version }: S
       ["HASH", hash.toString(16)],
       ["REVISION", String(revision)],
       ["TOTAL KEYS", String(totalKey)],
-      ["TOTAL SIZE", humanBytes(totalSize)],
+      ["TOTAL SIZE", formatByteSize(totalSize)],
       ["VERSION", version],
     ],
   };
@@ -28,7 +28,7 @@ const UNITS = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
  * Formats a size in the largest decimal unit in which it is at least 1. Values below 10 get one decimal place, unless
  * the unit is bytes.
  */
-export function humanBytes(bytes: number): string {
+export function formatByteSize(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
   const power = Math.floor(Math.log(bytes) / Math.log(1000));
   const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 // Node decodes arguments and variables as UTF-8, and replaces each invalid byte with U+FFFD. Different keys or paths then
 // become the same text. This module gets the original bytes back from the kernel.
 
-const REPLACEMENT = "\ufffd";
+const REPLACEMENT_CHARACTER = "\ufffd";
 /**
  * To pass through the argument parser, a byte of 0x80 or above is encoded as a lone surrogate by adding this offset.
  */
@@ -16,7 +16,7 @@ const ESCAPE_OFFSET = 0xdc00;
  * returns undefined.
  */
 export function rawArguments(args: readonly string[]): readonly string[] {
-  if (!args.some((arg) => arg.includes(REPLACEMENT))) return args;
+  if (!args.some((arg) => arg.includes(REPLACEMENT_CHARACTER))) return args;
   const raw = readProcStrings("cmdline").slice(-args.length);
   return args.map((arg, index) => preserveBytes(arg, raw[index]));
 }
@@ -41,20 +41,20 @@ export function validateUtf8Arguments(args: readonly string[], variablePrefix: s
 
 function findInvalidVariable(prefix: string): string | undefined {
   return Object.entries(process.env).find(([name, value = ""]) => {
-    if (!name.startsWith(prefix) || !value.includes(REPLACEMENT)) return false;
+    if (!name.startsWith(prefix) || !value.includes(REPLACEMENT_CHARACTER)) return false;
     const raw = readProcStrings("environ").find((entry) => entry.toString().startsWith(`${name}=`));
     return !preserveBytes(`${name}=${value}`, raw).isWellFormed();
   })?.[0];
 }
 
 function preserveBytes(text: string, raw: Buffer | undefined): string {
-  if (!text.includes(REPLACEMENT)) return text;
-  const isKnown = raw?.toString() === text;
-  if (isKnown && !isUtf8(raw))
+  if (!text.includes(REPLACEMENT_CHARACTER)) return text;
+  const hasOriginalBytes = raw?.toString() === text;
+  if (hasOriginalBytes && !isUtf8(raw))
     return Array.from(raw, (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE_OFFSET + byte)).join("");
   // npm and npx run on Node, so they have replaced the bytes before this process started.
-  if (isKnown && process.env["npm_command"] === undefined) return text;
-  return text.replaceAll(REPLACEMENT, String.fromCharCode(ESCAPE_OFFSET));
+  if (hasOriginalBytes && process.env["npm_command"] === undefined) return text;
+  return text.replaceAll(REPLACEMENT_CHARACTER, String.fromCharCode(ESCAPE_OFFSET));
 }
 
 /** Reads the NUL-terminated strings of a file in /proc/self. Returns an empty list on a system without /proc. */

@@ -29,11 +29,13 @@ async function start(flags: FlagValues): Promise<void> {
   const logger = jsonLogger(standardStream("stderr"), "info", "kvorum/gateway");
   const { guard } = handleFailures(logger);
   logger.info("Running: ", { args: process.argv.slice(1) });
-  const found = await discoverSrvEndpoints(flags, logger);
+  const discovered = await discoverSrvEndpoints(flags, logger);
   const remotes =
-    found.length > 0 ? found.map(({ url: _url, ...remote }) => remote) : parseRemotes(flags.list("endpoints"));
-  const listen = parseListenAddress(flags.text("listen-addr"));
-  await refuseLoops(remotes, listen);
+    discovered.length > 0
+      ? discovered.map(({ url: _url, ...remote }) => remote)
+      : parseRemotes(flags.list("endpoints"));
+  const listenAddress = parseListenAddress(flags.text("listen-addr"));
+  await refuseLoops(remotes, listenAddress);
   if (remotes.length === 0) throw new ProxyStartupError("no endpoints found", "stdout");
   const retryDelayMs = flags.number("retry-delay");
   const maxConnections = Math.floor(computeMaxConnections(openFilesMax()).clientConnections / 2);
@@ -47,9 +49,9 @@ async function start(flags: FlagValues): Promise<void> {
     random: cryptoRandom,
   });
   try {
-    await gateway.listen({ host: listen.host, port: listen.port });
+    await gateway.listen({ host: listenAddress.host, port: listenAddress.port });
   } catch (error) {
-    throw new ProxyStartupError(`listen tcp ${listen.text}: ${messageOf(error)}`);
+    throw new ProxyStartupError(`listen tcp ${listenAddress.text}: ${messageOf(error)}`);
   }
   onShutdownSignal(async () => {
     gateway.close();
@@ -74,7 +76,7 @@ export async function discoverSrvEndpoints(
     return await discoverEndpoints({
       domain,
       serviceName: flags.text("discovery-srv-name"),
-      isInsecure: flags.isSet("insecure-discovery"),
+      isInsecure: flags.isEnabled("insecure-discovery"),
       ca: caFile === undefined ? undefined : readFileSync(caFile),
       logger,
     });
@@ -106,15 +108,18 @@ function parseListenAddress(text: string): ListenAddress {
 }
 
 /** Rejects an endpoint that resolves to the gateway's own address, because connections to it would loop forever. */
-async function refuseLoops(remotes: readonly Remote[], listen: ListenAddress): Promise<void> {
-  const listenIps = new Set(await resolveHost(listen.host, `failed to resolve listen host: ${listen.host}`));
+async function refuseLoops(remotes: readonly Remote[], listenAddress: ListenAddress): Promise<void> {
+  const listenIps = new Set(
+    await resolveHost(listenAddress.host, `failed to resolve listen host: ${listenAddress.host}`),
+  );
   for (const { host, port } of remotes) {
     const addresses = await resolveHost(host, `failed to resolve endpoint host: ${host}`);
-    const loop = port === listen.port ? addresses.find((address) => listenIps.has(address)) : undefined;
-    if (loop === undefined) continue;
-    const route = `${host}:${String(port)}->${loop}:${String(port)}`;
+    const loopingAddress =
+      port === listenAddress.port ? addresses.find((address) => listenIps.has(address)) : undefined;
+    if (loopingAddress === undefined) continue;
+    const route = `${host}:${String(port)}->${loopingAddress}:${String(port)}`;
     throw new ProxyStartupError(
-      `SRV or endpoint (${route}) should not resolve to the gateway listen addr (${listen.text})`,
+      `SRV or endpoint (${route}) should not resolve to the gateway listen addr (${listenAddress.text})`,
       "stdout",
     );
   }

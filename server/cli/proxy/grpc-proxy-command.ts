@@ -11,7 +11,7 @@ import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { syncEndpoints } from "../../proxy/upstream/endpoint-sync.ts";
 import { grpcProxy, type GrpcProxy } from "../../proxy/grpc-proxy.ts";
-import { memberMetrics } from "../../proxy/monitoring/member-metrics.ts";
+import { fetchMemberMetrics } from "../../proxy/monitoring/member-metrics.ts";
 import { proxyHealth, readHealth } from "../../proxy/monitoring/proxy-health.ts";
 import { proxyHttp, type ProxyHttpSources } from "../../proxy/monitoring/proxy-http.ts";
 import { Upstream } from "../../proxy/upstream/upstream.ts";
@@ -21,8 +21,8 @@ import { handleFailures } from "../../main/fatal.ts";
 import { discoverSrvEndpoints } from "./gateway-command.ts";
 import { validateGrpcProxyFlags } from "./validate-grpc-proxy-flags.ts";
 import { GRPC_PROXY } from "./grpc-proxy-options.ts";
-import { bindClients, bindMetrics } from "./grpc-proxy-port.ts";
-import { proxyClientTls, proxyServerTls } from "./grpc-proxy-tls.ts";
+import { bindClientPort, bindMetricsPort } from "./grpc-proxy-port.ts";
+import { loadUpstreamTls, loadProxyServerTls } from "./grpc-proxy-tls.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
 import { onShutdownSignal } from "../../main/signals.ts";
@@ -41,27 +41,27 @@ export async function grpcProxyMain(args: readonly string[]): Promise<void> {
 async function start(flags: FlagValues): Promise<void> {
   const problem = validateGrpcProxyFlags(flags);
   if (problem !== undefined) throw new ProxyStartupError(problem);
-  const level = flags.isSet("debug") ? "debug" : "info";
+  const level = flags.isEnabled("debug") ? "debug" : "info";
   const logger = jsonLogger(standardStream("stderr"), level, "kvorum/grpc-proxy");
   const { guard } = handleFailures(logger);
-  if (flags.isSet("enable-pprof")) logger.warn("--enable-pprof has no effect, because Kvorum is not a Go program");
+  if (flags.isEnabled("enable-pprof")) logger.warn("--enable-pprof has no effect, because Kvorum is not a Go program");
   const address = flags.text("listen-addr");
-  const serverTls = await proxyServerTls(flags, logger);
-  const port = await bindClients(address, serverTls?.server, { logger, guard });
+  const serverTls = await loadProxyServerTls(flags, logger);
+  const port = await bindClientPort(address, serverTls?.server, { logger, guard });
   logger.info("listening for gRPC proxy client requests", { address });
-  const tls = proxyClientTls(flags, logger);
+  const tls = loadUpstreamTls(flags, logger);
   const upstream = await createUpstream(flags, tls, logger);
   const metrics = prometheusMetrics();
   observeEventLoopDelay(metrics);
   registerBugMetrics(guard, metrics);
   const proxy = await createProxy(flags, upstream, { logger, metrics });
   const grpc = createGrpcServer(flags, proxy.methods, { logger, metrics, guard });
-  const self = createSelfConnection(flags, serverTls?.self);
-  const http = proxyHttp(httpSources({ upstream, tls, self, metrics, logger }));
+  const selfConnection = createSelfConnection(flags, serverTls?.self);
+  const http = proxyHttp(httpSources({ upstream, tls, selfConnection, metrics, logger }));
   port.serve({ grpc, http });
   const metricsAddress = flags.text("metrics-addr");
   if (metricsAddress !== "") {
-    const metricsPort = await bindMetrics(metricsAddress, serverTls?.server, { logger, guard });
+    const metricsPort = await bindMetricsPort(metricsAddress, serverTls?.server, { logger, guard });
     logger.info("gRPC proxy listening for metrics", { address: metricsAddress });
     metricsPort.serve({ grpc: undefined, http });
     logger.info("gRPC proxy server metrics URL serving");
@@ -75,8 +75,8 @@ async function start(flags: FlagValues): Promise<void> {
 }
 
 async function createUpstream(flags: FlagValues, tls: UpstreamTls | undefined, logger: Logger): Promise<Upstream> {
-  const found = await discoverSrvEndpoints(flags, logger, "cacert");
-  const endpoints = found.length > 0 ? found.map(({ url }) => url) : flags.list("endpoints");
+  const discovered = await discoverSrvEndpoints(flags, logger, "cacert");
+  const endpoints = discovered.length > 0 ? discovered.map(({ url }) => url) : flags.list("endpoints");
   if (endpoints.length === 0) throw new ProxyStartupError("etcdclient: no available endpoints");
   const upstream = new Upstream(endpoints, {
     tls,
@@ -85,7 +85,7 @@ async function createUpstream(flags: FlagValues, tls: UpstreamTls | undefined, l
     maxReceiveBytes: flags.number("max-recv-bytes") > 0 ? flags.number("max-recv-bytes") : -1,
     keepaliveTimeMs: flags.number("dial-keepalive-time"),
     keepaliveTimeoutMs: flags.number("dial-keepalive-timeout"),
-    pingsWithoutCalls: flags.isSet("permit-without-stream"),
+    pingsWithoutCalls: flags.isEnabled("permit-without-stream"),
   });
   const intervalMs = flags.number("endpoints-auto-sync-interval");
   if (intervalMs > 0) void syncEndpoints(upstream, intervalMs, logger);
@@ -110,7 +110,7 @@ function createProxy(
     logger,
     metrics,
     namespace: flags.text("namespace"),
-    keepsOrder: flags.isSet("experimental-serializable-ordering"),
+    enforcesRevisionOrder: flags.isEnabled("experimental-serializable-ordering"),
     leasingPrefix: flags.text("experimental-leasing-prefix"),
     self: advertised === undefined ? undefined : { name: hostname(), address: advertised },
     group: prefix === undefined ? undefined : { prefix, ttlSeconds: flags.number("resolver-ttl") },
@@ -123,7 +123,7 @@ function createGrpcServer(
   { logger, metrics, guard }: ServerDependencies,
 ): GrpcServer {
   const calls = callMetrics(metrics, methods, { isExtensive: false });
-  const isLogging = flags.isSet("experimental-enable-grpc-logging");
+  const isLogging = flags.isEnabled("experimental-enable-grpc-logging");
   return new GrpcServer(methods, {
     maxReceiveBytes: MAX_RECEIVE_BYTES,
     maxConcurrentStreams: flags.number("max-concurrent-streams"),
@@ -158,19 +158,19 @@ function createSelfConnection(flags: FlagValues, tls: UpstreamTls | undefined): 
 function httpSources(components: {
   readonly upstream: Upstream;
   readonly tls: UpstreamTls | undefined;
-  readonly self: Upstream | undefined;
+  readonly selfConnection: Upstream | undefined;
   readonly metrics: ScrapableMetrics;
   readonly logger: Logger;
 }): ProxyHttpSources {
-  const { upstream, tls, self, metrics, logger } = components;
+  const { upstream, tls, selfConnection, metrics, logger } = components;
   return {
     logger,
     health: () => readHealth(upstream),
-    proxyHealth: () => proxyHealth(self),
+    proxyHealth: () => proxyHealth(selfConnection),
     memberMetrics: () => {
       const { endpoints } = upstream;
       const endpoint = endpoints[Math.floor(Math.random() * endpoints.length)] ?? "";
-      return memberMetrics(endpoint, tls);
+      return fetchMemberMetrics(endpoint, tls);
     },
     proxyMetrics: () => metrics.text(),
   };

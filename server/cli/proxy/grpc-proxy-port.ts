@@ -34,7 +34,7 @@ interface PortDependencies {
 }
 
 /** Binds `host:port` for clients. */
-export function bindClients(
+export function bindClientPort(
   address: string,
   tls: ListenerTls | undefined,
   dependencies: PortDependencies,
@@ -45,7 +45,7 @@ export function bindClients(
 }
 
 /** Binds a URL that serves only health and metrics. */
-export function bindMetrics(
+export function bindMetricsPort(
   text: string,
   tls: ListenerTls | undefined,
   dependencies: PortDependencies,

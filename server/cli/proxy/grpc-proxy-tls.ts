@@ -20,8 +20,8 @@ export interface ProxyServerTls {
 }
 
 /** Loads the client-facing TLS settings from the flags. Returns undefined if TLS is disabled. */
-export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise<ProxyServerTls | undefined> {
-  const files = await serverFiles(flags, logger);
+export async function loadProxyServerTls(flags: FlagValues, logger: Logger): Promise<ProxyServerTls | undefined> {
+  const files = await resolveServerTlsFiles(flags, logger);
   if (!files) return undefined;
   logger.info("gRPC proxy server TLS", { "tls-info": tlsInfo(files) });
   if (files.certFile === undefined || files.keyFile === undefined) {
@@ -46,9 +46,9 @@ export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise
  * Loads the TLS settings for connections to the cluster. Returns undefined if no TLS flag is set, and then only https
  * endpoints use TLS.
  */
-export function proxyClientTls(flags: FlagValues, logger: Logger): UpstreamTls | undefined {
+export function loadUpstreamTls(flags: FlagValues, logger: Logger): UpstreamTls | undefined {
   const [cert, key, ca] = [flags.optionalText("cert"), flags.optionalText("key"), flags.optionalText("cacert")];
-  const isUnverified = flags.isSet("insecure-skip-tls-verify");
+  const isUnverified = flags.isEnabled("insecure-skip-tls-verify");
   if (ca === undefined && !isUnverified) trustSystemCAs();
   if (cert === undefined && key === undefined && ca === undefined && !isUnverified) return undefined;
   if ((cert === undefined) !== (key === undefined)) {
@@ -82,7 +82,7 @@ function refuseCommonName(certificate: Uint8Array, file: string): void {
   if (commonName !== undefined) throw new ProxyStartupError(`cert has non empty Common Name (${commonName}): ${file}`);
 }
 
-async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles | undefined> {
+async function resolveServerTlsFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles | undefined> {
   const certFile = flags.optionalText("cert-file");
   const keyFile = flags.optionalText("key-file");
   const trustedCaFile = flags.optionalText("trusted-ca-file");
@@ -95,10 +95,10 @@ async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles 
   if (certFile !== undefined || keyFile !== undefined || trustedCaFile !== undefined) {
     return { certFile, keyFile, trustedCaFile, ...rules };
   }
-  if (!flags.isSet("auto-tls")) return undefined;
+  if (!flags.isEnabled("auto-tls")) return undefined;
   // Load the certificate generator on demand, because it is as large as the rest of the proxy.
-  const { selfSigned } = await import("../../host/x509/self-signed.ts");
-  const generated = await selfSigned({
+  const { ensureSelfSignedCertificate } = await import("../../host/x509/self-signed.ts");
+  const generated = await ensureSelfSignedCertificate({
     folder: join(flags.text("data-dir"), "fixtures", "proxy"),
     hosts: [splitHostPort(flags.text("listen-addr"))?.host ?? ""],
     validityYears: flags.number("self-signed-cert-validity"),

@@ -44,7 +44,7 @@ export class FlagValues {
   }
 
   /** Returns the value of a boolean flag. */
-  isSet(name: string): boolean {
+  isEnabled(name: string): boolean {
     const value = this.#get(name);
     assert(typeof value === "boolean", `--${name} is a boolean`);
     return value;

@@ -11,7 +11,7 @@ export function validateGrpcProxyFlags(flags: FlagValues): string | undefined {
   if (prefix !== "" && ttl < 1) return `invalid resolver-ttl ${String(ttl)}`;
   if (prefix === "" && ttl > 0) return `invalid resolver-prefix ${JSON.stringify(prefix)}`;
   if (prefix !== "" && advertised === "") return `invalid advertise-client-url ${JSON.stringify(advertised)}`;
-  if (flags.isSet("auto-tls") && flags.number("self-signed-cert-validity") === 0) {
+  if (flags.isEnabled("auto-tls") && flags.number("self-signed-cert-validity") === 0) {
     return "selfSignedCertValidity is invalid,it should be greater than 0";
   }
   return validateTlsFlags(flags);

@@ -23,23 +23,23 @@ export async function dumpLog(walFolder: string, format: DumpFormat): Promise<vo
   const output = new StandardOutput();
   const printer = format === "text" ? textPrinter(output) : requestPrinter(output);
   try {
-    let lastPrinted: Index = 0;
+    let lastPrintedIndex: Index = 0;
     for (let attempt = 1; ; attempt++) {
-      const entries = new CommittedEntries(printer, lastPrinted);
+      const entries = new CommittedEntries(printer, lastPrintedIndex);
       try {
         await readWal(nodeDisk, walFolder, entries.visit);
-        const lost = entries.finish();
-        if (lost)
+        const missingRange = entries.finish();
+        if (missingRange)
           throw new WalError(
-            `entries ${lost.from} to ${lost.to} were committed but are missing from the log`,
+            `entries ${missingRange.from} to ${missingRange.to} were committed but are missing from the log`,
             walFolder,
           );
         for (const entry of entries.uncommitted) printer.uncommitted(entry);
         return;
       } catch (error) {
-        const mayBeTransient = error instanceof WalError || (error instanceof DiskError && lastPrinted > 0);
+        const mayBeTransient = error instanceof WalError || (error instanceof DiskError && lastPrintedIndex > 0);
         if (!mayBeTransient || attempt === MAX_ATTEMPTS) throw error;
-        lastPrinted = entries.deliveredIndex;
+        lastPrintedIndex = entries.deliveredIndex;
         await pause(RETRY_PAUSE_MS);
       }
     }

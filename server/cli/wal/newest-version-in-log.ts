@@ -9,16 +9,18 @@ import { readWal } from "../../wal/wal-contents.ts";
  * than 3.5.
  */
 export async function newestVersionInLog(folder: string): Promise<MinorVersion | undefined> {
-  const found: { readonly index: Index; readonly version: MinorVersion }[] = [];
+  const requiredVersions: { readonly index: Index; readonly version: MinorVersion }[] = [];
   let [snapshotIndex, commit] = [0, 0];
   await readWal(nodeDisk, folder, (item) => {
     if (item.kind === "hard-state") ({ commit } = item.hardState);
     else if (item.kind === "snapshot" && item.snapshot.index <= commit) snapshotIndex = item.snapshot.index;
     else if (item.kind === "entry") {
       const version = versionNeeded(item.entry);
-      if (version !== undefined) found.push({ index: item.entry.index, version });
+      if (version !== undefined) requiredVersions.push({ index: item.entry.index, version });
     }
   });
-  const versionsAfterSnapshot = found.filter(({ index }) => index > snapshotIndex).map(({ version }) => version);
+  const versionsAfterSnapshot = requiredVersions
+    .filter(({ index }) => index > snapshotIndex)
+    .map(({ version }) => version);
   return versionsAfterSnapshot.reduce<MinorVersion | undefined>(newerOf, undefined);
 }

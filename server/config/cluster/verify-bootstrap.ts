@@ -7,7 +7,7 @@ import type { ServerUrl } from "../values/server-url.ts";
  * Checks whether two lists of URLs refer to the same addresses, even if they are spelled differently. This may need DNS
  * lookups.
  */
-type SameUrls = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
+type UrlComparator = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
 
 /** The part of the configuration that describes a cluster's initial members. */
 export type BootstrapConfig = Pick<
@@ -20,23 +20,23 @@ export type BootstrapConfig = Pick<
  * only while the data directory is empty. After that, the log determines the membership, and the flags may be out of
  * date.
  */
-export async function verifyBootstrap(config: BootstrapConfig, sameUrls: SameUrls): Promise<string | undefined> {
+export async function verifyBootstrap(config: BootstrapConfig, sameUrls: UrlComparator): Promise<string | undefined> {
   const localMember = config.initialCluster.find((member) => member.name === config.name);
   if (localMember === undefined) {
     return `couldn't find local name ${JSON.stringify(config.name)} in the initial cluster configuration`;
   }
   const mismatch =
-    config.initialClusterState === "new" ? await advertiseMismatch(config, localMember, sameUrls) : undefined;
+    config.initialClusterState === "new" ? await validateAdvertisedPeerUrls(config, localMember, sameUrls) : undefined;
   if (mismatch !== undefined) return mismatch;
   return hasDuplicateUrl(config.initialCluster)
     ? `initial cluster ${formatInitialCluster(config.initialCluster)} has duplicate url`
     : undefined;
 }
 
-async function advertiseMismatch(
+async function validateAdvertisedPeerUrls(
   config: BootstrapConfig,
   localMember: InitialMember,
-  sameUrls: SameUrls,
+  sameUrls: UrlComparator,
 ): Promise<string | undefined> {
   const advertised = config.initialAdvertisePeerUrls;
   if (await sameUrls(urlStrings(localMember.peerUrls), urlStrings(advertised))) return undefined;
@@ -59,8 +59,8 @@ function missingUrls(expected: readonly ServerUrl[], actual: readonly ServerUrl[
 }
 
 function hasDuplicateUrl(members: readonly InitialMember[]): boolean {
-  const all = members.flatMap((member) => member.peerUrls.map((url) => url.text));
-  return new Set(all).size < all.length;
+  const allUrls = members.flatMap((member) => member.peerUrls.map((url) => url.text));
+  return new Set(allUrls).size < allUrls.length;
 }
 
 function urlStrings(urls: readonly ServerUrl[]): readonly string[] {

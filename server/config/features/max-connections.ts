@@ -4,7 +4,7 @@ const STORE_FRACTION = 1 / 5;
  * The file descriptors reserved for the log, the listeners, Node itself and the connections to peers. etcd reserves the
  * same number for itself and its store.
  */
-const RESERVED_FILES = 80;
+const RESERVED_DESCRIPTORS = 80;
 /** The fraction of the open-file limit for incoming connections on the peer port. */
 const PEER_FRACTION = 1 / 10;
 const MAX_PEER_CONNECTIONS = 1024;
@@ -23,6 +23,6 @@ export interface MaxConnections {
 export function computeMaxConnections(openFilesMax: number): MaxConnections {
   const peerBudget = Math.floor(openFilesMax * PEER_FRACTION);
   const peerConnections = Math.min(Math.max(peerBudget, MIN_CONNECTIONS), MAX_PEER_CONNECTIONS);
-  const remaining = openFilesMax - Math.ceil(openFilesMax * STORE_FRACTION) - RESERVED_FILES - peerConnections;
+  const remaining = openFilesMax - Math.ceil(openFilesMax * STORE_FRACTION) - RESERVED_DESCRIPTORS - peerConnections;
   return { clientConnections: Math.max(remaining, MIN_CONNECTIONS), peerConnections };
 }

@@ -11,7 +11,7 @@ export function buildTracingConfig(settings: Settings): TracingConfig | undefine
     address: settings.get("distributed-tracing-address"),
     serviceName: settings.get("distributed-tracing-service-name"),
     instanceId: settings.get("distributed-tracing-instance-id"),
-    sampledShare: settings.get("distributed-tracing-sampling-rate") / MILLION,
+    samplingRatio: settings.get("distributed-tracing-sampling-rate") / MILLION,
   });
 }
 
@@ -19,9 +19,9 @@ export function buildTracingConfig(settings: Settings): TracingConfig | undefine
 export function validateTracing(settings: Settings): string | undefined {
   const tracing = buildTracingConfig(settings);
   if (!tracing) return undefined;
-  const { address, sampledShare } = tracing;
-  if (sampledShare < 0) return "tracing sampling rate must be positive";
-  if (sampledShare > 1) return `tracing sampling rate must be less than ${MILLION}`;
+  const { address, samplingRatio } = tracing;
+  if (samplingRatio < 0) return "tracing sampling rate must be positive";
+  if (samplingRatio > 1) return `tracing sampling rate must be less than ${MILLION}`;
   return splitHostPort(address) && URL.parse(`http://${address}`)?.pathname === "/"
     ? undefined
     : `--distributed-tracing-address must be "host:port", not ${JSON.stringify(address)}`;

@@ -35,7 +35,7 @@ export interface OptionGroup {
   readonly options: readonly Option[];
 }
 
-const BY_NAME: ReadonlyMap<string, Option> = new Map(OPTIONS.map((option) => [option.name, option]));
+const OPTIONS_BY_CURRENT_NAME: ReadonlyMap<string, Option> = new Map(OPTIONS.map((option) => [option.name, option]));
 
 /** The old names as separate flags. Each has the same type and default as its replacement. */
 export const ALIAS_OPTIONS: readonly Option[] = ALIASES.map(aliasToOption);
@@ -54,21 +54,21 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   { title: "Former flag names", options: ALIAS_OPTIONS },
 ];
 
-const FLAGS: ReadonlyMap<string, Option> = new Map(
+const FLAGS_BY_NAME: ReadonlyMap<string, Option> = new Map(
   [...OPTIONS, ...ALIAS_OPTIONS].map((option): [string, Option] => [option.name, option]),
 );
 
 /** Every flag, old names included. */
-export const ALL_FLAGS: readonly Option[] = [...FLAGS.values()];
+export const ALL_FLAGS: readonly Option[] = [...FLAGS_BY_NAME.values()];
 
 /** Looks up a flag by its current or old name. */
 export function findFlag(name: string): Option | undefined {
-  return FLAGS.get(name);
+  return FLAGS_BY_NAME.get(name);
 }
 
 /** Returns the flag with this current name. */
 export function getOption(name: OptionName): Option {
-  return must(BY_NAME.get(name), `the option ${name} exists`);
+  return must(OPTIONS_BY_CURRENT_NAME.get(name), `the option ${name} exists`);
 }
 
 function aliasToOption(alias: Alias): Option {
@@ -77,6 +77,6 @@ function aliasToOption(alias: Alias): Option {
     const gate = FEATURE_GATES[alias.gate];
     return { name: alias.name, kind: "bool", default: String(gate.default), status: "works", help };
   }
-  const target = must(BY_NAME.get(alias.flag ?? ""), `the flag that replaces --${alias.name} exists`);
+  const target = must(OPTIONS_BY_CURRENT_NAME.get(alias.flag ?? ""), `the flag that replaces --${alias.name} exists`);
   return { ...target, name: alias.name, help };
 }

@@ -10,9 +10,9 @@ import { usageError, warning } from "../refusal.ts";
  * rejected on the command line, and ignored in the environment and in a file.
  */
 export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: RawSettings): RawSettingsResult {
-  const { release, removedFlags, unknownGates } = compatibilityNamed(rawSettings.get("compatibility"));
+  const { release, removedFlags, unsupportedFeatureGates } = compatibilityNamed(rawSettings.get("compatibility"));
   const compatibilityFlag = `--compatibility=${formatMinorVersion(release)}`;
-  const gate = unknownGates.find((name) => rawSettings.get("feature-gates")?.includes(name));
+  const gate = unsupportedFeatureGates.find((name) => rawSettings.get("feature-gates")?.includes(name));
   if (gate !== undefined)
     return usageError(`unrecognized feature gate: ${gate} (not available with ${compatibilityFlag})`);
   const isRemoved = (name: string): boolean => removedFlags?.test(name) ?? false;
@@ -27,6 +27,6 @@ export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: Raw
 }
 
 /** Disables the gates that the selected release does not have, regardless of their defaults. */
-export function filterGatesForRelease(gates: FeatureGates, { unknownGates }: Compatibility): FeatureGates {
-  return Object.freeze({ ...gates, ...Object.fromEntries(unknownGates.map((name) => [name, false])) });
+export function filterGatesForRelease(gates: FeatureGates, { unsupportedFeatureGates }: Compatibility): FeatureGates {
+  return Object.freeze({ ...gates, ...Object.fromEntries(unsupportedFeatureGates.map((name) => [name, false])) });
 }

@@ -7,14 +7,14 @@ import { isMapping } from "../../base/is-mapping.ts";
  * and 1.2 read differently, such as `no`, `010` and `1_000`, stay text here: their meaning depends on the type of their setting.
  */
 
-const TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON)$/;
-const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF)$/;
-const OCTAL = /^[-+]?0[0-7]+$/;
+const TRUE_PATTERN = /^(?:[yY]|yes|Yes|YES|on|On|ON)$/;
+const FALSE_PATTERN = /^(?:[nN]|no|No|NO|off|Off|OFF)$/;
+const OCTAL_PATTERN = /^[-+]?0[0-7]+$/;
 
 /** Converts a YAML 1.1 boolean word, such as `yes` or `off`, to a boolean. Returns any other value unchanged. */
 export function coerceYamlBoolean(value: unknown): unknown {
   if (typeof value !== "string") return value;
-  return TRUE.test(value) || FALSE.test(value) ? TRUE.test(value) : value;
+  return TRUE_PATTERN.test(value) || FALSE_PATTERN.test(value) ? TRUE_PATTERN.test(value) : value;
 }
 
 /** Loads the library on first use, because most members start without a configuration file. */
@@ -63,7 +63,7 @@ function nodeToValue(node: unknown, document: Yaml.Document, yaml: typeof Yaml):
     return Object.fromEntries(node.items.flatMap(({ key, value }) => expandMergeKey(convert(key), convert(value))));
   }
   if (!yaml.isScalar(node)) return null;
-  return OCTAL.test(node.source ?? "") ? node.source : node.value;
+  return OCTAL_PATTERN.test(node.source ?? "") ? node.source : node.value;
 }
 
 /**

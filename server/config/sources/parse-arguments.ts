@@ -10,9 +10,9 @@ import type { Option } from "../flags/option.ts";
 export type ParsedArguments =
   { readonly kind: "parsed"; readonly rawSettings: RawSettings } | { readonly kind: "help" } | ConfigRefusal;
 
-type Step =
+type ParsedArgument =
   | { readonly kind: "flag"; readonly name: string; readonly text: string; readonly argumentCount: 1 | 2 }
-  | { readonly kind: "rest"; readonly from: 0 | 1 }
+  | { readonly kind: "rest"; readonly positionalOffset: 0 | 1 }
   | { readonly kind: "help" }
   | ConfigRefusal;
 
@@ -26,28 +26,28 @@ type Step =
 export function parseArguments(args: readonly string[]): ParsedArguments {
   const rawSettings = new Map<string, string>();
   for (let i = 0; i < args.length;) {
-    const step = readStep(args[i] ?? "", args[i + 1]);
-    switch (step.kind) {
+    const parsedArgument = parseNextArgument(args[i] ?? "", args[i + 1]);
+    switch (parsedArgument.kind) {
       case "flag":
-        addRawSetting(rawSettings, step.name, step.text);
-        i += step.argumentCount;
+        addRawSetting(rawSettings, parsedArgument.name, parsedArgument.text);
+        i += parsedArgument.argumentCount;
         break;
       case "rest": {
-        const positional = args[i + step.from];
+        const positional = args[i + parsedArgument.positionalOffset];
         if (positional === undefined) return { kind: "parsed", rawSettings };
         return refusal(`${JSON.stringify(positional)} is not a valid flag`);
       }
       case "help":
       case "refused":
-        return step;
+        return parsedArgument;
     }
   }
   return { kind: "parsed", rawSettings };
 }
 
-function readStep(argument: string, nextArgument: string | undefined): Step {
-  if (argument === "--") return { kind: "rest", from: 1 };
-  if (argument.length < 2 || !argument.startsWith("-")) return { kind: "rest", from: 0 };
+function parseNextArgument(argument: string, nextArgument: string | undefined): ParsedArgument {
+  if (argument === "--") return { kind: "rest", positionalOffset: 1 };
+  if (argument.length < 2 || !argument.startsWith("-")) return { kind: "rest", positionalOffset: 0 };
   const body = argument.slice(argument.startsWith("--") ? 2 : 1);
   if (body.startsWith("-") || body.startsWith("=")) return usageError(`bad flag syntax: ${argument}`);
   const equals = body.indexOf("=");
@@ -64,7 +64,7 @@ function readStep(argument: string, nextArgument: string | undefined): Step {
     : validateFlag(option, nextArgument, 2);
 }
 
-function validateFlag(option: Option, text: string, argumentCount: 1 | 2): Step {
+function validateFlag(option: Option, text: string, argumentCount: 1 | 2): ParsedArgument {
   const parsed = parseOptionValue(option, text);
   if (parsed.ok) return { kind: "flag", name: option.name, text, argumentCount };
   const shownValue = option.secret ? "" : ` ${JSON.stringify(text)}`;

@@ -18,7 +18,7 @@ export function ignoredSettingWarnings(settings: Settings): readonly ConfigWarni
     (name) => gateStatus(name) === "ignored" && enabled[name] && !FEATURE_GATES[name].default,
   );
   return [
-    ...flags.map(({ name }) => noEffectWarning(`--${settings.writtenAs(name)}`, getOption(name).help)),
+    ...flags.map(({ name }) => noEffectWarning(`--${settings.nameAsWritten(name)}`, getOption(name).help)),
     ...gates.map((name) => noEffectWarning(`feature gate ${name}`, FEATURE_GATES[name].help)),
   ];
 }

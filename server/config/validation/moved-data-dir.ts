@@ -15,13 +15,13 @@ export function refuseMovedDataDir(
   dataDir: string,
   readFile: ReadFile,
 ): ConfigRefusal | undefined {
-  const former = formerDataDir(text);
-  if (former === undefined || resolve(former) === resolve(dataDir)) return undefined;
-  if (!containsMember(former, readFile) || containsMember(dataDir, readFile)) return undefined;
+  const formerDir = formerDataDir(text);
+  if (formerDir === undefined || resolve(formerDir) === resolve(dataDir)) return undefined;
+  if (!containsMember(formerDir, readFile) || containsMember(dataDir, readFile)) return undefined;
   return refusal(
     `${path} sets the data directory to ${JSON.stringify(dataDir)}, which contains no member. An ` +
-      `older release read this file differently and stored its data in ${JSON.stringify(former)}: move ` +
-      `that directory, or set data-dir: ${JSON.stringify(former)}`,
+      `older release read this file differently and stored its data in ${JSON.stringify(formerDir)}: move ` +
+      `that directory, or set data-dir: ${JSON.stringify(formerDir)}`,
   );
 }
 

@@ -63,7 +63,7 @@ function validateListenUrls(settings: Settings): string | undefined {
 function validateAdvertisedUrls(settings: Settings): string | undefined {
   for (const flag of ["initial-advertise-peer-urls", "advertise-client-urls"] as const) {
     const urls = settings.get(flag);
-    const allowsSockets = flag === "advertise-client-urls" && settings.compatibility.advertisesSockets;
+    const allowsSockets = flag === "advertise-client-urls" && settings.compatibility.canAdvertiseUnixSockets;
     const problems = urls
       .filter((url) => "host" in url || !allowsSockets)
       .map(validateAddress)
@@ -114,7 +114,7 @@ function validateFeatureGates(settings: Settings): string | undefined {
 
 function validateHashCheckInterval(settings: Settings): string | undefined {
   return settings.get("compact-hash-check-time") <= 0
-    ? `--${settings.writtenAs("compact-hash-check-time")} must be >0 (set to ${settings.rawValue("compact-hash-check-time")})`
+    ? `--${settings.nameAsWritten("compact-hash-check-time")} must be >0 (set to ${settings.rawValue("compact-hash-check-time")})`
     : undefined;
 }
 

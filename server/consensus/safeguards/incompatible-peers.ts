@@ -51,7 +51,7 @@ const MAJORITY_LOST_DISKS_MESSAGE =
   "add the others again with empty data directories. This discards any writes that they have accepted since";
 
 /** The most mismatches that are reported. An unknown peer can use any ID, so the set needs a limit. */
-const MAX_REPORTED = 100;
+const MAX_REPORTED_MISMATCHES = 100;
 
 /**
  * Tracks peers whose data is incompatible with this member's, and logs each mismatch once. The transport drops messages
@@ -74,7 +74,7 @@ export class IncompatiblePeers {
   report(peer: NodeId, mismatch: DataMismatch): void {
     if (mismatch === "rejoin-pending") return;
     const key = `${hexId(peer)} ${mismatch}`;
-    if (this.#reported.has(key) || this.#reported.size >= MAX_REPORTED) return;
+    if (this.#reported.has(key) || this.#reported.size >= MAX_REPORTED_MISMATCHES) return;
     this.#reported.add(key);
     const { raft, logger, client } = this.#options;
     logger.error(MISMATCH_MESSAGES[mismatch], { "remote-peer-id": hexId(peer) });

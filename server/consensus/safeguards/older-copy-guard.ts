@@ -53,7 +53,7 @@ export class OlderCopyGuard implements LogComparison {
    * Returns an index that this member's log will never fall below. Returns 0 while peers have recorded a higher one.
    */
   appliedIndexToReport(): Index {
-    return this.#isActive ? 0 : this.#applied;
+    return this.#isActive ? 0 : this.#appliedIndex;
   }
 
   /** False for an older copy in which this member is the only voter, because it would win without any other vote. */
@@ -69,17 +69,17 @@ export class OlderCopyGuard implements LogComparison {
   end(): LogEnd {
     const { raft, log } = this.#options;
     return {
-      ...this.#endAt(log.lastIndex()),
-      appliedIndex: this.#applied,
-      appliedTerm: log.term(this.#applied) ?? 0,
+      ...this.#describeEntry(log.lastIndex()),
+      appliedIndex: this.#appliedIndex,
+      appliedTerm: log.term(this.#appliedIndex) ?? 0,
       voters: [...jointVoters(raft.status().configuration)],
     };
   }
 
   contradicts({ index, term, fingerprint, appliedIndex, appliedTerm }: LogEnd): boolean {
-    const committedTerm = appliedIndex <= this.#applied ? this.#options.log.term(appliedIndex) : undefined;
+    const committedTerm = appliedIndex <= this.#appliedIndex ? this.#options.log.term(appliedIndex) : undefined;
     if (committedTerm !== undefined && appliedTerm !== 0 && committedTerm !== appliedTerm) return true;
-    const localEnd = this.#endAt(index);
+    const localEnd = this.#describeEntry(index);
     return (
       localEnd.term === term && localEnd.fingerprint !== fingerprint && localEnd.fingerprint !== 0 && fingerprint !== 0
     );
@@ -132,10 +132,10 @@ export class OlderCopyGuard implements LogComparison {
     if (type === MessageType.Vote || type === MessageType.PreVote) {
       const end = { index, term: logTerm };
       if (this.#otherVoters().includes(from)) this.#peerLogEnds.set(from, end);
-      return !this.#isNewest(end);
+      return !this.#isNewestLog(end);
     }
     if (reject || (type !== MessageType.VoteResp && type !== MessageType.PreVoteResp)) return false;
-    return !this.#isNewest(this.end());
+    return !this.#isNewestLog(this.end());
   }
 
   /** Lifts the guard once the member has caught up. Call it on every tick. */
@@ -148,7 +148,7 @@ export class OlderCopyGuard implements LogComparison {
     logger.info("this member votes normally again");
   }
 
-  get #applied(): Index {
+  get #appliedIndex(): Index {
     const { raft, log } = this.#options;
     return Math.min(raft.basicStatus().applied, log.lastIndex());
   }
@@ -161,7 +161,7 @@ export class OlderCopyGuard implements LogComparison {
    * Describes the entry at `index`. Only requests have a fingerprint, because initial members may use different names
    * for each other in their first entries.
    */
-  #endAt(index: Index): Pick<LogEnd, "index" | "term" | "fingerprint"> {
+  #describeEntry(index: Index): Pick<LogEnd, "index" | "term" | "fingerprint"> {
     const { log } = this.#options;
     const isInLog = index >= log.firstIndex() && index <= log.lastIndex();
     const entry = isInLog ? log.entries(index, index + 1, Infinity)?.[0] : undefined;
@@ -182,7 +182,7 @@ export class OlderCopyGuard implements LogComparison {
     return leader !== NO_NODE && applied >= this.#leaderCommit && log.term(applied) === term;
   }
 
-  #isNewest(end: EntryId): boolean {
+  #isNewestLog(end: EntryId): boolean {
     return this.#otherVoters().every((id) => {
       const peerEnd = this.#peerLogEnds.get(id);
       return peerEnd === undefined ? this.#isRemovedVoter(id, end) : isUpToDate(end, peerEnd);
@@ -193,7 +193,7 @@ export class OlderCopyGuard implements LogComparison {
   #isRemovedVoter(voter: NodeId, end: EntryId): boolean {
     if (!this.#mostAdvancedPeer) return false;
     const { appliedIndex: index, appliedTerm: term, voters } = this.#mostAdvancedPeer;
-    return index > this.#applied && !voters.includes(voter) && isUpToDate(end, { index, term });
+    return index > this.#appliedIndex && !voters.includes(voter) && isUpToDate(end, { index, term });
   }
 
   #otherVoters(): readonly NodeId[] {

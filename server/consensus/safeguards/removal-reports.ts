@@ -47,28 +47,28 @@ export class RemovalReports {
   readonly #options: RemovalReportsOptions;
   readonly #reporters = new Set<NodeId>();
   /** The peers that reported the removal before this process had a leader. */
-  readonly #unconfirmed = new Set<NodeId>();
-  readonly #refuted: Set<NodeId>;
-  #isWaiting = false;
+  readonly #unconfirmedReporters = new Set<NodeId>();
+  readonly #refutedReporters: Set<NodeId>;
+  #isDecisionPending = false;
 
   constructor(options: RemovalReportsOptions) {
     this.#options = options;
-    this.#refuted = new Set(options.refuted);
+    this.#refutedReporters = new Set(options.refuted);
   }
 
   /** Handles a peer's report that this member was removed. */
   report(reporter: NodeId): void {
-    if (this.#refuted.has(reporter)) return;
+    if (this.#refutedReporters.has(reporter)) return;
     this.#reporters.add(reporter);
-    if (this.#isMinority(() => true)) {
+    if (this.#lacksMajority(() => true)) {
       this.#confirmRemoval();
       return;
     }
-    if (!this.#options.hasHadLeader() && !this.#unconfirmed.has(reporter)) {
-      this.#unconfirmed.add(reporter);
+    if (!this.#options.hasHadLeader() && !this.#unconfirmedReporters.has(reporter)) {
+      this.#unconfirmedReporters.add(reporter);
       this.#saveDispute();
     }
-    if (!this.#isWaiting) this.#scheduleDecision();
+    if (!this.#isDecisionPending) this.#scheduleDecision();
   }
 
   /**
@@ -76,8 +76,8 @@ export class RemovalReports {
    * reporters permanently.
    */
   onLeader(): void {
-    if (this.#unconfirmed.size === 0) return;
-    this.#unconfirmed.clear();
+    if (this.#unconfirmedReporters.size === 0) return;
+    this.#unconfirmedReporters.clear();
     this.#saveDispute();
   }
 
@@ -86,27 +86,27 @@ export class RemovalReports {
    * that made its report wrong.
    */
   onRejoined(peer: NodeId): void {
-    if (this.#refuted.delete(peer)) this.#saveDispute();
+    if (this.#refutedReporters.delete(peer)) this.#saveDispute();
   }
 
   /** Whether a pending report keeps this member from campaigning. */
   get blocksCampaign(): boolean {
-    return this.#isWaiting && !this.#options.hasHadLeader();
+    return this.#isDecisionPending && !this.#options.hasHadLeader();
   }
 
   #scheduleDecision(): void {
     const { clock, electionTimeoutMs, isConnected, hasHadLeader } = this.#options;
-    this.#isWaiting = true;
+    this.#isDecisionPending = true;
     const decisionTimer = clock.after(Math.max(PEER_WAIT_MS, LEADER_LOSS_TIMEOUTS * electionTimeoutMs), () => {
-      this.#isWaiting = false;
-      if (this.#hasLeader || (hasHadLeader() && !this.#isMinority(isConnected))) this.#refute();
+      this.#isDecisionPending = false;
+      if (this.#hasLeader || (hasHadLeader() && !this.#lacksMajority(isConnected))) this.#rejectReports();
       else this.#confirmRemoval();
     });
     clock.after(LEADER_LOSS_TIMEOUTS * electionTimeoutMs, () => {
       if (!this.#hasLeader) return;
       decisionTimer.cancel();
-      this.#isWaiting = false;
-      this.#refute();
+      this.#isDecisionPending = false;
+      this.#rejectReports();
     });
   }
 
@@ -119,28 +119,31 @@ export class RemovalReports {
     return this.#options.raft.status().leader !== NO_NODE;
   }
 
-  #refute(): void {
+  #rejectReports(): void {
     const ids = [...this.#reporters];
     this.#options.logger.warn(
       "a peer reports this member as removed, but the majority does not. If that peer was bootstrapped again " +
         "or started with --force-new-cluster, stop it, remove its data directory, and add it as a new member",
       { "remote-peer-ids": ids.map(hexId) },
     );
-    if (this.#hasLeader) for (const id of ids) this.#refuted.add(id);
+    if (this.#hasLeader) for (const id of ids) this.#refutedReporters.add(id);
     this.#reporters.clear();
-    this.#unconfirmed.clear();
+    this.#unconfirmedReporters.clear();
     this.#saveDispute();
   }
 
   #saveDispute(): void {
-    this.#options.onDisputed({ unconfirmed: [...this.#unconfirmed], refuted: [...this.#refuted] });
+    this.#options.onDisputed({ unconfirmed: [...this.#unconfirmedReporters], refuted: [...this.#refutedReporters] });
   }
 
   /**
    * Checks whether this member lacks a majority among the voters that pass `isCounted` and have not reported its
    * removal.
    */
-  #isMinority(isCounted: (id: NodeId) => boolean): boolean {
-    return lacksQuorum(this.#options.raft, (id) => !this.#reporters.has(id) && !this.#refuted.has(id) && isCounted(id));
+  #lacksMajority(isCounted: (id: NodeId) => boolean): boolean {
+    return lacksQuorum(
+      this.#options.raft,
+      (id) => !this.#reporters.has(id) && !this.#refutedReporters.has(id) && isCounted(id),
+    );
   }
 }

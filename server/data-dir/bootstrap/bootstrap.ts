@@ -31,7 +31,7 @@ export interface InitialCluster {
    * The identity that this member must have if it joins a running cluster. If undefined, it becomes the member that the
    * cluster lists at its peer URLs.
    */
-  readonly joinsAs?: MemberIdentity | undefined;
+  readonly expectedIdentity?: MemberIdentity | undefined;
 }
 
 /** The IDs of a member and of its cluster. */
@@ -67,12 +67,12 @@ export type FindEarlyPeers = () => Promise<readonly string[]>;
 export async function bootstrapNew(
   cluster: InitialCluster,
   calls: PeerCalls,
-  earlyPeers?: FindEarlyPeers,
+  findEarlyPeers?: FindEarlyPeers,
 ): Promise<BootstrapState> {
   const identity = newClusterIdentity(cluster);
   const { selfId, peers } = identity;
   const initialPeers = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
-  const earlyPeerUrls = initialPeers.length === 0 && earlyPeers ? await earlyPeers() : [];
+  const earlyPeerUrls = initialPeers.length === 0 && findEarlyPeers ? await findEarlyPeers() : [];
   await rejectSecondBootstrap(identity, [...initialPeers, ...earlyPeerUrls.map((url) => [url])], calls);
   return identity;
 }
@@ -82,7 +82,7 @@ export async function bootstrapNew(
  * cluster ID and entries on its own.
  */
 export function newClusterIdentity(cluster: InitialCluster): BootstrapState {
-  const members = withIds(cluster);
+  const members = initialMembersWithIds(cluster);
   const self = must(members.find((member) => member.name === cluster.selfName));
   const ids = members.map((member) => member.id);
   const entries = members.map((member, position): Entry => {
@@ -118,11 +118,11 @@ export async function bootstrapExisting(
   const others = cluster.members.filter((member) => member.name !== cluster.selfName);
   const remote = await membersOfRunningCluster(others, calls, logger);
   const configuredSelf = must(cluster.members.find((member) => member.name === cluster.selfName));
-  const self = cluster.joinsAs
-    ? findExpectedLearner(remote, configuredSelf, cluster.joinsAs)
+  const self = cluster.expectedIdentity
+    ? findExpectedLearner(remote, configuredSelf, cluster.expectedIdentity)
     : await findMemberByFlags(remote, cluster, sameUrls);
   await checkVersions(remote.members, self.id, dependencies);
-  if (!cluster.joinsAs) await checkSafeToRejoin(self, remote.members, dependencies);
+  if (!cluster.expectedIdentity) await checkSafeToRejoin(self, remote.members, dependencies);
   return {
     selfId: self.id,
     clusterId: remote.clusterId,
@@ -214,14 +214,14 @@ async function withClusterUrls(
   clusterMembers: readonly RemoteMember[],
   sameUrls: SameUrls,
 ): Promise<readonly InitialMember[]> {
-  const isKnown = ({ peerUrls }: InitialMember): boolean =>
+  const isListedByCluster = ({ peerUrls }: InitialMember): boolean =>
     clusterMembers.some((clusterMember) => sameStrings(clusterMember.peerUrls, peerUrls));
   const unmatched = clusterMembers.filter(
     (clusterMember) => !configured.some(({ peerUrls }) => sameStrings(clusterMember.peerUrls, peerUrls)),
   );
   const members: InitialMember[] = [];
   for (const member of configured) {
-    const matches = isKnown(member)
+    const matches = isListedByCluster(member)
       ? []
       : await Promise.all(unmatched.map((clusterMember) => sameUrls(clusterMember.peerUrls, member.peerUrls)));
     const [clusterMember] = matches.includes(true) ? unmatched.splice(matches.indexOf(true), 1) : [];
@@ -241,7 +241,7 @@ function withoutReplacedVoters(members: readonly RemoteMember[]): readonly Remot
   );
 }
 
-function withIds(cluster: InitialCluster): readonly RemoteMember[] {
+function initialMembersWithIds(cluster: InitialCluster): readonly RemoteMember[] {
   return cluster.members
     .map(({ name, peerUrls }) => ({
       id: memberId(peerUrls, cluster.token),

@@ -34,10 +34,10 @@ export const EMPTY_CONF_STATE = {
  * gets its final name, and the first entry is written last.
  */
 export async function firstStart(options: RecoverOptions): Promise<RecoveredMember> {
-  const { disk, folder, cluster, clusterState, calls, earlyPeers } = options;
+  const { disk, folder, cluster, clusterState, calls, findEarlyPeers } = options;
   const identity =
     clusterState === "new"
-      ? await bootstrapNew(cluster, calls, earlyPeers)
+      ? await bootstrapNew(cluster, calls, findEarlyPeers)
       : await bootstrapExisting(cluster, { ...options, compatibility: options.machine.compatibility });
   await discardStores(disk, folder);
   const origin = clusterState === "new" ? EMPTY_ORIGIN : undefined;

@@ -4,7 +4,7 @@ import { pause } from "../../ports/pause.ts";
 
 /** The total time for DNS lookups, across all comparisons of one start (etcd's VerifyBootstrap). */
 const RESOLVE_TIMEOUT_MS = 30_000;
-const RETRY_EVERY_MS = 1000;
+const RETRY_INTERVAL_MS = 1000;
 
 /** Checks whether two lists of URLs refer to the same endpoints. */
 export type SameUrls = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
@@ -87,7 +87,7 @@ async function resolveWithRetries(deadlineMs: number, host: string, resolver: Re
     } catch (error) {
       if (clock.monotonicMs() >= deadlineMs) return host;
       logger.warn("failed to resolve URL Host", { host, "retry-interval": "1s", error: (error as Error).message });
-      await pause(clock, RETRY_EVERY_MS);
+      await pause(clock, RETRY_INTERVAL_MS);
     }
   }
 }

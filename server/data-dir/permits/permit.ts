@@ -69,7 +69,7 @@ export function permitFromJson(value: unknown): Permit {
     clusterUid: requireString(permit, "clusterUid"),
     podName: requireString(permit, "podName"),
     podUid: requireString(permit, "podUid"),
-    initialCluster: initialMembers(permit["initialCluster"]),
+    initialCluster: parseInitialMembers(permit["initialCluster"]),
     token: requireString(permit, "token"),
     issuedAt: requireTimestamp(permit, "issuedAt"),
   };
@@ -129,7 +129,7 @@ export function parseHexId(fields: Readonly<Record<string, unknown>>, field: str
   throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a 64-bit ID in lower-case hex`);
 }
 
-function initialMembers(value: unknown): readonly InitialMember[] {
+function parseInitialMembers(value: unknown): readonly InitialMember[] {
   if (!Array.isArray(value) || value.length === 0) {
     throw new SyntaxError("initialCluster must be a list of members with name and peerUrls");
   }

@@ -14,20 +14,20 @@ const RESTORED_FILE = "restored.json";
 
 /** Reads the state of a volume without changing it. */
 export async function readVolume(disk: Disk, folder: DataFolder): Promise<VolumeContents> {
-  const prepared = await readPrepared(disk, folder);
+  const preparedRestore = await readPreparedRestore(disk, folder);
   return {
     owner: await readFile(disk, join(folder.root, OWNER_FILE), parseOwnerFile),
     restored: await readFile(disk, join(folder.root, RESTORED_FILE), parseRestoredMarker),
-    data: await detectData(disk, folder),
-    ...(prepared && { prepared }),
+    data: await detectDataState(disk, folder),
+    ...(preparedRestore && { preparedRestore }),
   };
 }
 
 /** Returns the marker of the data that an in-place restore has prepared, or undefined unless that data is complete. */
-async function readPrepared(disk: Disk, { root }: DataFolder): Promise<RestoredMarker | undefined> {
-  const fresh = dataFolder(newDataFolder(root), undefined);
-  const marker = await readFile(disk, join(fresh.root, RESTORED_FILE), parseRestoredMarker);
-  return marker.kind === "present" && (await detectData(disk, fresh)) === "whole" ? marker.content : undefined;
+async function readPreparedRestore(disk: Disk, { root }: DataFolder): Promise<RestoredMarker | undefined> {
+  const newData = dataFolder(newDataFolder(root), undefined);
+  const marker = await readFile(disk, join(newData.root, RESTORED_FILE), parseRestoredMarker);
+  return marker.kind === "present" && (await detectDataState(disk, newData)) === "whole" ? marker.content : undefined;
 }
 
 /** Replaces the owner file atomically and durably. After a crash, it has either its old or its new contents. */
@@ -57,7 +57,7 @@ async function readFile<T>(disk: Disk, path: string, parse: (text: string) => T)
   }
 }
 
-async function detectData(disk: Disk, folder: DataFolder): Promise<VolumeContents["data"]> {
+async function detectDataState(disk: Disk, folder: DataFolder): Promise<VolumeContents["data"]> {
   if (await walExists(disk, folder.wal)) return "whole";
   if (!(await disk.exists(folder.member))) return "none";
   return (await disk.list(folder.member)).length > 0 ? "partial" : "none";

@@ -22,7 +22,7 @@ export interface VolumeContents {
   /** "whole" means that there is a WAL. "partial" means that there is member data, but no WAL. */
   readonly data: "none" | "partial" | "whole";
   /** The marker of data that an in-place restore has prepared, and that has not yet replaced the existing data. */
-  readonly prepared?: RestoredMarker;
+  readonly preparedRestore?: RestoredMarker;
 }
 
 /** The state of a volume, as reported to the operator. */
@@ -43,22 +43,22 @@ export type VolumeVerdict =
 export function decideVolumeAction(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { owner, data } = contents;
   if (hasPreparedRestore(pod, contents)) {
-    const backup = contents.prepared?.backup ?? "";
-    return wait("Empty", `waiting for a Restore permit to replace the volume's data with data from ${backup}`);
+    const backup = contents.preparedRestore?.backup ?? "";
+    return waitVerdict("Empty", `waiting for a Restore permit to replace the volume's data with data from ${backup}`);
   }
   switch (owner.kind) {
     case "unreadable":
-      return foreign(`owner.json cannot be read (${owner.reason}), so the volume's owner is unknown`);
+      return foreignVerdict(`owner.json cannot be read (${owner.reason}), so the volume's owner is unknown`);
     case "absent":
       return decideUnowned(pod, contents);
     case "present": {
       const file = owner.content;
       const mismatch = ownerMismatch(pod, file);
-      if (mismatch !== undefined) return foreign(mismatch);
+      if (mismatch !== undefined) return foreignVerdict(mismatch);
       if (file.state === "granted") return decideGranted(pod, file, contents);
       if (data === "whole") return { kind: "serve", owner: file };
       const { selfId, clusterId } = file.member;
-      return wait(
+      return waitVerdict(
         "Lost",
         `member ${hexId(selfId)} of cluster ${hexId(clusterId)} ran here and its WAL is lost, so it must be ` +
           "replaced; waiting for a permit with a new member ID",
@@ -76,9 +76,9 @@ export function isRestored(pod: Pod, { restored, data }: VolumeContents): boolea
  * Checks whether an in-place restore has prepared data for this pod's cluster, and that cluster does not own the volume
  * yet.
  */
-export function hasPreparedRestore(pod: Pod, { owner, prepared }: VolumeContents): boolean {
+export function hasPreparedRestore(pod: Pod, { owner, preparedRestore }: VolumeContents): boolean {
   const isOwnedByCluster = owner.kind === "present" && owner.content.permit.clusterUid === pod.clusterUid;
-  return prepared?.clusterUid === pod.clusterUid && !isOwnedByCluster;
+  return preparedRestore?.clusterUid === pod.clusterUid && !isOwnedByCluster;
 }
 
 /**
@@ -98,10 +98,13 @@ export function adoptableOwner(pod: Pod, contents: VolumeContents): OwnerFile | 
 function decideGranted(pod: Pod, owner: GrantedOwner, contents: VolumeContents): VolumeVerdict {
   const { podUid, mode } = owner.permit;
   if (mode === "Restore" && !isRestored(pod, contents)) {
-    return wait("Granted", "a Restore permit was issued, but the restored data is missing; waiting for another permit");
+    return waitVerdict(
+      "Granted",
+      "a Restore permit was issued, but the restored data is missing; waiting for another permit",
+    );
   }
   if (podUid === pod.podUid) return { kind: "begin", owner };
-  return wait(
+  return waitVerdict(
     "Granted",
     `a ${mode} permit was issued to pod ${podUid}, which never joined the cluster; this is pod ` +
       `${pod.podUid}, waiting for its own permit`,
@@ -110,23 +113,28 @@ function decideGranted(pod: Pod, owner: GrantedOwner, contents: VolumeContents):
 
 function decideUnowned(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { restored, data } = contents;
-  if (restored.kind === "unreadable") return foreign(`restored.json cannot be read (${restored.reason})`);
+  if (restored.kind === "unreadable") return foreignVerdict(`restored.json cannot be read (${restored.reason})`);
   if (restored.kind === "absent") {
     return data === "none"
-      ? wait("Empty", "the volume is empty; waiting for a permit from the operator")
-      : foreign("the volume holds member data but no owner.json, so its owner is unknown");
+      ? waitVerdict("Empty", "the volume is empty; waiting for a permit from the operator")
+      : foreignVerdict("the volume holds member data but no owner.json, so its owner is unknown");
   }
   const { clusterUid, backup } = restored.content;
   if (clusterUid !== pod.clusterUid) {
-    return foreign(`the volume was restored for cluster ${clusterUid}, but this pod belongs to ${pod.clusterUid}`);
+    return foreignVerdict(
+      `the volume was restored for cluster ${clusterUid}, but this pod belongs to ${pod.clusterUid}`,
+    );
   }
   switch (data) {
     case "none":
-      return wait("Empty", `restored.json names ${backup}, but the volume has no data yet; waiting for a permit`);
+      return waitVerdict(
+        "Empty",
+        `restored.json names ${backup}, but the volume has no data yet; waiting for a permit`,
+      );
     case "partial":
-      return foreign(`restored.json names ${backup}, but the restored data has no WAL`);
+      return foreignVerdict(`restored.json names ${backup}, but the restored data has no WAL`);
     case "whole":
-      return wait("Empty", `the volume was restored from ${backup}; waiting for a Restore permit`);
+      return waitVerdict("Empty", `the volume was restored from ${backup}; waiting for a Restore permit`);
   }
 }
 
@@ -138,10 +146,10 @@ function ownerMismatch(pod: Pod, { permit }: OwnerFile): string | undefined {
   );
 }
 
-function foreign(reason: string): VolumeVerdict {
-  return wait("Foreign", `${reason}; the volume is left untouched`);
+function foreignVerdict(reason: string): VolumeVerdict {
+  return waitVerdict("Foreign", `${reason}; the volume is left untouched`);
 }
 
-function wait(volume: Exclude<VolumeState, "Owned">, message: string): VolumeVerdict {
+function waitVerdict(volume: Exclude<VolumeState, "Owned">, message: string): VolumeVerdict {
   return { kind: "wait", volume, message };
 }

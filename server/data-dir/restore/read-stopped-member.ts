@@ -11,7 +11,7 @@ import { runToCompletion } from "../../base/slices.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { decodeEntryRequest } from "../../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
-import { databaseChunks, layOutDatabase, type RowSlices } from "../../snapshot/database-stream.ts";
+import { databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
 import { replaySegments } from "../../wal/replay.ts";
 import { existingSegments, neededSegments, WalCollector } from "../../wal/wal-contents.ts";
 import { checkDataFolder, DataFolderError, newestStoreFolder, type DataFolder } from "../data-folder.ts";
@@ -21,7 +21,7 @@ import { loadStore } from "../store/load-store.ts";
 import { readStoreIdentity } from "../safeguards/identity-marker.ts";
 
 /** The bytes that are read or written at a time. */
-const SLICE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** Placeholder settings. None of them affects which keys an entry writes. */
 const MACHINE_OPTIONS = {
@@ -80,15 +80,15 @@ export async function readStoppedMember(options: StoppedMemberOptions): Promise<
 async function copyFiles(disk: Disk, from: string, to: string): Promise<void> {
   await disk.remove(to);
   await disk.makeFolder(to);
-  const buffer = new Uint8Array(SLICE_BYTES);
+  const buffer = new Uint8Array(CHUNK_BYTES);
   for (const name of await disk.list(from)) {
     const source = await disk.open(join(from, name), "read");
     try {
       const copy = await disk.open(join(to, name), "create");
       try {
         const size = await source.size();
-        for (let offset = 0; offset < size; offset += SLICE_BYTES)
-          await copy.write([await source.read(offset, SLICE_BYTES, buffer)], offset);
+        for (let offset = 0; offset < size; offset += CHUNK_BYTES)
+          await copy.write([await source.read(offset, CHUNK_BYTES, buffer)], offset);
       } finally {
         await copy.close();
       }
@@ -113,13 +113,13 @@ async function applyLog(options: StoppedMemberOptions, loaded: LoadedStore): Pro
   const flush = async (): Promise<void> => {
     const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
     await store.write(runToCompletion(machine.seal(position)), { sync: false });
-    machine.buffer.flushed();
+    machine.buffer.onFlushed();
   };
   const entries = await entriesAfter(options, state).catch(messageOf);
   if (typeof entries === "string") return entries;
   for (const entry of entries) {
     const failure = await applyEntry(loaded, entry).catch(messageOf);
-    if (failure !== undefined || entry === entries.at(-1) || machine.buffer.bytes >= SLICE_BYTES) await flush();
+    if (failure !== undefined || entry === entries.at(-1) || machine.buffer.bytes >= CHUNK_BYTES) await flush();
     if (failure !== undefined) return `entry ${String(entry.index)} cannot be applied: ${failure}`;
   }
   return undefined;
@@ -144,10 +144,10 @@ async function entriesAfter({ disk, folder }: StoppedMemberOptions, state: Recov
 async function applyEntry({ store, machine }: LoadedStore, entry: Entry): Promise<undefined> {
   const { type, data } = entry;
   const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
-  const applying = machine.apply(entry, request, { nowMs: 0, isWaiting: false });
-  for (let step = applying.next(); !step.done;) {
+  const applySteps = machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });
+  for (let step = applySteps.next(); !step.done;) {
     const rows = typeof step.value === "object" ? await store.getMany(step.value.map(rowKey)) : undefined;
-    step = applying.next(rows?.map((row) => must(row, "every record in the index exists in the store")));
+    step = applySteps.next(rows?.map((row) => must(row, "every record in the index exists in the store")));
   }
   return undefined;
 }
@@ -161,8 +161,8 @@ async function* streamDatabase(store: Store): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function* scanRows(scan: StoreScan): RowSlices {
+async function* scanRows(scan: StoreScan): RowBatches {
   scan.rewind();
-  for (let rows = await scan.next(SLICE_BYTES); rows.length > 0; rows = await scan.next(SLICE_BYTES))
+  for (let rows = await scan.next(CHUNK_BYTES); rows.length > 0; rows = await scan.next(CHUNK_BYTES))
     yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));
 }

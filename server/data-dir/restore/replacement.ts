@@ -7,7 +7,7 @@ import { readSmallFile, writeDurableFile } from "../durable-file.ts";
  * The folders of an in-place restore. The new data is built in `fresh`, beside the existing data. It replaces that data
  * as a whole, and only when a permit allows it. The old data stays in `former` until the new data is in service.
  */
-export const REPLACEMENT = { former: "former", fresh: "restoring.new" } as const;
+export const REPLACEMENT_FOLDERS = { former: "former", fresh: "restoring.new" } as const;
 
 /**
  * The journal is written before the first change. A process that finds it completes the replacement, and never rolls it
@@ -17,8 +17,8 @@ const JOURNAL_FILE = "replacing.json";
 /**
  * Entries that are not member data: the replacement's own files, the process lock, and what the file system creates.
  */
-const NOT_MOVED = new Set<string>([
-  ...Object.values(REPLACEMENT),
+const NON_DATA_ENTRIES = new Set<string>([
+  ...Object.values(REPLACEMENT_FOLDERS),
   JOURNAL_FILE,
   `${JOURNAL_FILE}.new`,
   "lock",
@@ -36,7 +36,7 @@ interface Journal {
 
 /** Returns the folder in which an in-place restore builds the new data. */
 export function newDataFolder(root: string): string {
-  return join(root, REPLACEMENT.fresh);
+  return join(root, REPLACEMENT_FOLDERS.fresh);
 }
 
 /** Replaces the existing data with the new data. After a crash at any point, `finishReplacement` completes the work. */
@@ -47,7 +47,7 @@ export async function replaceData(
 ): Promise<void> {
   // A member removes the former data once it serves. If that data still exists, the current data has never served and
   // need not be kept.
-  const hasFormerData = await disk.exists(join(folder.root, REPLACEMENT.former));
+  const hasFormerData = await disk.exists(join(folder.root, REPLACEMENT_FOLDERS.former));
   await writeJournal(disk, folder, { phase: "Former", keepsFormer: keepsFormer && !hasFormerData });
   await finishReplacement(disk, folder);
 }
@@ -69,9 +69,9 @@ export async function finishReplacement(disk: Disk, folder: DataFolder): Promise
 }
 
 /** Removes the leftover folders of a replacement, once a member serves. Returns whether there were any. */
-export async function discardReplaced(disk: Disk, folder: DataFolder): Promise<boolean> {
+export async function discardReplacedData(disk: Disk, folder: DataFolder): Promise<boolean> {
   let found = false;
-  for (const name of Object.values(REPLACEMENT)) {
+  for (const name of Object.values(REPLACEMENT_FOLDERS)) {
     const path = join(folder.root, name);
     if (!(await disk.exists(path))) continue;
     found = true;
@@ -82,19 +82,19 @@ export async function discardReplaced(disk: Disk, folder: DataFolder): Promise<b
 }
 
 async function clearOldData(disk: Disk, { root }: DataFolder, { keepsFormer }: Journal): Promise<void> {
-  const former = join(root, REPLACEMENT.former);
+  const former = join(root, REPLACEMENT_FOLDERS.former);
   if (keepsFormer) {
     await disk.makeFolder(former);
     return moveAll(disk, root, former);
   }
-  for (const name of await disk.list(root)) if (!NOT_MOVED.has(name)) await disk.remove(join(root, name));
+  for (const name of await disk.list(root)) if (!NON_DATA_ENTRIES.has(name)) await disk.remove(join(root, name));
   await disk.syncFolder(root);
 }
 
 async function moveAll(disk: Disk, from: string, to: string): Promise<void> {
   if (!(await disk.exists(from))) return;
   for (const name of await disk.list(from)) {
-    if (!NOT_MOVED.has(name)) await disk.rename(join(from, name), join(to, name));
+    if (!NON_DATA_ENTRIES.has(name)) await disk.rename(join(from, name), join(to, name));
   }
   await disk.syncFolder(to);
   await disk.syncFolder(from);

@@ -40,7 +40,7 @@ export interface RestoreTarget {
   readonly disk: Disk;
   readonly openStore: (folder: string) => Promise<Store>;
   readonly folder: DataFolder;
-  readonly hasOwnWalFolder: boolean;
+  readonly hasSeparateWalFolder: boolean;
   readonly cluster: InitialCluster;
   /**
    * The amount to add to the revision, or 0 for none. If it is set, all revisions up to the new one count as compacted.
@@ -73,7 +73,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   try {
     await restore(options, {
       path: options.file,
-      check: () => checkFile(database, options.skipHashCheck),
+      check: () => checkSnapshotFile(database, options.skipHashCheck),
       rows: () => readDatabase(database),
     });
   } finally {
@@ -88,12 +88,12 @@ export async function restoreStore(options: RestoreTarget, store: Store, path: s
 
 async function restore(options: RestoreTarget, source: RestoreSource): Promise<void> {
   const { disk, folder } = options;
-  const parents = options.hasOwnWalFolder ? [folder.root, dirname(folder.wal)] : [folder.root];
+  const parents = options.hasSeparateWalFolder ? [folder.root, dirname(folder.wal)] : [folder.root];
   const created: NewFolder[] = [];
   try {
     for (const parent of parents) created.push(await makeFolder(disk, parent));
-    await build(options, source);
-    for (const parent of created) await syncUpwards(disk, parent);
+    await buildDataDirectory(options, source);
+    for (const parent of created) await syncCreatedFolders(disk, parent);
   } catch (error) {
     for (const { topmost } of created.toReversed()) if (topmost !== undefined) await disk.remove(topmost);
     throw error;
@@ -114,7 +114,7 @@ async function* readStore(store: Store): AsyncGenerator<readonly SnapshotRow[]> 
 }
 
 /** Throws if the destination already holds data. Leftovers of an interrupted restore are ignored. */
-export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasOwnWalFolder: boolean): Promise<void> {
+export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasSeparateWalFolder: boolean): Promise<void> {
   if (await disk.exists(folder.root)) {
     const names = await disk.list(folder.root).catch(() => ["unreadable"]);
     // A refused start leaves its lock behind.
@@ -124,13 +124,13 @@ export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasOwnW
       throw new RestoreError(`data-dir ${JSON.stringify(folder.root)} not empty or could not be read`);
     }
   }
-  if (hasOwnWalFolder && (await disk.exists(folder.wal))) {
+  if (hasSeparateWalFolder && (await disk.exists(folder.wal))) {
     throw new RestoreError(`wal-dir ${JSON.stringify(folder.wal)} exists`);
   }
 }
 
 /** Verifies the file's hash, unless that check is skipped, and checks that the file has the meta bucket. */
-async function checkFile(database: DiskFile, skipHashCheck: boolean): Promise<void> {
+async function checkSnapshotFile(database: DiskFile, skipHashCheck: boolean): Promise<void> {
   if (!skipHashCheck) {
     if (!hasTrailer(await database.size())) {
       throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
@@ -145,22 +145,22 @@ async function checkFile(database: DiskFile, skipHashCheck: boolean): Promise<vo
   throw new SnapshotError("the meta bucket is missing", database.path);
 }
 
-async function build(options: RestoreTarget, source: RestoreSource): Promise<void> {
-  const { disk, folder, hasOwnWalFolder } = options;
+async function buildDataDirectory(options: RestoreTarget, source: RestoreSource): Promise<void> {
+  const { disk, folder, hasSeparateWalFolder } = options;
   const member = restoringFolder(folder.root);
   const lockFolder = `${member}.lock`;
   const lock = await disk.lock(lockFolder);
-  const wal = hasOwnWalFolder ? `${folder.wal}.restoring` : join(member, "wal");
-  const building: DataFolder = { root: folder.root, member, wal, snapshots: join(member, "snap") };
+  const wal = hasSeparateWalFolder ? `${folder.wal}.restoring` : join(member, "wal");
+  const temporaryFolder: DataFolder = { root: folder.root, member, wal, snapshots: join(member, "snap") };
   let isWalInPlace = false;
   try {
     await disk.remove(member);
     await disk.remove(wal);
-    await prepareDataFolder(disk, building);
+    await prepareDataFolder(disk, temporaryFolder);
     await source.check();
     const identity = newClusterIdentity(options.cluster);
     const origin = new OriginHasher(options.bumpRevision);
-    const store = storeFolder(building, 0);
+    const store = storeFolder(temporaryFolder, 0);
     await makeStore(options, { ...source, rows: () => origin.hashRows(source.rows()) }, store, identity);
     const logIdentity = newLogIdentity(identity, options.random, origin.origin());
     await writeStoreIdentity(disk, store, {
@@ -170,7 +170,7 @@ async function build(options: RestoreTarget, source: RestoreSource): Promise<voi
     });
     await makeWal(disk, wal, identity);
     await writeLogIdentity(disk, wal, logIdentity);
-    if (hasOwnWalFolder) {
+    if (hasSeparateWalFolder) {
       await disk.rename(wal, folder.wal);
       isWalInPlace = true;
       await disk.syncFolder(dirname(folder.wal));
@@ -291,7 +291,7 @@ async function makeFolder(disk: Disk, path: string): Promise<NewFolder> {
 }
 
 /** Syncs the directory entries of the folders that were created. */
-async function syncUpwards(disk: Disk, { path, topmost }: NewFolder): Promise<void> {
+async function syncCreatedFolders(disk: Disk, { path, topmost }: NewFolder): Promise<void> {
   if (topmost === undefined) return;
   for (let current = path; ; current = dirname(current)) {
     await disk.syncFolder(dirname(current));

@@ -27,7 +27,7 @@ export interface DataSurvey {
   readonly log: FoundLog | undefined;
   readonly store: FoundStore | undefined;
   /** Another folder that holds the log to which the store belongs. */
-  readonly logElsewhere: string | undefined;
+  readonly alternateWalFolder: string | undefined;
 }
 
 /** The decision of the startup check. */
@@ -83,7 +83,7 @@ function refuseWithoutLog(survey: DataSurvey, { folder, identity }: FoundStore):
 }
 
 function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): DataVerdict {
-  const { hasBegun, markers } = log.contents;
+  const { hasTerm, markers } = log.contents;
   // etcd may be writing this WAL right now.
   if (!log.identity && !isPrepared) {
     return refuse(
@@ -92,7 +92,7 @@ function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog)
         "restore a snapshot",
     );
   }
-  if (!hasBegun) return { kind: "begin" };
+  if (!hasTerm) return { kind: "begin" };
   // Earlier releases did not sync the directory entry of their first store. A complete WAL can rebuild it.
   if (!log.identity && markers.every(({ index }) => index === 0)) return { kind: "resume", log, store: undefined };
   return refuse(
@@ -102,10 +102,11 @@ function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog)
   );
 }
 
-function walLocationAdvice({ logElsewhere }: DataSurvey, identity: StoreIdentity | undefined): string {
-  if (logElsewhere !== undefined) return `the store's WAL is in ${logElsewhere}; start with --wal-dir=${logElsewhere}`;
-  const last = separateWalFolder(identity);
-  const previousLocation = last === undefined ? "" : ` (previously ${last})`;
+function walLocationAdvice({ alternateWalFolder }: DataSurvey, identity: StoreIdentity | undefined): string {
+  if (alternateWalFolder !== undefined)
+    return `the store's WAL is in ${alternateWalFolder}; start with --wal-dir=${alternateWalFolder}`;
+  const lastWalFolder = separateWalFolder(identity);
+  const previousLocation = lastWalFolder === undefined ? "" : ` (previously ${lastWalFolder})`;
   return (
     `mount the WAL's volume, or set --wal-dir to its directory${previousLocation}. If the WAL is lost, remove the ` +
     `member and add it again with empty directories. ${SINGLE_MEMBER_ADVICE}`
@@ -130,7 +131,7 @@ export function checkLogPositions(
   const marker = markers.findLast((candidate) => candidate.index <= index && candidate.index >= firstIndex);
   // A snapshot marker is written only after the store holds its index, so an empty store cannot be the one that belongs
   // to this WAL.
-  if (!marker || (index === 0 && markers.some((later) => later.index > 0))) {
+  if (!marker || (index === 0 && markers.some((candidate) => candidate.index > 0))) {
     return refuse(
       `the store ${store.folder} ends at entry ${String(index)}, before the start of its WAL, so it is an ` +
         "older copy; restore the store that belongs with this WAL",

@@ -9,7 +9,7 @@ import { writeDurableFile } from "../durable-file.ts";
  * regular file would stop it too, but backup scripts would copy that file and report success.
  */
 
-const NOTE = `This is a Kvorum data dir. Its keys are in member/store-*, which etcd cannot read.
+const README_TEXT = `This is a Kvorum data dir. Its keys are in member/store-*, which etcd cannot read.
 This directory stops etcd from starting here with an empty store. Do not remove it.
 
 It is not a backup. To back up the data, or to move it to etcd, run
@@ -42,12 +42,12 @@ export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promi
 /** Creates the directory if it is missing. The note in it also makes tools that skip empty directories copy it. */
 export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<void> {
   const path = etcdDatabasePath(folder);
-  const note = join(path, "README");
-  if (await disk.exists(note)) return;
+  const readmePath = join(path, "README");
+  if (await disk.exists(readmePath)) return;
   try {
     await disk.makeFolder(path);
     await disk.syncFolder(folder.snapshots);
-    await writeDurableFile(disk, note, NOTE);
+    await writeDurableFile(disk, readmePath, README_TEXT);
   } catch (error) {
     // An older data directory must still open on a full disk. The next start tries again.
     if (!(error instanceof DiskError && error.isFull)) throw error;

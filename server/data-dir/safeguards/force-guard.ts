@@ -16,7 +16,7 @@ const ELECTION_WAIT_MS = 5000;
 
 type ForceGuardDependencies = Pick<
   RecoverOptions,
-  "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster" | "earlyPeers"
+  "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster" | "findEarlyPeers"
 >;
 
 interface ForcePlan {
@@ -53,23 +53,27 @@ export async function checkForceNewCluster(
       ...(await calls.members(member.peerUrls, RESPONSE_TIMEOUT_MS).catch(() => undefined)),
     })),
   );
-  const running = responses.filter((response) => response.clusterId === clusterId);
-  if (running.length === 0) return;
-  const [serving] = await readableMembers(running, { minCount: 1, timeoutMs: ELECTION_WAIT_MS }, dependencies);
-  if (serving) {
+  const runningMembers = responses.filter((response) => response.clusterId === clusterId);
+  if (runningMembers.length === 0) return;
+  const [servingMember] = await readableMembers(
+    runningMembers,
+    { minCount: 1, timeoutMs: ELECTION_WAIT_MS },
+    dependencies,
+  );
+  if (servingMember) {
     throw new BootstrapError(
-      `--force-new-cluster: the cluster still works (${describePeer(serving)} has a quorum): start without the ` +
+      `--force-new-cluster: the cluster still works (${describePeer(servingMember)} has a quorum): start without the ` +
         'flag, or stop the other members first. To create a separate cluster from this data, use "etcdutl ' +
         'snapshot restore DATA-DIR --data-dir NEW"',
     );
   }
   // Compare terms too, because a former leader's log may be longer but end in entries that its successor has replaced.
-  const ahead = running.find(
+  const memberWithNewerData = runningMembers.find(
     ({ applied = 0, appliedTerm = 0 }) => applied > lastKeptEntry.index || appliedTerm > lastKeptEntry.term,
   );
-  if (!ahead) return;
+  if (!memberWithNewerData) return;
   throw new BootstrapError(
-    `--force-new-cluster: ${describePeer(ahead)} has applied entry ${String(ahead.applied)}, which this member ` +
+    `--force-new-cluster: ${describePeer(memberWithNewerData)} has applied entry ${String(memberWithNewerData.applied)}, which this member ` +
       `lacks (its log ends at ${String(lastKeptEntry.index)}, in term ${String(lastKeptEntry.term)}): use the flag on that ` +
       "member instead, or stop that member if its writes may be discarded",
   );
@@ -78,9 +82,9 @@ export async function checkForceNewCluster(
 /** Finds members that joined after this data was written, by waiting for them to dial this member. */
 async function findUnknownPeers(
   known: readonly PeerAddress[],
-  { earlyPeers }: ForceGuardDependencies,
+  { findEarlyPeers }: ForceGuardDependencies,
 ): Promise<readonly PeerAddress[]> {
-  const urls = (await earlyPeers?.()) ?? [];
+  const urls = (await findEarlyPeers?.()) ?? [];
   return urls
     .filter((url) => !known.some(({ peerUrls }) => peerUrls.includes(url)))
     .map((url) => ({ id: NO_NODE, peerUrls: [url] }));

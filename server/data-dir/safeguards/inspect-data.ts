@@ -19,7 +19,7 @@ import {
   type FoundStore,
 } from "./data-verdict.ts";
 import { readLogIdentity, readStoreIdentity, separateWalFolder } from "./identity-marker.ts";
-import { hasLogBegun, surveyWal } from "../wal-survey.ts";
+import { walHasTerm, surveyWal } from "../wal-survey.ts";
 
 /**
  * Decides whether a member bootstraps or resumes from a data directory. Throws a DataFolderError if the WAL and the
@@ -55,7 +55,7 @@ export async function hasStoredMembership(disk: Disk, folder: DataFolder): Promi
     return false;
   }
   try {
-    return await hasLogBegun(disk, folder.wal);
+    return await walHasTerm(disk, folder.wal);
   } catch (error) {
     // A damaged WAL was in use before. The startup reports the damage and the remedy.
     if (error instanceof WalError) return true;
@@ -66,9 +66,9 @@ export async function hasStoredMembership(disk: Disk, folder: DataFolder): Promi
 async function surveyData(disk: Disk, folder: DataFolder): Promise<DataSurvey> {
   const log = await findLog(disk, folder.wal);
   const store = await findStore(disk, folder);
-  const logElsewhere =
+  const alternateWalFolder =
     store && (!log || store.identity?.logId !== log.identity?.logId)
-      ? await findLogElsewhere(disk, folder, store)
+      ? await findAlternateWalFolder(disk, folder, store)
       : undefined;
   return {
     root: folder.root,
@@ -76,7 +76,7 @@ async function surveyData(disk: Disk, folder: DataFolder): Promise<DataSurvey> {
     walFolder: folder.wal,
     log,
     store,
-    logElsewhere,
+    alternateWalFolder,
   };
 }
 
@@ -96,7 +96,11 @@ async function findStore(disk: Disk, folder: DataFolder): Promise<FoundStore | u
  * come from an earlier release. A WAL inside another data directory is skipped: this directory is then a copy of that
  * one, and must not write there.
  */
-async function findLogElsewhere(disk: Disk, folder: DataFolder, { identity }: FoundStore): Promise<string | undefined> {
+async function findAlternateWalFolder(
+  disk: Disk,
+  folder: DataFolder,
+  { identity }: FoundStore,
+): Promise<string | undefined> {
   for (const path of [separateWalFolder(identity) ?? "", join(folder.member, "wal")]) {
     if (path === "" || path === folder.wal || !(await walExists(disk, path))) continue;
     const foundIdentity = await readLogIdentity(disk, path).catch(() => undefined);

@@ -6,7 +6,7 @@ import type { Logger } from "../../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
 /** The file has the form `{"MEMBER": "LOG", …, "first": {"MEMBER": "LOG", …}, "applied": {"MEMBER": INDEX, …}}`. */
-const FILE = "peers.json";
+const PEERS_FILE = "peers.json";
 
 interface KnownLog {
   readonly log: string;
@@ -30,9 +30,9 @@ export class KnownLogs {
   readonly #path: string;
   readonly #logger: Logger;
   readonly #logs = new Map<string, KnownLog>();
-  #writing: Promise<void> = Promise.resolve();
-  #willWrite = false;
-  #isFailing = false;
+  #pendingWrite: Promise<void> = Promise.resolve();
+  #isWriteQueued = false;
+  #hasLastWriteFailed = false;
 
   private constructor(disk: Disk, path: string, logger: Logger) {
     this.#disk = disk;
@@ -42,8 +42,8 @@ export class KnownLogs {
 
   /** Loads the file. If it cannot be parsed, it is treated as empty, and the peers are recorded again. */
   static async read(disk: Disk, memberFolder: string, logger: Logger): Promise<KnownLogs> {
-    const path = join(memberFolder, FILE);
-    const known = new KnownLogs(disk, path, logger);
+    const path = join(memberFolder, PEERS_FILE);
+    const knownLogs = new KnownLogs(disk, path, logger);
     const content = (await readSmallFile(disk, path)) ?? "{}";
     try {
       const { first, applied, ...logs } = JSON.parse(content) as {
@@ -51,11 +51,11 @@ export class KnownLogs {
         readonly applied?: Record<string, Index>;
       };
       for (const [id, log] of Object.entries<string>(logs))
-        known.#logs.set(id, { log, first: first ? first[id] : log, applied: applied?.[id] ?? 0 });
+        knownLogs.#logs.set(id, { log, first: first ? first[id] : log, applied: applied?.[id] ?? 0 });
     } catch (error) {
       logger.warn("failed to read the recorded WAL identities of the other members", { path, error: messageOf(error) });
     }
-    return known;
+    return knownLogs;
   }
 
   logId(member: NodeId): string | undefined {
@@ -76,35 +76,35 @@ export class KnownLogs {
       first: isBootstrapLog ? log : this.bootstrapLogId(member),
       applied: this.appliedIndex(member),
     });
-    this.#save();
+    this.#scheduleWrite();
   }
 
   recordAppliedIndex(member: NodeId, applied: Index): void {
-    const known = this.#logs.get(hexId(member));
-    if (!known || known.applied === applied) return;
-    known.applied = applied;
-    this.#save();
+    const knownLog = this.#logs.get(hexId(member));
+    if (!knownLog || knownLog.applied === applied) return;
+    knownLog.applied = applied;
+    this.#scheduleWrite();
   }
 
   /** Schedules a write. One write runs at a time, and at most one more is queued. */
-  #save(): void {
-    if (this.#willWrite) return;
-    this.#willWrite = true;
-    this.#writing = this.#writing.then(() => this.#write());
+  #scheduleWrite(): void {
+    if (this.#isWriteQueued) return;
+    this.#isWriteQueued = true;
+    this.#pendingWrite = this.#pendingWrite.then(() => this.#write());
   }
 
   async #write(): Promise<void> {
-    this.#willWrite = false;
+    this.#isWriteQueued = false;
     const byMember = (field: keyof KnownLog) =>
-      Object.fromEntries([...this.#logs].map(([id, known]) => [id, known[field]]));
+      Object.fromEntries([...this.#logs].map(([id, knownLog]) => [id, knownLog[field]]));
     const text = JSON.stringify({ ...byMember("log"), first: byMember("first"), applied: byMember("applied") });
     try {
       await writeDurableFile(this.#disk, this.#path, `${text}\n`);
-      this.#isFailing = false;
+      this.#hasLastWriteFailed = false;
     } catch (error) {
-      if (!this.#isFailing)
+      if (!this.#hasLastWriteFailed)
         this.#logger.warn("failed to record the WAL identities of the other members", { error: messageOf(error) });
-      this.#isFailing = true;
+      this.#hasLastWriteFailed = true;
     }
   }
 }

@@ -3,7 +3,7 @@ import type { PeerAddress, PeerCalls } from "../../ports/network.ts";
 import { pause } from "../../ports/pause.ts";
 
 /** The delay between attempts. The members may be about to elect a leader. */
-const RETRY_MS = 500;
+const RETRY_INTERVAL_MS = 500;
 
 /**
  * Returns the members that can serve a linearizable read, which proves that they have a quorum and every entry
@@ -22,7 +22,7 @@ export async function readableMembers(
       members.map(({ peerUrls }) => calls.downgradeEnabled(peerUrls, remainingMs)),
     );
     const readable = members.filter((_, position) => reads[position]?.status === "fulfilled");
-    if (readable.length >= minCount || clock.monotonicMs() + RETRY_MS >= deadlineMs) return readable;
-    await pause(clock, RETRY_MS);
+    if (readable.length >= minCount || clock.monotonicMs() + RETRY_INTERVAL_MS >= deadlineMs) return readable;
+    await pause(clock, RETRY_INTERVAL_MS);
   }
 }

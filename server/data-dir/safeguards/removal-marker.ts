@@ -34,7 +34,7 @@ export class RemovalMarker {
   readonly #options: RemovalMarkerOptions;
   readonly #path: string;
   #pastRemoval: PastRemoval | undefined;
-  #refuted: readonly NodeId[];
+  #refutedReporters: readonly NodeId[];
   /** Whether the marker file exists because of unconfirmed reports to this process. */
   #hasUnconfirmedReports = false;
   #removalWrite: Promise<void> | undefined;
@@ -50,7 +50,7 @@ export class RemovalMarker {
     this.#options = options;
     this.#path = join(options.memberFolder, REMOVED_FILE);
     this.#pastRemoval = reporters && { reporters, advice: this.advice };
-    this.#refuted = refuted;
+    this.#refutedReporters = refuted;
   }
 
   static async read(options: RemovalMarkerOptions): Promise<RemovalMarker> {
@@ -65,7 +65,7 @@ export class RemovalMarker {
 
   /** The peers that reported a removal although the cluster kept working with this member. */
   get refuted(): readonly NodeId[] {
-    return this.#refuted;
+    return this.#refutedReporters;
   }
 
   /** The two remedies for an administrator who knows that the reporting peers are wrong or permanently lost. */
@@ -92,8 +92,8 @@ export class RemovalMarker {
   recordDispute({ unconfirmed, refuted }: RemovalDispute): void {
     if (this.#removalWrite) return;
     this.#enqueueUpdate(async () => {
-      if (String(refuted) !== String(this.#refuted)) await this.#write(REFUTED_FILE, refuted);
-      this.#refuted = refuted;
+      if (String(refuted) !== String(this.#refutedReporters)) await this.#write(REFUTED_FILE, refuted);
+      this.#refutedReporters = refuted;
       // The marker file of an earlier process has the same meaning, and stays until there is a stable leader.
       if (this.#pastRemoval) return;
       if (unconfirmed.length > 0) await this.#write(REMOVED_FILE, unconfirmed);
@@ -119,8 +119,8 @@ export class RemovalMarker {
   async clear(): Promise<void> {
     this.#enqueueUpdate(async () => {
       await this.#clearPastRemoval();
-      if (this.#refuted.length > 0) await this.#remove(REFUTED_FILE);
-      this.#refuted = [];
+      if (this.#refutedReporters.length > 0) await this.#remove(REFUTED_FILE);
+      this.#refutedReporters = [];
     });
     await this.#pendingUpdates;
   }

@@ -28,7 +28,7 @@ export async function importDatabase(
 ): Promise<void> {
   let batch: StoreOperation[] = [];
   let bytes = 0;
-  let writing: Promise<void> = Promise.resolve();
+  let pendingWrite: Promise<void> = Promise.resolve();
   for await (const rows of chunks) {
     for (const sourceRow of rows) {
       const row = plan.change?.(sourceRow) ?? sourceRow;
@@ -37,14 +37,14 @@ export async function importDatabase(
       bytes += row.key.length + row.value.length;
     }
     if (bytes < BATCH_BYTES) continue;
-    await writing;
+    await pendingWrite;
     // The next batch is read during this write. A failure is thrown where the write is awaited.
-    writing = store.write(batch, { sync: false });
-    writing.catch(() => undefined);
+    pendingWrite = store.write(batch, { sync: false });
+    pendingWrite.catch(() => undefined);
     batch = [];
     bytes = 0;
   }
-  await writing;
+  await pendingWrite;
   batch.push(...plan.finish());
   const writeLastBatch = (): Promise<void> => store.write(batch, { sync: true });
   await (plan.sync?.(writeLastBatch) ?? writeLastBatch());

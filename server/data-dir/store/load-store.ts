@@ -21,26 +21,26 @@ export async function loadStore(
   run: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState> = runToCompletion,
 ): Promise<RecoveredState> {
   const loader = machine.loader();
-  const [finished] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
-  const compactedRevision = (finished && decodeRevision(finished)?.main) ?? -1;
+  const [finishedCompactionRow] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
+  const compactedRevision = (finishedCompactionRow && decodeRevision(finishedCompactionRow)?.main) ?? -1;
   const loadRow = ([key, value]: StoreRow): void => {
-    loader.row(key, value);
+    loader.loadRow(key, value);
     loader.checkMemory(compactedRevision);
   };
   await forEachRow(store, PRIVATE_ROWS, loadRow);
-  const saved = await usableSavedIndex(store);
-  if (!saved) {
+  const savedIndex = await usableSavedIndex(store);
+  if (!savedIndex) {
     await forEachRow(store, ALL_BUCKETS, loadRow);
     return run(loader.finish());
   }
-  await forEachRow(store, pageRange(saved), ([, page]) => {
-    loader.indexPage(page);
+  await forEachRow(store, pageRange(savedIndex), ([, page]) => {
+    loader.loadIndexPage(page);
     loader.checkMemory(compactedRevision);
   });
-  const after = bucketRange("key", encodeRevision(saved.revision + 1, 0, false));
+  const laterRecords = bucketRange("key", encodeRevision(savedIndex.revision + 1, 0, false));
   await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
-  await forEachRow(store, { from: after.from, to: ALL_BUCKETS.to }, loadRow);
-  return run(loader.finish(saved));
+  await forEachRow(store, { from: laterRecords.from, to: ALL_BUCKETS.to }, loadRow);
+  return run(loader.finish(savedIndex));
 }
 
 async function forEachRow(store: Store, range: StoreRange, visit: (row: StoreRow) => void): Promise<void> {

@@ -1,4 +1,4 @@
-import { bucketKey, META, PRIVATE } from "../../backend/buckets.ts";
+import { bucketKey, META, PRIVATE_BUCKET } from "../../backend/buckets.ts";
 import type { Store, StoreOperation, StoreRange } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -11,7 +11,7 @@ import { decodeRevision } from "../../backend/revision.ts";
  * A full index is written to one of two slots (`place`) alternately, and pages with newer versions are appended to it.
  * Pages are valid only once the header includes them.
  */
-export interface SavedIndexHead {
+export interface SavedIndexHeader {
   /** The slot that holds the current pages. The name matches the field in the stored JSON. */
   readonly place: 0 | 1;
   readonly pages: number;
@@ -25,39 +25,41 @@ export interface SavedIndexHead {
   readonly compactRevision: Revision;
 }
 
-const HEAD = ascii("savedIndex");
+const HEADER_KEY = ascii("savedIndex");
 /** The first byte of page keys. It sorts after the names of all other private rows. */
 const PAGE_PREFIX = "~".charCodeAt(0);
 
 /** The range of Kvorum's private rows, without the index pages. */
 export const PRIVATE_ROWS: StoreRange = {
-  from: bucketKey(PRIVATE, Uint8Array.of()),
-  to: bucketKey(PRIVATE, Uint8Array.of(PAGE_PREFIX)),
+  from: bucketKey(PRIVATE_BUCKET, Uint8Array.of()),
+  to: bucketKey(PRIVATE_BUCKET, Uint8Array.of(PAGE_PREFIX)),
 };
 
-export function pageKey(place: 0 | 1, page: number): Uint8Array {
+export function pageKey(slot: 0 | 1, page: number): Uint8Array {
   const key = new Uint8Array(6);
   // Each format has its own slots, so that a release that cannot read the header does not overwrite the pages that it
   // refers to.
-  key.set([PAGE_PREFIX, 2 * (FORMAT - 1) + place]);
+  key.set([PAGE_PREFIX, 2 * (FORMAT_VERSION - 1) + slot]);
   new DataView(key.buffer).setUint32(2, page);
-  return bucketKey(PRIVATE, key);
+  return bucketKey(PRIVATE_BUCKET, key);
 }
 
-export function pageRange({ place, pages }: SavedIndexHead): StoreRange {
+export function pageRange({ place, pages }: SavedIndexHeader): StoreRange {
   return { from: pageKey(place, 0), to: pageKey(place, pages) };
 }
 
 /** Reads the header. Returns undefined if no index was saved, or if it has another format. */
-export async function readSavedIndexHead(store: Store): Promise<SavedIndexHead | undefined> {
-  const [row] = await store.getMany([bucketKey(PRIVATE, HEAD)]);
-  return parseHead(row);
+export async function readSavedIndexHeader(store: Store): Promise<SavedIndexHeader | undefined> {
+  const [row] = await store.getMany([bucketKey(PRIVATE_BUCKET, HEADER_KEY)]);
+  return parseHeader(row);
 }
 
-function parseHead(row: Uint8Array | undefined): SavedIndexHead | undefined {
+function parseHeader(row: Uint8Array | undefined): SavedIndexHeader | undefined {
   if (!row) return undefined;
-  const { format, ...head } = JSON.parse(Buffer.from(row).toString()) as SavedIndexHead & { readonly format: number };
-  return format === FORMAT ? head : undefined;
+  const { format, ...header } = JSON.parse(Buffer.from(row).toString()) as SavedIndexHeader & {
+    readonly format: number;
+  };
+  return format === FORMAT_VERSION ? header : undefined;
 }
 
 /**
@@ -65,21 +67,24 @@ function parseHead(row: Uint8Array | undefined): SavedIndexHead | undefined {
  * compaction beyond its revision, because a key may have been deleted in between, and no record of the deletion
  * remains.
  */
-export async function usableSavedIndex(store: Store): Promise<SavedIndexHead | undefined> {
+export async function usableSavedIndex(store: Store): Promise<SavedIndexHeader | undefined> {
   const compactions = [META.scheduledCompactRevision, META.finishedCompactRevision];
-  const rows = [bucketKey(PRIVATE, HEAD), ...compactions.map((name) => bucketKey("meta", name))];
-  const [saved, ...compacted] = await store.getMany(rows);
-  const head = parseHead(saved);
-  const isOutdated = compacted.some((row) => head && row && must(decodeRevision(row)).main > head.revision);
-  return isOutdated ? undefined : head;
+  const rows = [bucketKey(PRIVATE_BUCKET, HEADER_KEY), ...compactions.map((name) => bucketKey("meta", name))];
+  const [storedHeader, ...compactionRows] = await store.getMany(rows);
+  const header = parseHeader(storedHeader);
+  const isOutdated = compactionRows.some((row) => header && row && must(decodeRevision(row)).main > header.revision);
+  return isOutdated ? undefined : header;
 }
 
-export function headRow(head: SavedIndexHead): StoreOperation {
-  return { key: bucketKey(PRIVATE, HEAD), value: ascii(JSON.stringify({ format: FORMAT, ...head })) };
+export function savedIndexHeaderRow(header: SavedIndexHeader): StoreOperation {
+  return {
+    key: bucketKey(PRIVATE_BUCKET, HEADER_KEY),
+    value: ascii(JSON.stringify({ format: FORMAT_VERSION, ...header })),
+  };
 }
 
 /** The format version of the saved index. A release that finds another version reads all records. */
-const FORMAT = 2;
+const FORMAT_VERSION = 2;
 
 function ascii(text: string): Uint8Array {
   return new TextEncoder().encode(text);

@@ -10,7 +10,7 @@ import { after } from "../../timers/after.ts";
  * The maximum number of logins and new passwords that may wait for a result. A request that is canceled while it waits
  * is never hashed.
  */
-export const MAX_WAITING = 4096;
+export const MAX_WAITERS = 4096;
 /**
  * The maximum number of hashing threads. They keep the process's priority, because at a lower priority a login on a
  * busy host takes seconds.
@@ -65,9 +65,9 @@ interface PendingJob {
 export class WorkerPasswordHasher implements PasswordHasher {
   readonly #cost: number;
   /** The queued jobs by name, in order of arrival. */
-  readonly #waiting = new Map<string, PendingJob>();
-  readonly #running = new Map<Worker, PendingJob>();
-  readonly #idle: Worker[] = [];
+  readonly #queuedJobs = new Map<string, PendingJob>();
+  readonly #runningJobs = new Map<Worker, PendingJob>();
+  readonly #idleWorkers: Worker[] = [];
   #waiterCount = 0;
   #hashCount = 0;
 
@@ -92,50 +92,51 @@ export class WorkerPasswordHasher implements PasswordHasher {
 
   /** Terminates the threads and rejects all pending requests. */
   async stop(): Promise<void> {
-    const workers = [...this.#running.keys(), ...this.#idle.splice(0)];
-    const unfinished = [...this.#running.values(), ...this.#waiting.values()];
-    this.#running.clear();
-    this.#waiting.clear();
+    const workers = [...this.#runningJobs.keys(), ...this.#idleWorkers.splice(0)];
+    const unfinished = [...this.#runningJobs.values(), ...this.#queuedJobs.values()];
+    this.#runningJobs.clear();
+    this.#queuedJobs.clear();
     for (const pending of unfinished) this.#fail(pending, new DomainError("stopped"));
     await Promise.all(workers.map((worker) => worker.terminate()));
   }
 
   #run(job: HashingJob, name: string, isWanted: () => boolean): Promise<HashingResult> {
-    if (this.#waiterCount >= MAX_WAITING) return Promise.reject(new DomainError("too-many-requests"));
+    if (this.#waiterCount >= MAX_WAITERS) return Promise.reject(new DomainError("too-many-requests"));
     this.#waiterCount++;
     return new Promise((resolve, reject) => {
       const waiter = { isWanted, resolve, reject };
-      const existing = this.#waiting.get(name) ?? [...this.#running.values()].find((running) => running.name === name);
+      const existing =
+        this.#queuedJobs.get(name) ?? [...this.#runningJobs.values()].find((running) => running.name === name);
       if (existing) existing.waiters.push(waiter);
-      else this.#waiting.set(name, { job, name, waiters: [waiter] });
+      else this.#queuedJobs.set(name, { job, name, waiters: [waiter] });
       this.#dispatch();
     });
   }
 
   #dispatch(): void {
-    for (const pending of this.#waiting.values()) {
-      if (this.#running.size >= MAX_THREADS) return;
-      this.#waiting.delete(pending.name);
-      this.#dropUnwanted(pending);
+    for (const pending of this.#queuedJobs.values()) {
+      if (this.#runningJobs.size >= MAX_THREADS) return;
+      this.#queuedJobs.delete(pending.name);
+      this.#rejectCanceledWaiters(pending);
       if (pending.waiters.length === 0) continue;
-      const worker = this.#idle.pop() ?? this.#startWorker();
-      this.#running.set(worker, pending);
+      const worker = this.#idleWorkers.pop() ?? this.#startWorker();
+      this.#runningJobs.set(worker, pending);
       worker.postMessage(pending.job, []);
-      this.#watch(worker, pending, performance.now());
+      this.#monitorJob(worker, pending, performance.now());
     }
   }
 
   /** Terminates a worker if no caller waits for its job anymore, or if the job blocks other jobs for too long. */
-  #watch(worker: Worker, running: PendingJob, startMs: number): void {
+  #monitorJob(worker: Worker, running: PendingJob, startMs: number): void {
     const check = (): void => {
-      if (this.#running.get(worker) !== running) return;
-      this.#dropUnwanted(running);
-      const isTooLong = this.#waiting.size > 0 && performance.now() - startMs >= MAX_RUN_MS;
-      if (running.waiters.length > 0 && !isTooLong) {
-        this.#watch(worker, running, startMs);
+      if (this.#runningJobs.get(worker) !== running) return;
+      this.#rejectCanceledWaiters(running);
+      const hasRunTooLong = this.#queuedJobs.size > 0 && performance.now() - startMs >= MAX_RUN_MS;
+      if (running.waiters.length > 0 && !hasRunTooLong) {
+        this.#monitorJob(worker, running, startMs);
         return;
       }
-      this.#running.delete(worker);
+      this.#runningJobs.delete(worker);
       void worker.terminate();
       this.#fail(running, new DomainError("too-many-requests"));
       this.#dispatch();
@@ -147,26 +148,26 @@ export class WorkerPasswordHasher implements PasswordHasher {
     const worker = new Worker(WORKER_FILE);
     worker.unref();
     worker.on("message", (result: HashingResult) => {
-      const done = this.#running.get(worker);
+      const finishedJob = this.#runningJobs.get(worker);
       // The result was already in flight when the worker was terminated.
-      if (!done) return;
-      this.#running.delete(worker);
-      this.#idle.push(worker);
-      this.#dropUnwanted(done);
-      this.#waiterCount -= done.waiters.length;
-      for (const { resolve } of done.waiters) resolve(result);
+      if (!finishedJob) return;
+      this.#runningJobs.delete(worker);
+      this.#idleWorkers.push(worker);
+      this.#rejectCanceledWaiters(finishedJob);
+      this.#waiterCount -= finishedJob.waiters.length;
+      for (const { resolve } of finishedJob.waiters) resolve(result);
       this.#dispatch();
     });
     worker.on("error", (error) => {
-      const failed = this.#running.get(worker);
-      this.#running.delete(worker);
-      if (failed) this.#fail(failed, error as Error);
+      const failedJob = this.#runningJobs.get(worker);
+      this.#runningJobs.delete(worker);
+      if (failedJob) this.#fail(failedJob, error as Error);
       this.#dispatch();
     });
     return worker;
   }
 
-  #dropUnwanted(pending: PendingJob): void {
+  #rejectCanceledWaiters(pending: PendingJob): void {
     const { wanted = [], unwanted = [] } = Object.groupBy(pending.waiters, ({ isWanted }) =>
       isWanted() ? "wanted" : "unwanted",
     );

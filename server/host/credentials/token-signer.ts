@@ -8,13 +8,13 @@ import type { TokenClaims, TokenSigner } from "../../ports/token-signer.ts";
 const MAX_CACHED_TOKENS = 1000;
 
 /** JSON Web Signature algorithms (RFC 7518, RFC 8037) by the kind of key that they need. */
-const METHODS = {
+const SIGN_METHODS = {
   rsa: ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"],
   ec: ["ES256", "ES384", "ES512"],
   ed25519: ["EdDSA"],
   secret: ["HS256", "HS384", "HS512"],
 } as const;
-type KeyKind = keyof typeof METHODS;
+type KeyKind = keyof typeof SIGN_METHODS;
 
 /** The keys and the lifetime of signed tokens. The names follow etcd's `--auth-token jwt,…`. */
 export interface SignedTokenOptions {
@@ -60,7 +60,7 @@ export class JwtSigner implements TokenSigner {
   static async open(options: SignedTokenOptions, clock: Clock): Promise<JwtSigner> {
     const signer = new JwtSigner(options, readKeys(options), clock);
     try {
-      await signer.#verifySignature(await signer.#probeToken());
+      await signer.#verifySignature(await signer.#createTestToken());
     } catch (error) {
       throw new TokenKeyError(`the key cannot be used for ${options.signMethod}: ${(error as Error).message}`, {
         cause: error,
@@ -91,7 +91,7 @@ export class JwtSigner implements TokenSigner {
   }
 
   /** Creates a token for testing the keys. Without a private key, the token has an invalid signature. */
-  async #probeToken(): Promise<string> {
+  async #createTestToken(): Promise<string> {
     if (this.canSign) return this.sign({ username: "", revision: 0 });
     return `${encodeSegment({ alg: this.#method })}.${encodeSegment({})}.AAAA`;
   }
@@ -129,13 +129,13 @@ function encodeSegment(json: object): string {
 
 function readKeys({ signMethod, publicKeyFile, privateKeyFile }: SignedTokenOptions): Keys {
   const kind = keyKindForMethod(signMethod);
-  const secret = privateKeyFile === undefined ? undefined : readKeyFile(privateKeyFile);
+  const privateKeyBytes = privateKeyFile === undefined ? undefined : readKeyFile(privateKeyFile);
   if (kind === "secret") {
-    if (!secret || secret.length === 0)
+    if (!privateKeyBytes || privateKeyBytes.length === 0)
       throw new TokenKeyError(`priv-key must name a file that holds the secret for ${signMethod}`);
-    return { sign: secret, verify: secret };
+    return { sign: privateKeyBytes, verify: privateKeyBytes };
   }
-  const sign = secret && parseKey(() => createPrivateKey(secret), privateKeyFile, kind);
+  const sign = privateKeyBytes && parseKey(() => createPrivateKey(privateKeyBytes), privateKeyFile, kind);
   const pem = publicKeyFile === undefined ? undefined : readKeyFile(publicKeyFile);
   const verify = pem && parseKey(() => createPublicKey(pem), publicKeyFile, kind);
   if (!sign) {
@@ -148,10 +148,10 @@ function readKeys({ signMethod, publicKeyFile, privateKeyFile }: SignedTokenOpti
 }
 
 function keyKindForMethod(method: string): KeyKind {
-  for (const [kind, methods] of Object.entries(METHODS)) {
+  for (const [kind, methods] of Object.entries(SIGN_METHODS)) {
     if (methods.some((candidate) => candidate === method)) return kind as KeyKind;
   }
-  const all = Object.values(METHODS).flat().join(", ");
+  const all = Object.values(SIGN_METHODS).flat().join(", ");
   throw new TokenKeyError(`sign-method is ${JSON.stringify(method)}: it must be one of ${all}`);
 }
 

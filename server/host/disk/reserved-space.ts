@@ -69,12 +69,12 @@ export class ReservedSpace {
    * reserved again when the disk has enough.
    */
   release(): Promise<void> {
-    return (this.#releasing ??= this.#remove().finally(() => {
+    return (this.#releasing ??= this.#removePlaceholders().finally(() => {
       this.#releasing = undefined;
     }));
   }
 
-  async #remove(): Promise<void> {
+  async #removePlaceholders(): Promise<void> {
     await this.#reserving;
     const paths = [...this.#reservedPaths];
     if (paths.length === 0) return;

@@ -22,7 +22,7 @@ export class RotatingLogFile {
   #descriptor: number | undefined;
   #bytes = 0;
   /** Whether the last line was written only partially. */
-  #isTorn = false;
+  #hasPartialLine = false;
 
   /** Opens the file for appending. Throws the system's error if the file is not writable. */
   constructor(path: string, rotation?: LogFileRotation) {
@@ -37,7 +37,7 @@ export class RotatingLogFile {
    */
   write(line: string): void {
     try {
-      this.#append(Buffer.from(this.#isTorn ? `\n${line}` : line));
+      this.#append(Buffer.from(this.#hasPartialLine ? `\n${line}` : line));
     } catch {
       // The disk may have space again for the next line.
     }
@@ -65,7 +65,7 @@ export class RotatingLogFile {
       const count = writeSync(descriptor, bytes, written);
       written += count;
       this.#bytes += count;
-      this.#isTorn = written < bytes.length;
+      this.#hasPartialLine = written < bytes.length;
     }
   }
 

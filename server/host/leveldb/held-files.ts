@@ -7,7 +7,7 @@ import { freeBytes } from "../disk/free-space.ts";
  * Matches LevelDB's table and log files. It must never match `LOCK`, because closing any descriptor of that file would
  * release LevelDB's lock.
  */
-const DELETED_BY_LEVELDB = /^\d+\.(?:ldb|log)$/;
+const DATA_FILE_PATTERN = /^\d+\.(?:ldb|log)$/;
 
 export interface HeldFilesOptions {
   /** The maximum number of files to keep open. The newest files are preferred, because LevelDB deletes them soonest. */
@@ -29,7 +29,7 @@ export interface HeldFilesOptions {
 export class HeldFiles {
   readonly #folder: string;
   readonly #options: HeldFilesOptions;
-  readonly #held = new Map<string, FileHandle>();
+  readonly #openFiles = new Map<string, FileHandle>();
   #refreshing: Promise<void> = Promise.resolve();
   #timer: RunningTimer | undefined;
   #isStopped = false;
@@ -66,22 +66,22 @@ export class HeldFiles {
   async #listFilesToHold(): Promise<readonly string[]> {
     const { maxFiles, minFreeBytes } = this.#options;
     if (this.#isStopped || (await freeBytes(this.#folder)) < minFreeBytes) return [];
-    const names = (await readdir(this.#folder)).filter((name) => DELETED_BY_LEVELDB.test(name));
+    const names = (await readdir(this.#folder)).filter((name) => DATA_FILE_PATTERN.test(name));
     return names.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10)).slice(0, maxFiles);
   }
 
   /** Closes and opens one file at a time, because the thread pool's size allows for only one such call. */
   async #hold(names: readonly string[]): Promise<void> {
     const namesToHold = new Set(names);
-    for (const [name, file] of this.#held) {
+    for (const [name, file] of this.#openFiles) {
       if (namesToHold.has(name)) continue;
-      this.#held.delete(name);
+      this.#openFiles.delete(name);
       await file.close().catch(() => undefined);
     }
     for (const name of names) {
-      if (this.#held.has(name)) continue;
+      if (this.#openFiles.has(name)) continue;
       const file = await open(join(this.#folder, name)).catch(() => undefined);
-      if (file) this.#held.set(name, file);
+      if (file) this.#openFiles.set(name, file);
     }
   }
 }

@@ -12,14 +12,14 @@ const DAMAGE_PATTERN = /Corruption: |IO error: .*: (No such file|Invalid argumen
  * log is corrupt in the middle, LevelDB would open it anyway. If the CURRENT file is missing, LevelDB would create a
  * new database over the old one.
  */
-export async function checkFiles(folder: string): Promise<void> {
+export async function checkStoreFiles(folder: string): Promise<void> {
   const names: readonly string[] = await fs.readdir(folder).catch(() => []);
   if (!names.includes("CURRENT") && names.some((name) => /^\d+\.(ldb|log)$/.test(name))) {
     throw new DiskError("open", folder, new Error(`the CURRENT file is missing: ${DAMAGE_ADVICE}`));
   }
   for (const name of names.filter((fileName) => fileName.endsWith(".log"))) {
     const file = path.join(folder, name);
-    const gapOffset = await findGap(file).catch((error: unknown) => {
+    const gapOffset = await findCorruptionOffset(file).catch((error: unknown) => {
       throw new DiskError("read", file, error);
     });
     if (gapOffset === undefined) continue;
@@ -32,14 +32,14 @@ export async function checkFiles(folder: string): Promise<void> {
 }
 
 /** Adds recovery advice to an error from opening the store if the error indicates damaged files. */
-export function withAdvice(error: unknown, folder: string): unknown {
+export function withRecoveryAdvice(error: unknown, folder: string): unknown {
   const cause = error instanceof DiskError ? error.cause : undefined;
   if (!DAMAGE_PATTERN.test(messageOf(cause))) return error;
   return new DiskError("open", folder, new Error(`${messageOf(cause)}: ${DAMAGE_ADVICE}`, { cause }));
 }
 
 /** Returns the offset of corruption in the middle of a LevelDB log file, or undefined if the log is safe to read. */
-async function findGap(file: string): Promise<number | undefined> {
+async function findCorruptionOffset(file: string): Promise<number | undefined> {
   const handle = await fs.open(file);
   try {
     const inspector = new LogInspector();

@@ -45,7 +45,7 @@ export function callLeveldown<T = unknown>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     run((error, result) => {
-      if (error) reject(new DiskError(operation, location, withCode(error)));
+      if (error) reject(new DiskError(operation, location, withErrnoCode(error)));
       else resolve(result as T);
     });
   });
@@ -58,7 +58,7 @@ const ERROR_CODES: readonly (readonly [text: string, code: string])[] = [
   ["Too many open files", "EMFILE"],
 ];
 
-function withCode(error: Error): Error {
+function withErrnoCode(error: Error): Error {
   const code = ERROR_CODES.find(([text]) => error.message.includes(text))?.[1];
   return code === undefined ? error : Object.assign(error, { code });
 }

@@ -4,7 +4,7 @@ import type { StoreRange, StoreRow, StoreScan } from "../../backend/store.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
 import { callLeveldown } from "./leveldown-database.ts";
-import { RECORDS, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
+import { RECORD_RANGE, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
 export interface ScanOptions {
@@ -42,7 +42,7 @@ export class LeveldownScan implements StoreScan {
   #position: ByteString | undefined;
   #cursor: Cursor | undefined;
   #reading: Promise<unknown> = Promise.resolve();
-  #released: Promise<void> = Promise.resolve();
+  #iteratorReleased: Promise<void> = Promise.resolve();
   #isAborted = false;
 
   constructor(options: ScanOptions) {
@@ -63,15 +63,15 @@ export class LeveldownScan implements StoreScan {
     for (;;) {
       const from = this.#position;
       if (from === undefined) return [];
-      const { rows, next } = await this.#options.read(() => this.#slice(from, byteLimit));
+      const { rows, next } = await this.#options.read(() => this.#readSlice(from, byteLimit));
       this.#position = next === this.history.span.to ? undefined : next;
       if (rows.length > 0) return rows;
     }
   }
 
-  async #slice(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+  async #readSlice(from: ByteString, byteLimit: number): Promise<ScanSlice> {
     this.#throwIfAborted();
-    const current = await this.#currentRows(from, byteLimit);
+    const current = await this.#readCurrentRows(from, byteLimit);
     this.#throwIfAborted();
     const slice = this.history.undo(current.rows, { from, to: current.next }, byteLimit);
     // The iterator has read further than the scan has returned, so it cannot be reused.
@@ -80,11 +80,11 @@ export class LeveldownScan implements StoreScan {
   }
 
   /** Reads the current rows, except for the records that were appended after the scan was opened. */
-  async #currentRows(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+  async #readCurrentRows(from: ByteString, byteLimit: number): Promise<ScanSlice> {
     const { span, appendedFrom } = this.history;
     if (this.history.isAppended(from)) {
       void this.release();
-      return { rows: [], next: minKey(RECORDS.to, span.to) };
+      return { rows: [], next: minKey(RECORD_RANGE.to, span.to) };
     }
     const to = appendedFrom !== undefined && from < appendedFrom ? minKey(appendedFrom, span.to) : span.to;
     const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }), to });
@@ -106,12 +106,12 @@ export class LeveldownScan implements StoreScan {
   /** Ends the current iterator once its read has finished. The next read opens another one. Never rejects. */
   release(): Promise<void> {
     const cursor = this.#cursor;
-    if (!cursor) return this.#released;
+    if (!cursor) return this.#iteratorReleased;
     this.#cursor = undefined;
-    this.#released = Promise.all([this.#released, this.#reading]).then(
+    this.#iteratorReleased = Promise.all([this.#iteratorReleased, this.#reading]).then(
       () => new Promise((resolve) => cursor.iterator.end(() => resolve())),
     );
-    return this.#released;
+    return this.#iteratorReleased;
   }
 
   rewind(from?: Uint8Array): void {

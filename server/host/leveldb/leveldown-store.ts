@@ -1,6 +1,6 @@
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { Store, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
 import { bytesOf } from "../../base/byte-string.ts";
@@ -9,11 +9,11 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import { HeldFiles } from "./held-files.ts";
-import { keepHistory } from "./keep-history.ts";
+import { savePreviousValues } from "./save-previous-values.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, callLeveldown } from "./leveldown-database.ts";
-import { checkFiles, withAdvice } from "./leveldown-damage.ts";
+import { checkStoreFiles, withRecoveryAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
 import { openFilesMax } from "../open-files-max.ts";
@@ -52,9 +52,9 @@ export interface MemberStoreOptions {
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
 export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<Store> {
-  await checkFiles(folder);
+  await checkStoreFiles(folder);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
-    throw withAdvice(error, folder);
+    throw withRecoveryAdvice(error, folder);
   });
   return new LeveldownStore(folder, database, memberOptions);
 }
@@ -77,7 +77,7 @@ export async function openLeveldownStore(folder: string, memberOptions?: MemberS
 class LeveldownStore implements Store {
   readonly #folder: string;
   readonly #memberOptions: MemberStoreOptions | undefined;
-  readonly #reads = new Semaphore(MAX_CONCURRENT_READS);
+  readonly #readSemaphore = new Semaphore(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
   #heldFiles: HeldFiles | undefined;
@@ -93,7 +93,7 @@ class LeveldownStore implements Store {
   /** Resolves when all snapshots that are older than the last write have been released. */
   #snapshotsReleased: Promise<void> = Promise.resolve();
   #lastWrite: Promise<void> = Promise.resolve();
-  #hasUnsynced = false;
+  #hasUnsyncedWrites = false;
   #isClosed = false;
   /** The error that last caused the database to be reopened. */
   #lastFailure: unknown;
@@ -142,7 +142,7 @@ class LeveldownStore implements Store {
   async #read<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.#reopening;
-      const result = await this.#reads.run(async () => (this.#reopening ? undefined : { value: await read() }));
+      const result = await this.#readSemaphore.run(async () => (this.#reopening ? undefined : { value: await read() }));
       if (result) return result.value;
     }
   }
@@ -174,7 +174,7 @@ class LeveldownStore implements Store {
   async #saveScanHistories(operations: readonly StoreOperation[]): Promise<void> {
     const scans = [...this.#scans].filter((scan) => !scan.isAborted);
     const histories = scans.map(({ history }) => history);
-    await keepHistory(this.#database, this.#folder, histories, operations).catch((error: unknown) =>
+    await savePreviousValues(this.#database, this.#folder, histories, operations).catch((error: unknown) =>
       this.#reportUnreadable(error),
     );
     for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.abort();
@@ -194,7 +194,7 @@ class LeveldownStore implements Store {
   }
 
   async #writeNow(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
-    if (sync && this.#hasUnsynced) await this.#flushWriteBuffer();
+    if (sync && this.#hasUnsyncedWrites) await this.#flushWriteBuffer();
     try {
       await this.#writeBatch(operations, sync);
     } catch (error) {
@@ -204,7 +204,7 @@ class LeveldownStore implements Store {
       await this.#recoverFromFullDisk(error);
       await this.#writeBatch(operations, sync);
     }
-    if (!sync) this.#hasUnsynced = true;
+    if (!sync) this.#hasUnsyncedWrites = true;
   }
 
   /** Writes one atomic batch. Rows are copied to LevelDB on the event loop, so a large batch yields between slices. */
@@ -217,7 +217,7 @@ class LeveldownStore implements Store {
       bytes += operationCost(operation);
       if (bytes <= SLICE_BYTES) continue;
       bytes = 0;
-      await nextTurn();
+      await nextIteration();
     }
     return callLeveldown("write", this.#folder, (done) => batch.write(sync, done));
   }
@@ -225,7 +225,7 @@ class LeveldownStore implements Store {
   /** Compacting an empty range flushes the write buffer to a synced table file, and does nothing else. */
   async #flushWriteBuffer(): Promise<void> {
     await callLeveldown("flush", this.#folder, (done) => this.#database.compactRange(LAST_KEY, LAST_KEY, done));
-    this.#hasUnsynced = false;
+    this.#hasUnsyncedWrites = false;
   }
 
   scan(range: StoreRange): StoreScan {
@@ -262,7 +262,7 @@ class LeveldownStore implements Store {
     const databaseBefore = this.#database;
     await callLeveldown("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
     // If this fails, the files are just deleted a little later.
-    if (this.#scans.size > 0) this.#freeAfterScans().catch(() => {});
+    if (this.#scans.size > 0) this.#freeFilesAfterScans().catch(() => {});
     await this.#heldFiles?.refresh();
     // LevelDB does not report a failed compaction, but the next write fails. Deleting a nonexistent key therefore
     // reveals the failure.
@@ -284,7 +284,7 @@ class LeveldownStore implements Store {
    * Frees the files that a compaction had to keep for open scans. LevelDB deletes them only when it next writes a
    * table, so this flushes the write buffer once the scans have closed.
    */
-  async #freeAfterScans(): Promise<void> {
+  async #freeFilesAfterScans(): Promise<void> {
     await Promise.all([...this.#scans].map((scan) => scan.closed));
     await this.#enqueueWrite(() => this.#flushWriteBuffer());
   }

@@ -4,7 +4,7 @@ import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts"
 import { SortedMap } from "../../base/sorted-map.ts";
 
 /** The key range of the `key` bucket. Nearly all writes append to it. */
-export const RECORDS = {
+export const RECORD_RANGE = {
   from: byteString(bucketRange("key").from),
   to: byteString(bucketRange("lease").from),
 } as const;
@@ -46,16 +46,16 @@ export class ScanHistory {
   }
 
   /** Checks whether the row's value must be saved before the row is written. */
-  needs(key: ByteString): boolean {
+  needsPreviousValue(key: ByteString): boolean {
     const { from, to } = this.span;
     return key >= from && (to === undefined || key < to) && !this.isAppended(key) && !this.#previousValues.get(key);
   }
 
   isAppended(key: ByteString): boolean {
-    return this.appendedFrom !== undefined && key >= this.appendedFrom && key < RECORDS.to;
+    return this.appendedFrom !== undefined && key >= this.appendedFrom && key < RECORD_RANGE.to;
   }
 
-  keep(key: ByteString, value: Uint8Array | undefined): void {
+  savePreviousValue(key: ByteString, value: Uint8Array | undefined): void {
     this.#previousValues.set(key, { value });
     this.#bytes += key.length + (value?.length ?? 0) + ROW_OVERHEAD_BYTES;
   }

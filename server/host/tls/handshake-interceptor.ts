@@ -8,8 +8,8 @@ const HANDSHAKE_TIMEOUT_MS = 120_000;
  * The factor by which each pause between polls grows. Polling makes a handshake at most a fifth slower, and a silent
  * connection costs 60 reads.
  */
-const BACKOFF = 1.2;
-const scratch = Buffer.allocUnsafeSlow(16 * 1024);
+const BACKOFF_FACTOR = 1.2;
+const readBuffer = Buffer.allocUnsafeSlow(16 * 1024);
 
 /** Node's handle of a TLS socket. Node itself uses `receive` for what was read before the handshake began. */
 interface TlsHandle {
@@ -65,7 +65,7 @@ export class HandshakeInterceptor {
       if (!this.#isIntercepting || error.library === undefined || error.message.includes("SSL routines"))
         onerror.call(handle, error);
     };
-    this.#socket.prependOnceListener("secure", () => this.#release());
+    this.#socket.prependOnceListener("secure", () => this.#stopIntercepting());
     this.#socket.once("close", () => this.#timer?.cancel());
     this.#run().catch((error: unknown) => this.#socket.destroy(error as Error));
   }
@@ -81,7 +81,7 @@ export class HandshakeInterceptor {
       const input = readAvailable(handle.fd);
       if (input === undefined) await this.#pause();
       // Node detects the end of the input itself once it resumes reading.
-      else if (input.length === 0) this.#release();
+      else if (input.length === 0) this.#stopIntercepting();
       else {
         await (waitForBudget ? waitForBudget(input.length) : new Promise(setImmediate));
         screen(input, forward);
@@ -91,12 +91,12 @@ export class HandshakeInterceptor {
 
   #pause(): Promise<void> {
     if (this.#totalPauseMs > HANDSHAKE_TIMEOUT_MS) throw new Error("tls: handshake timed out");
-    this.#pauseMs *= BACKOFF;
+    this.#pauseMs *= BACKOFF_FACTOR;
     this.#totalPauseMs += this.#pauseMs;
     return new Promise((resolve) => (this.#timer = after(this.#pauseMs, resolve)));
   }
 
-  #release(): void {
+  #stopIntercepting(): void {
     this.#isIntercepting = false;
     // This call clears the errors that chain verification left in OpenSSL's queue.
     this.#socket.getX509Certificate();
@@ -114,7 +114,7 @@ export class HandshakeInterceptor {
  */
 function readAvailable(fd: number): Buffer | undefined {
   try {
-    return Buffer.from(scratch.subarray(0, readSync(fd, scratch)));
+    return Buffer.from(readBuffer.subarray(0, readSync(fd, readBuffer)));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EAGAIN") return undefined;
     throw error;

@@ -15,7 +15,7 @@ const MESSAGE_HEADER_BYTES = 4;
  * The size limits of a handshake. OpenSSL accepts 100 KiB of certificates, and the smallest common record size is 512
  * bytes.
  */
-const MAX_BYTES = 192 * 1024;
+const MAX_HANDSHAKE_BYTES = 192 * 1024;
 const MAX_RECORDS = 256;
 
 /**
@@ -27,8 +27,8 @@ const MAX_NAME_LIST_BYTES = 4096;
 /** A ClientHello with post-quantum keys is 2 to 4 KiB. OpenSSL accepts 128 KiB, which takes it 40 ms to process. */
 const MAX_HELLO_BYTES = 16 * 1024;
 
-const TOO_LONG = "tls: handshake is too long";
-const UNEXPECTED = "local error: tls: unexpected message";
+const TOO_LONG_ERROR = "tls: handshake is too long";
+const UNEXPECTED_MESSAGE_ERROR = "local error: tls: unexpected message";
 
 export interface ScreenHooks {
   /**
@@ -65,7 +65,7 @@ export class HandshakeScreen {
    */
   feed(input: Buffer, forward: (bytes: Buffer) => void): void {
     this.#byteCount += input.length;
-    if (this.#byteCount > MAX_BYTES) throw new Error(TOO_LONG);
+    if (this.#byteCount > MAX_HANDSHAKE_BYTES) throw new Error(TOO_LONG_ERROR);
     let rest: Buffer = Buffer.concat([this.#partialRecord, input]);
     while (rest.length > 0) {
       const length = this.#isScreeningDone ? rest.length : this.#screenRecord(rest);
@@ -82,10 +82,12 @@ export class HandshakeScreen {
   #screenRecord(input: Buffer): number {
     const type = input.readUInt8(0);
     if (type < CHANGE_CIPHER_SPEC || type > APPLICATION_DATA)
-      throw new Error(this.#recordCount === 0 ? "tls: first record does not look like a TLS handshake" : UNEXPECTED);
+      throw new Error(
+        this.#recordCount === 0 ? "tls: first record does not look like a TLS handshake" : UNEXPECTED_MESSAGE_ERROR,
+      );
     const length = input.length < RECORD_HEADER_BYTES ? Infinity : RECORD_HEADER_BYTES + input.readUInt16BE(3);
     if (input.length < length) return 0;
-    if (++this.#recordCount > MAX_RECORDS) throw new Error(TOO_LONG);
+    if (++this.#recordCount > MAX_RECORDS) throw new Error(TOO_LONG_ERROR);
     if (type === HANDSHAKE || type === APPLICATION_DATA) this.#readRecord(type, input.subarray(0, length));
     return this.#isScreeningDone ? input.length : length;
   }
@@ -97,7 +99,7 @@ export class HandshakeScreen {
       (decrypt !== this.#decrypt && this.#partialMessage.length > 0) ||
       outerType !== (decrypt ? APPLICATION_DATA : HANDSHAKE)
     )
-      throw new Error(UNEXPECTED);
+      throw new Error(UNEXPECTED_MESSAGE_ERROR);
     this.#decrypt = decrypt;
     const { type, content } = decrypt?.(record) ?? { type: HANDSHAKE, content: record.subarray(RECORD_HEADER_BYTES) };
     if (type === HANDSHAKE) this.#readMessages(content);
@@ -107,8 +109,8 @@ export class HandshakeScreen {
     let rest: Buffer = Buffer.concat([this.#partialMessage, content]);
     while (rest.length >= MESSAGE_HEADER_BYTES && rest.length >= MESSAGE_HEADER_BYTES + rest.readUIntBE(1, 3)) {
       const [body, next] = readVector(rest.subarray(1), 3);
-      if (rest[0] === COMPRESSED_CERTIFICATE) throw new Error(UNEXPECTED);
-      if (rest[0] === CLIENT_HELLO) checkHello(body);
+      if (rest[0] === COMPRESSED_CERTIFICATE) throw new Error(UNEXPECTED_MESSAGE_ERROR);
+      if (rest[0] === CLIENT_HELLO) checkClientHello(body);
       if (rest[0] === CERTIFICATE) this.#hooks.onCertificates(parseCertificateList(body, this.#decrypt !== undefined));
       // OpenSSL accepts no certificates after any of these messages.
       if (rest[0] === CERTIFICATE || rest[0] === CLIENT_KEY_EXCHANGE || rest[0] === FINISHED) {
@@ -126,13 +128,13 @@ export class HandshakeScreen {
  * Checks the size of a ClientHello and of its name lists. The version, random, session ID, cipher suites and
  * compression methods precede the extensions (RFC 8446 §4.1.2).
  */
-function checkHello(body: Buffer): void {
-  if (body.length > MAX_HELLO_BYTES) throw new Error(TOO_LONG);
+function checkClientHello(body: Buffer): void {
+  if (body.length > MAX_HELLO_BYTES) throw new Error(TOO_LONG_ERROR);
   const tail = [1, 2, 1].reduce((rest, lengthBytes) => readVector(rest, lengthBytes)[1], body.subarray(2 + 32));
   for (let extensions = tail.subarray(2); extensions.length > 0;) {
     const [content, rest] = readVector(extensions.subarray(2), 2);
     if (NAME_LIST_EXTENSIONS.has(extensions.readUInt16BE(0)) && content.length > MAX_NAME_LIST_BYTES)
-      throw new Error(TOO_LONG);
+      throw new Error(TOO_LONG_ERROR);
     extensions = rest;
   }
 }

@@ -11,18 +11,18 @@ export function paceRecords(socket: Readable): void {
   const push = socket.push.bind(socket);
   // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
   const read = socket._read.bind(socket);
-  let records = 0;
+  let recordCount = 0;
   const readAgain = (size: number): void => {
-    records = 0;
+    recordCount = 0;
     if (!socket.destroyed) read(size);
   };
   Object.assign(socket, {
     push(chunk: Uint8Array | null): boolean {
-      records++;
-      return push(chunk) && records < MAX_RECORDS_PER_ITERATION;
+      recordCount++;
+      return push(chunk) && recordCount < MAX_RECORDS_PER_ITERATION;
     },
     _read(size: number): void {
-      if (records < MAX_RECORDS_PER_ITERATION) read(size);
+      if (recordCount < MAX_RECORDS_PER_ITERATION) read(size);
       else setImmediate(readAgain, size);
     },
   });

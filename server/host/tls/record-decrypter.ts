@@ -11,13 +11,13 @@ const SUITES: Readonly<Record<string, { readonly cipher: string; readonly hash: 
     TLS_CHACHA20_POLY1305_SHA256: { cipher: "chacha20-poly1305", hash: "sha256", keyBytes: 32 },
   };
 
-export interface PlainRecord {
+export interface PlaintextRecord {
   readonly type: number;
   readonly content: Buffer;
 }
 
 /** Decrypts the next record, header included. Throws if it is not authentic. */
-export type RecordDecrypter = (record: Buffer) => PlainRecord;
+export type RecordDecrypter = (record: Buffer) => PlaintextRecord;
 
 /**
  * Creates a decrypter for the TLS 1.3 records under one traffic secret. It must be given the records in order, starting

@@ -8,10 +8,14 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
  */
 export function buildSecureContext(material: SecureContextOptions & { readonly ca?: string[] }): SecureContext {
   const caCertificates = material.ca?.map((pem) => new X509Certificate(pem)) ?? [];
-  return createSecureContext({ ...material, honorCipherOrder: true, ...(isCircular(caCertificates) && { ca: [] }) });
+  return createSecureContext({
+    ...material,
+    honorCipherOrder: true,
+    ...(hasSigningCycle(caCertificates) && { ca: [] }),
+  });
 }
 
-function isCircular(caCertificates: readonly X509Certificate[]): boolean {
+function hasSigningCycle(caCertificates: readonly X509Certificate[]): boolean {
   let remaining = caCertificates.filter((certificate) => !certificate.checkIssued(certificate));
   for (;;) {
     const previous = remaining;

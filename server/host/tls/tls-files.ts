@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
 import { bufferedInput } from "../../ports/buffered-input.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { CLIENT, SERVER } from "../x509/certificate-chain.ts";
+import { CLIENT_AUTH, SERVER_AUTH } from "../x509/certificate-chain.ts";
 import { CertificateVerifier } from "../x509/verifier.ts";
 import { verifyHostname } from "../x509/certificate-names.ts";
 import { createClientCheck, checkAllowedNames, type CertificateRules } from "../x509/certificate-rules.ts";
@@ -39,7 +39,7 @@ export class ServerTls {
   constructor(files: TlsFiles, logger: Logger) {
     const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
     this.#material = new ReloadingTlsMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
-    this.#verifier = new CertificateVerifier(this.#material, CLIENT);
+    this.#verifier = new CertificateVerifier(this.#material, CLIENT_AUTH);
     this.#checkClient = createClientCheck(files);
     this.#requiresClientCertificate = clientCertAuth || trustedCaFile !== undefined;
   }
@@ -100,7 +100,7 @@ export function clientTls(
   const keyPair =
     clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
   const material = new ReloadingTlsMaterial({ ...keyPair, caFile: trustedCaFile, protocol: files }, logger);
-  const verifier = isVerified ? new CertificateVerifier(material, SERVER) : undefined;
+  const verifier = isVerified ? new CertificateVerifier(material, SERVER_AUTH) : undefined;
   return (options) => {
     const secureContext = material.freshContext();
     // With an invalid path, the socket fails immediately. Setting a server name on it would then throw and leave the

@@ -30,16 +30,16 @@ const CHECKSUM_BYTES = 4;
 export class CompiledProgram {
   readonly #folder: string;
   readonly #modules = new Map<string, Module>();
-  readonly #requireOther: Require;
+  readonly #requireExternal: Require;
 
   constructor(folder: string) {
     this.#folder = folder;
-    this.#requireOther = createRequire(join(folder, "/"));
+    this.#requireExternal = createRequire(join(folder, "/"));
   }
 
   /** Works like `require` in the program's folder, which has no subfolders. */
   readonly require = (name: string): unknown => {
-    if (!name.startsWith("./")) return this.#requireOther(name);
+    if (!name.startsWith("./")) return this.#requireExternal(name);
     const path = join(this.#folder, name);
     return (this.#modules.get(path) ?? this.#run(path)).exports;
   };

@@ -10,7 +10,7 @@ const HEADROOM_SHARE = 1 / 10;
 const MIN_HEADROOM_BYTES = 56 * MIB;
 const POLL_MS = 20;
 /** The poll interval while memory use is below the threshold by more than the minimum headroom. */
-const RELAXED_POLL_MS = 200;
+const SLOW_POLL_MS = 200;
 /** If a collection frees too little, the next one runs when this fraction of the remaining memory has been used. */
 const STEP_SHARE = 1 / 4;
 
@@ -23,7 +23,7 @@ export class MemoryPressure {
   readonly #limitBytes: number;
   readonly #thresholdBytes: number;
   /** The lowest memory use since the last collection. */
-  #floorBytes = 0;
+  #lowestUsedBytes = 0;
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
@@ -33,15 +33,15 @@ export class MemoryPressure {
 
   /** Checks whether a collection should run now. */
   isDue(usedBytes: number): boolean {
-    this.#floorBytes = Math.min(this.#floorBytes, usedBytes);
-    const nextBytes = this.#floorBytes + (this.#limitBytes - this.#floorBytes) * STEP_SHARE;
-    if (usedBytes <= Math.max(this.#thresholdBytes, nextBytes)) return false;
-    this.#floorBytes = usedBytes;
+    this.#lowestUsedBytes = Math.min(this.#lowestUsedBytes, usedBytes);
+    const nextCollectionBytes = this.#lowestUsedBytes + (this.#limitBytes - this.#lowestUsedBytes) * STEP_SHARE;
+    if (usedBytes <= Math.max(this.#thresholdBytes, nextCollectionBytes)) return false;
+    this.#lowestUsedBytes = usedBytes;
     return true;
   }
 
   pollMs(usedBytes: number): number {
-    return usedBytes < this.#thresholdBytes - MIN_HEADROOM_BYTES ? RELAXED_POLL_MS : POLL_MS;
+    return usedBytes < this.#thresholdBytes - MIN_HEADROOM_BYTES ? SLOW_POLL_MS : POLL_MS;
   }
 }
 

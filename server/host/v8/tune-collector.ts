@@ -15,7 +15,7 @@ const HEAP_GROWING_PERCENT = 60;
 /** Buffer memory above this threshold increases the allowed growth. */
 const BUFFER_THRESHOLD_BYTES = 64 * 1024 * 1024;
 /** The fraction of the buffer memory above the threshold that is added to the allowed growth. */
-const BUFFER_GROWTH = 1 / 8;
+const BUFFER_GROWTH_SHARE = 1 / 8;
 const POLL_INTERVAL_MS = 2000;
 /** Two full collections within this time mean that a bulk load is running. */
 const BULK_GAP_MS = 500;
@@ -23,7 +23,7 @@ const BULK_GAP_MS = 500;
  * For this long after a bulk load is detected, more may be allocated between two full collections: a fraction of the
  * memory, up to a maximum.
  */
-const BULK_MS = 10_000;
+const BULK_DURATION_MS = 10_000;
 const BULK_MEMORY_SHARE = 1 / 16;
 const MAX_BULK_BYTES = 64 * 1024 * 1024;
 
@@ -55,7 +55,7 @@ export function tuneCollector(): void {
  * times a second. So would a member that receives tens of megabytes a second, unless it is allowed `bulkBytes`.
  */
 export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes = 0): number {
-  const extraBytes = Math.max(bulkBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH);
+  const extraBytes = Math.max(bulkBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH_SHARE);
   const factor = 1 + (100 * extraBytes) / heapBytes / HEAP_GROWING_PERCENT;
   // Round to a few distinct values, because Node caches the compiled code of threads separately for each value.
   return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
@@ -64,17 +64,17 @@ export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes
 /** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load. */
 function startAdjustingHeapGrowth(): void {
   const bulkBytes = Math.min(machineMemoryBytes() * BULK_MEMORY_SHARE, MAX_BULK_BYTES);
-  let [current, lastMajorMs, bulkUntilMs] = [0, -Infinity, 0];
+  let [currentPercent, lastMajorMs, bulkUntilMs] = [0, -Infinity, 0];
   const adjust = (): void => {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
     const percent = growingPercent(heapBytes, bufferBytes, performance.now() < bulkUntilMs ? bulkBytes : 0);
-    if (percent !== current) setFlagsFromString(`--heap-growing-percent=${String(percent)}`);
-    current = percent;
+    if (percent !== currentPercent) setFlagsFromString(`--heap-growing-percent=${String(percent)}`);
+    currentPercent = percent;
   };
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       if (gcKind(entry) !== constants.NODE_PERFORMANCE_GC_MAJOR) continue;
-      if (entry.startTime - lastMajorMs < BULK_GAP_MS) bulkUntilMs = entry.startTime + BULK_MS;
+      if (entry.startTime - lastMajorMs < BULK_GAP_MS) bulkUntilMs = entry.startTime + BULK_DURATION_MS;
       lastMajorMs = entry.startTime;
       adjust();
     }

@@ -2,9 +2,9 @@ import type { Certificate } from "./certificate.ts";
 import { checkNameConstraints } from "./name-constraints.ts";
 
 /** The role of the remote side of a connection, as the object identifier of an extended key usage. */
-export type Purpose = typeof SERVER | typeof CLIENT;
-export const SERVER = "1.3.6.1.5.5.7.3.1";
-export const CLIENT = "1.3.6.1.5.5.7.3.2";
+export type Purpose = typeof SERVER_AUTH | typeof CLIENT_AUTH;
+export const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
+export const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 const ANY_PURPOSE = "2.5.29.37.0";
 
 /** The parameters of chain verification. */
@@ -96,10 +96,10 @@ class ChainSearch {
    * Appends a certificate to a partial chain and searches for its issuers. Returns the reason for rejection, or
    * undefined if the chain can be completed.
    */
-  extend(below: readonly Certificate[], last: Certificate): string | undefined {
+  extend(partialChain: readonly Certificate[], last: Certificate): string | undefined {
     const { trusted, checks = CHAIN_CHECKS } = this.#rules;
     const isTrusted = trusted.some(({ x509 }) => x509.raw.equals(last.x509.raw));
-    const chain = [...below, last];
+    const chain = [...partialChain, last];
     const position = { chain, last, isTrusted, rules: this.#rules };
     const reason = runChecks(checks.perCertificate, position);
     if (reason !== undefined) return reason;
@@ -160,9 +160,9 @@ function checkCriticalExtensions({ last }: ChainPosition): string | undefined {
 
 function checkValidityPeriod({ last: { x509 }, rules: { nowMs } }: ChainPosition): string | undefined {
   const { validFromDate, validToDate } = x509;
-  const isEarly = nowMs < validFromDate.getTime();
-  if (!isEarly && nowMs <= validToDate.getTime()) return undefined;
-  const limit = isEarly ? `before ${formatTime(validFromDate)}` : `after ${formatTime(validToDate)}`;
+  const isNotYetValid = nowMs < validFromDate.getTime();
+  if (!isNotYetValid && nowMs <= validToDate.getTime()) return undefined;
+  const limit = isNotYetValid ? `before ${formatTime(validFromDate)}` : `after ${formatTime(validToDate)}`;
   return `x509: certificate has expired or is not yet valid: current time ${formatTime(new Date(nowMs))} is ${limit}`;
 }
 
@@ -204,8 +204,8 @@ function checkExtendedKeyUsage({ chain, rules }: ChainPosition): string | undefi
 function checkChainNameConstraints({ chain }: ChainPosition): string | undefined {
   for (const [index, { constraints }] of chain.entries()) {
     if (!constraints) continue;
-    for (const below of chain.slice(0, index)) {
-      const reason = checkNameConstraints(constraints, below.names);
+    for (const descendant of chain.slice(0, index)) {
+      const reason = checkNameConstraints(constraints, descendant.names);
       if (reason === undefined) continue;
       return `x509: a root or intermediate certificate is not authorized to sign for this name: ${reason}`;
     }

@@ -27,7 +27,7 @@ export interface SelfSignedFiles {
  * Returns the certificate for --auto-tls and --peer-auto-tls, and generates a self-signed one if none exists. Clients
  * cannot verify it, so it protects against eavesdropping but not against impersonation.
  */
-export async function selfSigned(options: SelfSignedOptions): Promise<SelfSignedFiles> {
+export async function ensureSelfSignedCertificate(options: SelfSignedOptions): Promise<SelfSignedFiles> {
   const { folder, logger } = options;
   const certFile = join(folder, "cert.pem");
   const keyFile = join(folder, "key.pem");

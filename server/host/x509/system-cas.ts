@@ -16,15 +16,15 @@ const BUNDLE_FILES = [
 /** The folders that hold one file per CA. All of them are read. */
 const CERTIFICATE_FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
-let isDone = false;
+let hasLoadedSystemCAs = false;
 
 /**
  * Makes connections without a CA file trust the system's CAs, as Go programs do, instead of Node's built-in list. If
  * the system has no CAs, Node's list stays.
  */
 export function trustSystemCAs(): void {
-  if (isDone) return;
-  isDone = true;
+  if (hasLoadedSystemCAs) return;
+  hasLoadedSystemCAs = true;
   const caCertificates = readSystemCAs(process.env);
   if (caCertificates.length > 0) setDefaultCACertificates([...caCertificates, ...getCACertificates("extra")]);
 }

@@ -52,11 +52,11 @@ export class ClientHttp {
     // /debug/vars is left out, because it would expose the flags to clients that have presented no certificate.
     this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, metrics })));
     this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check })));
-    const pages = httpHandler(sources);
+    const nonGatewayHandler = httpHandler(sources);
     const all = withCleanPathRedirect((request, response) => {
       const active = this.#active;
-      const isGateway = active !== undefined && Gateway.owns(request.url ?? "/");
-      return isGateway ? active.gateway.handle(request, response) : pages(request, response);
+      const isGateway = active !== undefined && Gateway.handlesPath(request.url ?? "/");
+      return isGateway ? active.gateway.handle(request, response) : nonGatewayHandler(request, response);
     });
     this.all = withNormalizedTarget(accessControl(this.#access, all));
   }
@@ -76,7 +76,7 @@ export class ClientHttp {
    * closed.
    */
   readonly upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
-    if (this.#active && Gateway.owns(request.url ?? "/") && mayUpgrade(this.#access, request)) {
+    if (this.#active && Gateway.handlesPath(request.url ?? "/") && mayUpgrade(this.#access, request)) {
       this.#active.gateway.upgrade(request, socket, head);
     } else socket.destroy();
   };

@@ -77,12 +77,12 @@ export class ClientPort {
   readonly #config: Config;
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
-  readonly #connectionLimit: ConnectionLimiter;
+  readonly #connectionLimiter: ConnectionLimiter;
   readonly #listeners: SharedListener[] = [];
   readonly #urls: ServerUrl[] = [];
-  readonly #early = new EarlyConnections();
-  readonly #earlyProbes = new EarlyConnections();
-  #plainConnections = 0;
+  readonly #earlyConnections = new EarlyConnections();
+  readonly #earlyProbeConnections = new EarlyConnections();
+  #plaintextConnections = 0;
   #grpc: GrpcServer | undefined;
   #http: HttpServers | undefined;
   #probes: HttpServers | undefined;
@@ -94,7 +94,7 @@ export class ClientPort {
     this.#guard = guard;
     this.accounts = clientAccounts(logger);
     const { clientConnections } = computeMaxConnections(openFilesMax());
-    this.#connectionLimit = new ConnectionLimiter(clientConnections, () => {
+    this.#connectionLimiter = new ConnectionLimiter(clientConnections, () => {
       logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {
         limit: clientConnections,
       });
@@ -102,8 +102,8 @@ export class ClientPort {
   }
 
   /** The number of open plaintext connections on addresses that accept both TLS and plaintext. */
-  get plainConnections(): number {
-    return this.#plainConnections;
+  get plaintextConnections(): number {
+    return this.#plaintextConnections;
   }
 
   /** Binds all client, HTTP and metrics URLs. Rejects with an error that names the URL that cannot be bound. */
@@ -126,7 +126,7 @@ export class ClientPort {
    */
   startProbes(probes: HttpResponder): void {
     this.#probes = httpServers(this.#guard, probes, this.accounts);
-    this.#earlyProbes.start();
+    this.#earlyProbeConnections.start();
   }
 
   /**
@@ -135,7 +135,7 @@ export class ClientPort {
    */
   startHttp(http: HttpServices): void {
     this.#createHttpServers(http);
-    this.#early.start();
+    this.#earlyConnections.start();
   }
 
   /** Starts serving HTTP and gRPC, beginning with the connections that have been waiting. */
@@ -152,7 +152,7 @@ export class ClientPort {
       maxReceiveBytes: maxMessageBytes(this.#config),
       maxConcurrentStreams: this.#config.maxConcurrentStreams,
       maxTlsStreams: this.#config.compatibility.maxTlsStreams,
-      unreadableText: this.#config.compatibility.unreadableText,
+      unreadableText: this.#config.compatibility.decodeErrorText,
       keepaliveTimeMs: this.#config.grpcKeepaliveIntervalMs,
       keepaliveTimeoutMs: this.#config.grpcKeepaliveTimeoutMs,
       // In etcd, 0 selects grpc-go's default of five minutes.
@@ -166,7 +166,7 @@ export class ClientPort {
       ...(services.onCallStart && { onCallStart: services.onCallStart }),
       ...(services.onCallEnd && { onCallEnd: services.onCallEnd }),
     });
-    this.#early.start();
+    this.#earlyConnections.start();
     for (const url of this.#urls) {
       this.#logger.info("ready to serve client requests", { address: url.text });
       const message = isTlsUrl(url)
@@ -211,21 +211,21 @@ export class ClientPort {
   async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: UrlRoles): Promise<void> {
     const url = must(urls[0], "there is a URL to bind");
     const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
-    const count = (socket: Socket): void => {
-      this.accounts.countOpen(socket);
-      if (security === "both") this.#countIfPlain(socket);
+    const trackConnection = (socket: Socket): void => {
+      this.accounts.chargeSocketOverhead(socket);
+      if (security === "both") this.#countIfPlaintext(socket);
     };
     const protocols: Protocols = {
       guard: this.#guard,
-      limiter: this.#connectionLimit,
+      limiter: this.#connectionLimiter,
       accounts: this.accounts,
       http1: (socket) => {
-        count(socket);
+        trackConnection(socket);
         if (http === "none") socket.destroy();
         else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http1"));
       },
       http2: (socket: Socket) => {
-        count(socket);
+        trackConnection(socket);
         if (grpc) this.#whenStarted("all", socket, () => this.#serveGrpc(socket));
         else if (http === "none") socket.destroy();
         else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http2"));
@@ -235,7 +235,7 @@ export class ClientPort {
       },
     };
     const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
-      alsoPlain: security === "both",
+      acceptsPlaintext: security === "both",
     });
     try {
       await bindUrl(listener, url);
@@ -248,10 +248,10 @@ export class ClientPort {
     this.#urls.push(...urls);
   }
 
-  #countIfPlain(socket: Socket): void {
+  #countIfPlaintext(socket: Socket): void {
     if (socket.destroyed || isSecure(socket)) return;
-    this.#plainConnections++;
-    socket.once("close", () => this.#plainConnections--);
+    this.#plaintextConnections++;
+    socket.once("close", () => this.#plaintextConnections--);
   }
 
   #serveGrpc(socket: Socket): void {
@@ -260,6 +260,6 @@ export class ClientPort {
   }
 
   #whenStarted(kind: HttpRoutes, socket: Socket, serve: () => void): void {
-    (kind === "probes" ? this.#earlyProbes : this.#early).add(socket, serve);
+    (kind === "probes" ? this.#earlyProbeConnections : this.#earlyConnections).add(socket, serve);
   }
 }

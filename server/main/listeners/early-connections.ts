@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { after } from "../../timers/after.ts";
 
 /** How often waiting connections are checked for clients that have disconnected. */
-const SWEEP_MS = 1000;
+const SWEEP_INTERVAL_MS = 1000;
 
 /**
  * Connections that wait until the member serves. That lasts as long as there is no quorum, so the sockets of probes that have
@@ -11,13 +11,13 @@ const SWEEP_MS = 1000;
 export class EarlyConnections {
   readonly #waiting = new Map<Socket, () => void>();
   #isStarted = false;
-  #isSweepDue = false;
+  #isSweepScheduled = false;
 
   /** Calls `serve` once `start` has been called, unless the client disconnects before that. */
   add(socket: Socket, serve: () => void): void {
     if (this.#isStarted) return serve();
     this.#waiting.set(socket, serve);
-    this.#sweepLater();
+    this.#scheduleSweep();
   }
 
   start(): void {
@@ -26,20 +26,20 @@ export class EarlyConnections {
     this.#waiting.clear();
   }
 
-  #sweepLater(): void {
-    if (this.#isSweepDue || this.#waiting.size === 0) return;
-    this.#isSweepDue = true;
-    after(SWEEP_MS, () => this.#sweep(), { keepsAlive: false });
+  #scheduleSweep(): void {
+    if (this.#isSweepScheduled || this.#waiting.size === 0) return;
+    this.#isSweepScheduled = true;
+    after(SWEEP_INTERVAL_MS, () => this.#sweep(), { keepsAlive: false });
   }
 
   #sweep(): void {
-    this.#isSweepDue = false;
+    this.#isSweepScheduled = false;
     for (const socket of this.#waiting.keys()) {
       if (!socket.destroyed && !hasInputEnded(socket)) continue;
       this.#waiting.delete(socket);
       socket.destroy();
     }
-    this.#sweepLater();
+    this.#scheduleSweep();
   }
 }
 

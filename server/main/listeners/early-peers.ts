@@ -8,8 +8,8 @@ import type { PeerServer } from "./peer-server.ts";
  * How long to wait for peers to dial. Both values exceed the peers' delay between two attempts (`transport/dial-backoff`).
  * The short one covers a closed port on loopback. The long one also covers proxies and host names that did not resolve.
  */
-const LOOPBACK_LISTEN_MS = 300;
-const LISTEN_MS = 1200;
+const LOOPBACK_DIAL_WINDOW_MS = 300;
+const DIAL_WINDOW_MS = 1200;
 
 /**
  * Finds the running members that are trying to reach this one before it has started. Waits long enough for each of them
@@ -29,5 +29,5 @@ export async function earlyPeers(
  */
 export function peerDialWindowMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
   const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));
-  return isLocal ? LOOPBACK_LISTEN_MS : LISTEN_MS;
+  return isLocal ? LOOPBACK_DIAL_WINDOW_MS : DIAL_WINDOW_MS;
 }

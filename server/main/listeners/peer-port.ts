@@ -35,7 +35,7 @@ export class PeerPort {
   readonly #config: Pick<Config, "listenPeerUrls">;
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
-  readonly #connectionLimit: ConnectionLimiter;
+  readonly #connectionLimiter: ConnectionLimiter;
   readonly #handshakeAccounts = new SocketAccounts(
     new ClientMemory({ responseBudgetBytes: Infinity, maxClientBytes: MAX_PEER_HANDSHAKE_BYTES }, nodeClock),
   );
@@ -53,7 +53,7 @@ export class PeerPort {
       const message = "too many connections to the peer port; closing those that are not from known members";
       logger.warn(message, { limit: peerConnections });
     };
-    this.#connectionLimit = new ConnectionLimiter(peerConnections, onFull, { prefersTrusted: true });
+    this.#connectionLimiter = new ConnectionLimiter(peerConnections, onFull, { prefersTrusted: true });
     this.#server.on("request", this.#onEarlyRequest);
   }
 
@@ -64,7 +64,7 @@ export class PeerPort {
       const listener = new SharedListener(
         {
           guard: this.#guard,
-          limiter: this.#connectionLimit,
+          limiter: this.#connectionLimiter,
           accounts: this.#handshakeAccounts,
           http1: (socket) => this.#server.emit("connection", socket),
           // Peers use only HTTP/1.1.
@@ -74,7 +74,7 @@ export class PeerPort {
           },
         },
         urls.some(isTlsUrl) ? tls : undefined,
-        { alsoPlain: !urls.every(isTlsUrl) },
+        { acceptsPlaintext: !urls.every(isTlsUrl) },
       );
       try {
         await bindUrl(listener, url);
@@ -110,7 +110,7 @@ export class PeerPort {
    * Marks a connection as coming from a cluster member, so that it is not closed when the connection limit is reached.
    */
   trust(connection: Socket): void {
-    this.#connectionLimit.trust(connection);
+    this.#connectionLimiter.trust(connection);
   }
 
   readonly #onEarlyRequest: RequestListener = (request, response) => {

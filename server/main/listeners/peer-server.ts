@@ -75,8 +75,8 @@ export class PeerServer {
 
   /** Returns the function that starts consensus for the recovered member. */
   async prepare(settings: PeerSettings): Promise<NodeDependencies["openLog"]> {
-    const logs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
-    return (start, components) => this.#open(start, components, settings, logs);
+    const knownLogs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
+    return (start, components) => this.#openConsensus(start, components, settings, knownLogs);
   }
 
   /** Closes all peer connections. */
@@ -89,7 +89,7 @@ export class PeerServer {
     this.#port.start(handler);
   }
 
-  #open(start: LogStart, components: LogComponents, settings: PeerSettings, logs: KnownLogs): Log {
+  #openConsensus(start: LogStart, components: LogComponents, settings: PeerSettings, knownLogs: KnownLogs): Log {
     const { logger, metrics, onFatal: onFailure } = this.#options;
     const clock = memberClock;
     const tls = withServerName(peerClientTls(this.#options.tls, logger), settings.serverName);
@@ -107,7 +107,7 @@ export class PeerServer {
           ...settings,
           handlers,
           peers,
-          logs,
+          logs: knownLogs,
           clock,
           logger,
           tls,

@@ -46,8 +46,8 @@ async function resolveTlsFiles(
   if (tls.certFile !== undefined) return tls;
   if (!tls.autoTls) return undefined;
   // Imported lazily, because the certificate library takes 25 MB and 200 ms to load.
-  const { selfSigned } = await import("../../host/x509/self-signed.ts");
-  const generated = await selfSigned({
+  const { ensureSelfSignedCertificate } = await import("../../host/x509/self-signed.ts");
+  const generated = await ensureSelfSignedCertificate({
     folder: join(config.dataDir, "fixtures", port),
     hosts: urls.flatMap((url) => ("host" in url ? [url.host] : [])),
     validityYears: config.selfSignedCertValidityYears,

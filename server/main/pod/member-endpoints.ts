@@ -31,12 +31,12 @@ export interface MemberEndpoints {
  * Creates the handler for the peer port. It always serves the operator's two endpoints, and serves etcd's peer protocol
  * while a member is running.
  */
-export function memberPeerHandler(handler: SimpleHandler, raft: () => PeerHandler | undefined): PeerHandler {
+export function memberPeerHandler(handler: SimpleHandler, getRaftHandler: () => PeerHandler | undefined): PeerHandler {
   const fallback = httpHandler(handler, (path) => path === PERMIT_PATH);
   return (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
     const isOperatorPath = path === IDENTITY_PATH || path === PERMIT_PATH;
-    return ((!isOperatorPath && raft()) || fallback)(request, response);
+    return ((!isOperatorPath && getRaftHandler()) || fallback)(request, response);
   };
 }
 
@@ -72,9 +72,9 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
 
 async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: SimpleRequest): Promise<SimpleResponse> {
   if (body === undefined) return errorResponse(413, `a permit must not exceed ${String(MAX_BODY_BYTES)} bytes`);
-  const permit = readPermit(body, isSigned);
-  if ("refusal" in permit) return errorResponse(permit.status, permit.refusal);
-  const refusal = await offer(permit.permit);
+  const parsed = readPermit(body, isSigned);
+  if ("refusal" in parsed) return errorResponse(parsed.status, parsed.refusal);
+  const refusal = await offer(parsed.permit);
   return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
 }
 

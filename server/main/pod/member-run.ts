@@ -14,7 +14,7 @@ import { pause } from "../../ports/pause.ts";
 import { isSamePermit, type Permit } from "../../data-dir/permits/permit.ts";
 import { validatePermit, type PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
 import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
-import { discardReplaced, finishReplacement, replaceData } from "../../data-dir/restore/replacement.ts";
+import { discardReplacedData, finishReplacement, replaceData } from "../../data-dir/restore/replacement.ts";
 import { discardData, readVolume, writeOwnerFile } from "../../data-dir/permits/volume-files.ts";
 import {
   adoptableOwner,
@@ -187,8 +187,8 @@ export class MemberRun {
       assert(previousOwner, "an Adopt permit is rejected if the volume has no adoptable owner");
       return { ...previousOwner, permit: { ...previousOwner.permit, clusterUid: permit.clusterUid } };
     }
-    const isReplaced = hasPreparedRestore(recipient, this.#contents);
-    if (owner.kind !== "present" || isReplaced) return { state: "granted", permit };
+    const willReplaceData = hasPreparedRestore(recipient, this.#contents);
+    if (owner.kind !== "present" || willReplaceData) return { state: "granted", permit };
     const { content } = owner;
     return { state: "granted", permit, before: content.state === "started" ? content.member : content.before };
   }
@@ -315,7 +315,7 @@ export class MemberRun {
     // The data that a restore replaced may be needed until the member is published.
     await node.published;
     if (this.#isStopping) return;
-    if (await discardReplaced(nodeDisk, this.#folder)) {
+    if (await discardReplacedData(nodeDisk, this.#folder)) {
       logger.info("removed files left in the volume by an in-place restore");
     }
   }

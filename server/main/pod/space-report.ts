@@ -23,9 +23,9 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
   return {
     keys: mvcc.keyCount,
     oldRevisions: Math.max(0, sizes.rows - lessor.leaseCount - mvcc.keyCount),
-    indexBytes: indexMemory.bytes,
+    indexBytes: indexMemory.usedBytes,
     indexLimitBytes: indexMemory.limitBytes,
-    isMemoryFull: indexMemory.hasCausedAlarm || indexMemory.isFull,
+    isMemoryFull: indexMemory.hasCausedNoSpaceAlarm || indexMemory.isFull,
     isDefragmenting: stats.disk.defragsRunning > 0,
     hasDefragmentationFailed: node.hasDefragmentationFailed,
     volumeFreeBytes,
@@ -34,15 +34,15 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
 
 /** Each call returns the last reading of a folder's free space and starts the next, so a slow disk delays no response. */
 export function freeSpaceGauge(folder: string): () => number | undefined {
-  let [reading, isReading]: [number | undefined, boolean] = [undefined, false];
+  let [lastFreeBytes, isReading]: [number | undefined, boolean] = [undefined, false];
   const read = async (): Promise<void> => {
     isReading = true;
-    reading = await freeBytes(folder).catch(() => undefined);
+    lastFreeBytes = await freeBytes(folder).catch(() => undefined);
     isReading = false;
   };
   void read();
   return () => {
     if (!isReading) void read();
-    return reading;
+    return lastFreeBytes;
   };
 }

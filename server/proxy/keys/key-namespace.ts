@@ -39,7 +39,7 @@ export class KeyNamespace {
 
   /** Maps a client's interval to the prefixed interval in the cluster. */
   interval({ key, rangeEnd }: KeyInterval): KeyInterval {
-    return { key: concatBytes([this.#prefix, key]), rangeEnd: this.#end(rangeEnd) };
+    return { key: concatBytes([this.#prefix, key]), rangeEnd: this.#prefixRangeEnd(rangeEnd) };
   }
 
   /** Returns the key without the prefix, or undefined if the key is outside the namespace. */
@@ -64,9 +64,9 @@ export class KeyNamespace {
   txn(request: TxnRequest): TxnRequest {
     return {
       ...request,
-      compare: request.compare.map((compare) => this.#compare(compare)),
-      success: request.success.map((operation) => this.#operation(operation)),
-      failure: request.failure.map((operation) => this.#operation(operation)),
+      compare: request.compare.map((compare) => this.#prefixCompare(compare)),
+      success: request.success.map((operation) => this.#prefixOperation(operation)),
+      failure: request.failure.map((operation) => this.#prefixOperation(operation)),
     };
   }
 
@@ -105,16 +105,16 @@ export class KeyNamespace {
     return this.interval(interval);
   }
 
-  #end(rangeEnd: Uint8Array): Uint8Array {
+  #prefixRangeEnd(rangeEnd: Uint8Array): Uint8Array {
     if (rangeEnd.length === 0) return rangeEnd;
     return isOpenEnded(rangeEnd) ? prefixEnd(this.#prefix) : concatBytes([this.#prefix, rangeEnd]);
   }
 
-  #compare(compare: Compare): Compare {
+  #prefixCompare(compare: Compare): Compare {
     return { ...compare, ...this.#prefixNonEmpty(compare) };
   }
 
-  #operation(operation: RequestOp): RequestOp {
+  #prefixOperation(operation: RequestOp): RequestOp {
     const { request } = operation;
     switch (request.case) {
       case "requestRange":

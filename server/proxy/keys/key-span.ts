@@ -23,6 +23,6 @@ export function spansOverlap(a: KeySpan, b: KeySpan): boolean {
 }
 
 /** Whether a key lies within a span. */
-export function spanHas({ from, to }: KeySpan, key: ByteString): boolean {
+export function spanContains({ from, to }: KeySpan, key: ByteString): boolean {
   return from <= key && (to === undefined || key < to);
 }

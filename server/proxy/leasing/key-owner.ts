@@ -39,7 +39,7 @@ export class KeyOwner {
       // Other reads wait for this acquisition too, so canceling this caller must not cancel it.
       const response = await kv.txn(txn, originWith({ hasleader: origin.metadata("hasleader") }));
       const found = rangeResponseAt(response, 0)?.kvs[0];
-      const revision = ownedSince(response, leaseId);
+      const revision = ownershipRevision(response, leaseId);
       if (revision === undefined) keys.postpone(key);
       else acquisition.commit(revision, found);
       return singleKeyResponse(request, found, response.header);
@@ -58,9 +58,9 @@ export class KeyOwner {
    */
   async release(key: Uint8Array, revision: bigint): Promise<void> {
     const { kv, keys, layout, timing, leaseId } = this.#dependencies;
-    const session = leaseId();
+    const sessionLeaseId = leaseId();
     const release = keys.beginRelease(key, revision);
-    const isSameSession = (): boolean => session !== undefined && leaseId() === session;
+    const isSameSession = (): boolean => sessionLeaseId !== undefined && leaseId() === sessionLeaseId;
     try {
       while (isSameSession()) {
         try {
@@ -95,7 +95,7 @@ export class KeyOwner {
 }
 
 /** Returns the create revision of this session's leasing key, or undefined if this proxy does not own the key. */
-function ownedSince(response: TxnResponse, leaseId: bigint): bigint | undefined {
+function ownershipRevision(response: TxnResponse, leaseId: bigint): bigint | undefined {
   if (response.succeeded) return response.header?.revision;
   // An earlier attempt may have succeeded even though its response was lost.
   const leasingRecord = rangeResponseAt(response, 1)?.kvs[0];

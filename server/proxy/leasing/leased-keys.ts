@@ -1,13 +1,13 @@
 import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
 import type { KeyValue } from "../../proto/gen/kv_pb.js";
 import type { KeyInterval } from "../keys/key-namespace.ts";
-import { spanHas, spanOf, type KeySpan } from "../keys/key-span.ts";
+import { spanContains, spanOf, type KeySpan } from "../keys/key-span.ts";
 import { OwnedKey } from "./owned-key.ts";
 
 /**
  * The most keys that a proxy owns. Each adds a leasing key to the cluster, and all of those are attached to one lease.
  */
-const MAX_OWNED = 8192;
+const MAX_OWNED_KEYS = 8192;
 /** A key that has not been read for this long may be released to make space for another. */
 const IDLE_MS = 60_000;
 /**
@@ -16,7 +16,7 @@ const IDLE_MS = 60_000;
  */
 const POSTPONE_MS = 2000;
 /** The most keys whose acquisition is postponed. The oldest entry is evicted first. */
-const MAX_POSTPONED = 8192;
+const MAX_POSTPONED_KEYS = 8192;
 
 /** An attempt to acquire a key. The caller must always call `finish`. */
 export interface Acquisition {
@@ -25,10 +25,10 @@ export interface Acquisition {
   finish(): void;
 }
 
-interface Pending {
+interface PendingAcquisition {
   readonly finished: PromiseWithResolvers<void>;
   /** Any ownership whose leasing key was created at or before this revision has already ended. */
-  endedUpTo: bigint;
+  endedUpToRevision: bigint;
 }
 
 /**
@@ -40,12 +40,12 @@ export class LeasedKeys {
   readonly #maxOwned: number;
   /** Ordered from least to most recently read. */
   readonly #owned = new Map<ByteString, OwnedKey>();
-  readonly #acquiring = new Map<ByteString, Pending>();
+  readonly #acquiring = new Map<ByteString, PendingAcquisition>();
   readonly #releasing = new Map<ByteString, number>();
   readonly #postponed = new Map<ByteString, number>();
   readonly #blockedSpans = new Set<readonly KeySpan[]>();
 
-  constructor(nowMs: () => number, maxOwned = MAX_OWNED) {
+  constructor(nowMs: () => number, maxOwned = MAX_OWNED_KEYS) {
     this.#nowMs = nowMs;
     this.#maxOwned = maxOwned;
   }
@@ -89,7 +89,7 @@ export class LeasedKeys {
     const id = byteString(key);
     if (this.#owned.size + this.#acquiring.size >= this.#maxOwned) return false;
     if (this.#owned.has(id) || this.#acquiring.has(id) || this.#releasing.has(id)) return false;
-    for (const spans of this.#blockedSpans) if (spans.some((span) => spanHas(span, id))) return false;
+    for (const spans of this.#blockedSpans) if (spans.some((span) => spanContains(span, id))) return false;
     const notBeforeMs = this.#postponed.get(id);
     if (notBeforeMs === undefined) return true;
     if (this.#nowMs() < notBeforeMs) return false;
@@ -104,11 +104,11 @@ export class LeasedKeys {
 
   beginAcquisition(key: Uint8Array): Acquisition {
     const id = byteString(key);
-    const pending: Pending = { finished: Promise.withResolvers(), endedUpTo: -1n };
+    const pending: PendingAcquisition = { finished: Promise.withResolvers(), endedUpToRevision: -1n };
     this.#acquiring.set(id, pending);
     return {
       commit: (revision, kv) => {
-        const isObsolete = revision <= pending.endedUpTo || this.#acquiring.get(id) !== pending;
+        const isObsolete = revision <= pending.endedUpToRevision || this.#acquiring.get(id) !== pending;
         if (!isObsolete) this.#owned.set(id, new OwnedKey(revision, kv, this.#nowMs()));
       },
       finish: () => {
@@ -122,21 +122,21 @@ export class LeasedKeys {
    * Ends any ownership of a key whose leasing key was created at or before `upTo`. This includes an acquisition whose
    * response has not arrived yet.
    */
-  endOwnership(key: Uint8Array, upTo: bigint): void {
+  endOwnership(key: Uint8Array, upToRevision: bigint): void {
     const id = byteString(key);
     const owned = this.#owned.get(id);
-    if (owned && owned.revision <= upTo) this.#owned.delete(id);
+    if (owned && owned.revision <= upToRevision) this.#owned.delete(id);
     const pending = this.#acquiring.get(id);
-    if (pending && pending.endedUpTo < upTo) pending.endedUpTo = upTo;
+    if (pending && pending.endedUpToRevision < upToRevision) pending.endedUpToRevision = upToRevision;
   }
 
   /**
    * Ends ownership like `endOwnership`, and blocks new acquisitions until `finish` is called, because the leasing key
    * may still exist.
    */
-  beginRelease(key: Uint8Array, upTo: bigint): { finish(): void } {
+  beginRelease(key: Uint8Array, upToRevision: bigint): { finish(): void } {
     const id = byteString(key);
-    this.endOwnership(key, upTo);
+    this.endOwnership(key, upToRevision);
     this.#releasing.set(id, (this.#releasing.get(id) ?? 0) + 1);
     return {
       finish: () => {
@@ -152,7 +152,7 @@ export class LeasedKeys {
     const id = byteString(key);
     this.#postponed.delete(id);
     this.#postponed.set(id, this.#nowMs() + POSTPONE_MS);
-    if (this.#postponed.size <= MAX_POSTPONED) return;
+    if (this.#postponed.size <= MAX_POSTPONED_KEYS) return;
     for (const oldest of this.#postponed.keys()) {
       this.#postponed.delete(oldest);
       return;

@@ -65,19 +65,19 @@ export function leasingKv({ prefix, leases, logger, timing = realTiming, ...upst
   const session = new LeasingSession({
     leases,
     openWatch: upstream.openWatch,
-    keys: layout.all,
+    keys: layout.allLeasingKeys,
     checkReadAccess: () =>
-      upstream.kv.range(create(RangeRequestSchema, { key: layout.all.key, countOnly: true }), NO_ORIGIN),
+      upstream.kv.range(create(RangeRequestSchema, { key: layout.allLeasingKeys.key, countOnly: true }), NO_ORIGIN),
     timing,
     logger,
     onEvents: (events) => owner.onEvents(events),
     onEnd: () => keys.forgetAll(),
   });
   const lookUpOwned: OwnedKeyLookup = (key) => (session.leaseId === undefined ? undefined : keys.read(key));
-  const reads = { ...dependencies, owner, latest, lookUpOwned };
-  const changes = withLeasingWrites(kv, writes);
-  const txn = createTxnHandler(changes, lookUpOwned, latest);
-  return { kv: { ...changes, range: createRangeHandler(reads), txn }, close: () => session.close() };
+  const rangeDependencies = { ...dependencies, owner, latest, lookUpOwned };
+  const writeKv = withLeasingWrites(kv, writes);
+  const txn = createTxnHandler(writeKv, lookUpOwned, latest);
+  return { kv: { ...writeKv, range: createRangeHandler(rangeDependencies), txn }, close: () => session.close() };
 }
 
 /** Creates the range handler, which serves owned keys locally and sends other reads to the cluster. */
@@ -95,12 +95,12 @@ function createRangeHandler(dependencies: {
     await keys.pendingAcquisition(request.key);
     const owned = lookUpOwned(request.key);
     if (owned) return singleKeyResponse(request, owned.kv, latest.header);
-    const session = leaseId();
-    if (session !== undefined && !request.serializable && keys.mayAcquire(request.key)) {
-      return owner.acquire(request, session, origin);
+    const sessionLeaseId = leaseId();
+    if (sessionLeaseId !== undefined && !request.serializable && keys.mayAcquire(request.key)) {
+      return owner.acquire(request, sessionLeaseId, origin);
     }
-    const idle = keys.evictionCandidate();
-    if (idle) void owner.release(idle[0], idle[1].revision);
+    const evictionCandidate = keys.evictionCandidate();
+    if (evictionCandidate) void owner.release(evictionCandidate[0], evictionCandidate[1].revision);
     return kv.range(request, origin);
   };
 }
@@ -121,7 +121,7 @@ function createTxnHandler(kv: UpstreamKv, lookUpOwned: OwnedKeyLookup, latest: L
  */
 function withLeasingWrites(kv: UpstreamKv, writes: LeasingWrites): UpstreamKv {
   const runOperation = async (request: RequestOp["request"], origin: Origin) => {
-    const { header, responses } = await writes.change([create(RequestOpSchema, { request })], origin);
+    const { header, responses } = await writes.write([create(RequestOpSchema, { request })], origin);
     return { header, response: responses[0]?.response };
   };
   return {

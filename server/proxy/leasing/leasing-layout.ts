@@ -10,12 +10,12 @@ const OPEN_END = Uint8Array.of(0);
  */
 export class LeasingLayout {
   /** All leasing keys. */
-  readonly all: KeyInterval;
+  readonly allLeasingKeys: KeyInterval;
   readonly #namespace: KeyNamespace;
 
   constructor(prefix: Uint8Array) {
     this.#namespace = new KeyNamespace(prefix);
-    this.all = this.#namespace.interval({ key: NO_BYTES, rangeEnd: OPEN_END });
+    this.allLeasingKeys = this.#namespace.interval({ key: NO_BYTES, rangeEnd: OPEN_END });
   }
 
   leasingKey(key: Uint8Array): Uint8Array {
@@ -39,8 +39,8 @@ export class LeasingLayout {
 
   #overlapWithLeasingKeys(keys: KeyInterval): KeyInterval | undefined {
     if (keys.rangeEnd.length === 0) return undefined;
-    const key = compareBytes(keys.key, this.all.key) < 0 ? this.all.key : keys.key;
-    const rangeEnd = earlierEnd(keys.rangeEnd, this.all.rangeEnd);
+    const key = compareBytes(keys.key, this.allLeasingKeys.key) < 0 ? this.allLeasingKeys.key : keys.key;
+    const rangeEnd = earlierEnd(keys.rangeEnd, this.allLeasingKeys.rangeEnd);
     return isOpenEnded(rangeEnd) || compareBytes(key, rangeEnd) < 0 ? { key, rangeEnd } : undefined;
   }
 }

@@ -50,7 +50,7 @@ interface Session {
  */
 export class LeasingSession {
   readonly #options: LeasingSessionOptions;
-  readonly #close = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #ended: Promise<void>;
   #session: Session | undefined;
 
@@ -67,13 +67,13 @@ export class LeasingSession {
 
   /** Releases all keys. Resolves when the cluster has revoked the lease, or when that fails or times out. */
   async close(): Promise<void> {
-    this.#close.abort();
+    this.#closeController.abort();
     await Promise.race([this.#ended, this.#options.timing.sleep(CLOSE_TIMEOUT_MS)]);
   }
 
   async #run(): Promise<void> {
     const { timing, logger } = this.#options;
-    const { signal } = this.#close;
+    const { signal } = this.#closeController;
     let lastLoggedError = "";
     while (!signal.aborted) {
       try {
@@ -98,7 +98,7 @@ export class LeasingSession {
     const { leaseId, ttlSeconds, revision } = await leases.grant(TTL_SECONDS);
     const session = { leaseId, aliveUntilMs: aliveUntil(requestedAtMs, ttlSeconds) };
     const sessionAbort = new AbortController();
-    const signal = AbortSignal.any([sessionAbort.signal, this.#close.signal]);
+    const signal = AbortSignal.any([sessionAbort.signal, this.#closeController.signal]);
     const watch = this.#watch(revision + 1n);
     this.#session = session;
     logger.info("started a leasing session", { lease: leaseId.toString(16), "lease-ttl": ttlSeconds });

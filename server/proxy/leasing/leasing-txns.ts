@@ -26,7 +26,7 @@ export function isRevokeRequested({ value }: Pick<KeyValue, "value">): boolean {
  * Builds a compare that holds if the key was created at this revision. With revision 0, it holds if the key does not
  * exist.
  */
-export function createdAt(key: Uint8Array, createRevision: bigint): Compare {
+export function compareCreateRevision(key: Uint8Array, createRevision: bigint): Compare {
   const targetUnion = { case: "createRevision" as const, value: createRevision };
   return create(CompareSchema, { key, target: Target.CREATE, result: Result.EQUAL, targetUnion });
 }
@@ -35,7 +35,7 @@ export function createdAt(key: Uint8Array, createRevision: bigint): Compare {
  * Builds a compare that holds if none of the keys has a lease. Every leasing key has a lease, so an unrelated key in
  * the interval without one does not indicate ownership.
  */
-export function haveNoLease({ key, rangeEnd }: KeyInterval): Compare {
+export function compareNoLease({ key, rangeEnd }: KeyInterval): Compare {
   const targetUnion = { case: "lease" as const, value: 0n };
   return create(CompareSchema, { key, rangeEnd, target: Target.LEASE, result: Result.EQUAL, targetUnion });
 }
@@ -49,7 +49,7 @@ export function acquireTxn(key: Uint8Array, leasingKey: Uint8Array, lease: bigin
   const read = { request: { case: "requestRange" as const, value: { key } } };
   const putLeasingKey = { request: { case: "requestPut" as const, value: { key: leasingKey, lease } } };
   const readLeasingKey = { request: { case: "requestRange" as const, value: { key: leasingKey } } };
-  const compare = [createdAt(leasingKey, 0n), haveNoLease({ key, rangeEnd: NO_END })];
+  const compare = [compareCreateRevision(leasingKey, 0n), compareNoLease({ key, rangeEnd: NO_END })];
   return create(TxnRequestSchema, { compare, success: [read, putLeasingKey], failure: [read, readLeasingKey] });
 }
 
@@ -58,13 +58,19 @@ export function acquireTxn(key: Uint8Array, leasingKey: Uint8Array, lease: bigin
  */
 export function requestRevokeTxn({ key, createRevision }: KeyValue): TxnRequest {
   const putRevoke = { case: "requestPut" as const, value: { key, value: REVOKE, ignoreLease: true } };
-  return create(TxnRequestSchema, { compare: [createdAt(key, createRevision)], success: [{ request: putRevoke }] });
+  return create(TxnRequestSchema, {
+    compare: [compareCreateRevision(key, createRevision)],
+    success: [{ request: putRevoke }],
+  });
 }
 
 /** Builds a transaction that deletes a leasing key if it was created at `createRevision`. */
 export function releaseTxn(leasingKey: Uint8Array, createRevision: bigint): TxnRequest {
   const remove = { case: "requestDeleteRange" as const, value: { key: leasingKey } };
-  return create(TxnRequestSchema, { compare: [createdAt(leasingKey, createRevision)], success: [{ request: remove }] });
+  return create(TxnRequestSchema, {
+    compare: [compareCreateRevision(leasingKey, createRevision)],
+    success: [{ request: remove }],
+  });
 }
 
 /**

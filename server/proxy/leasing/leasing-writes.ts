@@ -7,14 +7,14 @@ import { changedKeys, keyChanges, type ChangedKeys, type KeyChange } from "../ke
 import { revokeOwnership } from "./revoke-ownership.ts";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 import type { KeyOwner, KeyOwnerDependencies } from "./key-owner.ts";
-import { spanHas, spanOf } from "../keys/key-span.ts";
-import { createdAt, guardedTxn, haveNoLease } from "./leasing-txns.ts";
+import { spanContains, spanOf } from "../keys/key-span.ts";
+import { compareCreateRevision, guardedTxn, compareNoLease } from "./leasing-txns.ts";
 import type { OwnedKey } from "./owned-key.ts";
 import type { Origin } from "../upstream/upstream.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
 /** The most attempts at a write. An attempt can fail again because other proxies reacquire the keys in between. */
-const MAX_ROUNDS = 100;
+const MAX_ATTEMPTS = 100;
 /** The most of this proxy's own keys that are released concurrently for one write. */
 const MAX_CONCURRENT_RELEASES = 32;
 
@@ -53,12 +53,12 @@ export class LeasingWrites {
   }
 
   /** Runs the operations as the success branch of a guarded transaction. */
-  async change(operations: readonly RequestOp[], origin: Origin): Promise<TxnResponse> {
+  async write(operations: readonly RequestOp[], origin: Origin): Promise<TxnResponse> {
     const call = trackCancellation(origin);
     const scope = this.#writeScope(changedKeys(operations));
     const block = this.#dependencies.keys.blockAcquisition(scope.unownedIntervals);
     try {
-      for (let round = 0; round < MAX_ROUNDS && !call.isCancelled; round++) {
+      for (let attempt = 0; attempt < MAX_ATTEMPTS && !call.isCancelled; attempt++) {
         const response = await this.#tryWrite(operations, scope, origin);
         if (response.succeeded) return response;
         await this.#resolveConflicts(response, scope, origin);
@@ -73,12 +73,14 @@ export class LeasingWrites {
   #writeScope(changed: readonly ChangedKeys[]): WriteScope {
     const { layout } = this.#dependencies;
     const unownedIntervals = changed
-      .filter((keys) => !staysOwned(keys))
+      .filter((keys) => !canStayOwned(keys))
       .map(({ key, rangeEnd }) => ({ key, rangeEnd }));
     const spans = unownedIntervals.map(spanOf);
-    const single = new Map(changed.filter(staysOwned).map(({ key }) => [byteString(key), key]));
+    const singleKeys = new Map(changed.filter(canStayOwned).map(({ key }) => [byteString(key), key]));
     // One branch of a transaction may allow a key to stay owned while another does not.
-    const retainedKeys = [...single].flatMap(([id, key]) => (spans.some((span) => spanHas(span, id)) ? [] : [key]));
+    const retainedKeys = [...singleKeys].flatMap(([id, key]) =>
+      spans.some((span) => spanContains(span, id)) ? [] : [key],
+    );
     const intervals = [...retainedKeys.map((key) => ({ key, rangeEnd: NO_END })), ...unownedIntervals];
     return {
       retainedKeys,
@@ -128,7 +130,7 @@ export class LeasingWrites {
     const revisions = new Map(writes.map(({ key, owned }) => [byteString(layout.leasingKey(key)), owned.revision]));
     return leasingIntervals.map((keys) => {
       const revision = keys.rangeEnd.length === 0 ? revisions.get(byteString(keys.key)) : undefined;
-      return revision === undefined ? haveNoLease(keys) : createdAt(keys.key, revision);
+      return revision === undefined ? compareNoLease(keys) : compareCreateRevision(keys.key, revision);
     });
   }
 
@@ -137,18 +139,22 @@ export class LeasingWrites {
    */
   async #resolveConflicts({ header, responses }: TxnResponse, scope: WriteScope, origin: Origin): Promise<void> {
     const { keys, layout } = this.#dependencies;
-    const seen = responses.map(({ response }) =>
+    const leasingKeysByInterval = responses.map(({ response }) =>
       response.case === "responseRange" ? response.value.kvs.filter(({ lease }) => lease !== 0n) : [],
     );
-    const createRevisions = new Map(seen.flat().map((found) => [byteString(found.key), found.createRevision]));
+    const createRevisions = new Map(
+      leasingKeysByInterval.flat().map((leasingKey) => [byteString(leasingKey.key), leasingKey.createRevision]),
+    );
     const revision = header?.revision ?? 0n;
     for (const key of scope.retainedKeys) {
       const createRevision = createRevisions.get(byteString(layout.leasingKey(key)));
       keys.endOwnership(key, createRevision === undefined ? revision : createRevision - 1n);
     }
-    const foreign = seen.map((found) => found.filter(({ lease }) => lease !== this.#dependencies.leaseId()));
-    await this.#releaseOwnConflicts(seen.flat(), scope);
-    const revocations = foreign.map(async (leasingKeys, index) => {
+    const otherProxiesKeys = leasingKeysByInterval.map((leasingKeys) =>
+      leasingKeys.filter(({ lease }) => lease !== this.#dependencies.leaseId()),
+    );
+    await this.#releaseOwnConflicts(leasingKeysByInterval.flat(), scope);
+    const revocations = otherProxiesKeys.map(async (leasingKeys, index) => {
       const interval = scope.leasingIntervals[index];
       if (!interval || leasingKeys.length === 0) return;
       await revokeOwnership({ interval, leasingKeys, revision }, this.#dependencies, origin);
@@ -160,9 +166,9 @@ export class LeasingWrites {
    * Releases this proxy's own leasing keys that block the write, including those from acquisitions whose response was
    * lost. Waits for acquisitions that are still in flight.
    */
-  async #releaseOwnConflicts(found: readonly KeyValue[], { retainedKeys }: WriteScope): Promise<void> {
+  async #releaseOwnConflicts(leasingKeys: readonly KeyValue[], { retainedKeys }: WriteScope): Promise<void> {
     const { keys, layout, leaseId, owner } = this.#dependencies;
-    const own = found.filter(({ lease }) => lease === leaseId());
+    const ownLeasingKeys = leasingKeys.filter(({ lease }) => lease === leaseId());
     const release = async ({ key: leasingKey, createRevision }: KeyValue): Promise<void> => {
       const key = layout.keyOf(leasingKey);
       if (!key) return;
@@ -171,13 +177,13 @@ export class LeasingWrites {
         retainedKeys.some((retainedKey) => equalBytes(retainedKey, key));
       if (!isRetained) await (keys.pendingAcquisition(key) ?? owner.release(key, createRevision));
     };
-    for (let index = 0; index < own.length; index += MAX_CONCURRENT_RELEASES) {
-      await Promise.all(own.slice(index, index + MAX_CONCURRENT_RELEASES).map(release));
+    for (let index = 0; index < ownLeasingKeys.length; index += MAX_CONCURRENT_RELEASES) {
+      await Promise.all(ownLeasingKeys.slice(index, index + MAX_CONCURRENT_RELEASES).map(release));
     }
   }
 }
 
-function staysOwned({ rangeEnd, put }: ChangedKeys): boolean {
+function canStayOwned({ rangeEnd, put }: ChangedKeys): boolean {
   return rangeEnd.length === 0 && (put?.lease ?? 0n) === 0n;
 }
 

@@ -6,7 +6,7 @@ import type { KeyChange } from "../keys/changed-keys.ts";
  * The most writes to a key that may be in flight, or completed but not yet applied locally, before another write must
  * wait.
  */
-const MAX_UNSETTLED = 128;
+const MAX_UNSETTLED_WRITES = 128;
 
 /** A key that this proxy owns. No other writer changes it, so its cached state is current. */
 export class OwnedKey {
@@ -40,7 +40,7 @@ export class OwnedKey {
 
   /** If too many writes are unsettled, a promise that resolves once they have settled. */
   get backpressure(): Promise<void> | undefined {
-    return this.#writesInFlight + this.#unsettled.length >= MAX_UNSETTLED ? this.#settled.promise : undefined;
+    return this.#writesInFlight + this.#unsettled.length >= MAX_UNSETTLED_WRITES ? this.#settled.promise : undefined;
   }
 
   /** Records the start of a write. Call `end` with the changes that took effect. Responses may arrive out of order. */

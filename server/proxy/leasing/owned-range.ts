@@ -37,8 +37,8 @@ export function singleKeyResponse(
 ): RangeResponse {
   const headerField = header && { header };
   if (!kv) return create(RangeResponseSchema, { ...headerField });
-  const isHidden = request.countOnly || !isWithinRevisionBounds(request, kv);
-  if (isHidden) return create(RangeResponseSchema, { ...headerField, count: 1n });
-  const shown = request.keysOnly ? { ...kv, value: NO_VALUE } : kv;
-  return create(RangeResponseSchema, { ...headerField, count: 1n, kvs: [shown] });
+  const omitsRecord = request.countOnly || !isWithinRevisionBounds(request, kv);
+  if (omitsRecord) return create(RangeResponseSchema, { ...headerField, count: 1n });
+  const record = request.keysOnly ? { ...kv, value: NO_VALUE } : kv;
+  return create(RangeResponseSchema, { ...headerField, count: 1n, kvs: [record] });
 }

@@ -33,11 +33,11 @@ export function evaluateTxnLocally(
   if (!header || !isSimpleTxn(request)) return undefined;
   const succeeded = evaluateCompares(request, lookUpOwned);
   if (succeeded === undefined) return undefined;
-  const chosen = succeeded ? request.success : request.failure;
+  const branch = succeeded ? request.success : request.failure;
   // A transaction that reads no keys is a request for the cluster's current revision.
-  if (request.compare.length + chosen.length === 0) return undefined;
+  if (request.compare.length + branch.length === 0) return undefined;
   const innerHeader = create(ResponseHeaderSchema, { revision: header.revision });
-  const responses = chosen.map(({ request: { case: kind, value } }) => {
+  const responses = branch.map(({ request: { case: kind, value } }) => {
     const owned = kind === "requestRange" && isSingleKeyRead(value) ? lookUpOwned(value.key) : undefined;
     return owned && kind === "requestRange" ? singleKeyResponse(value, owned.kv, innerHeader) : undefined;
   });
@@ -67,8 +67,10 @@ function comparedKey({ version, createRevision, modRevision, lease, value }: Key
  * Checks that neither branch holds anything that the cluster might reject. Such transactions are left to the cluster.
  */
 function isSimpleTxn({ compare, success, failure }: TxnRequest): boolean {
-  const isShort = Math.max(compare.length, success.length, failure.length) <= MAX_TXN_OPS;
-  return isShort && compare.every(({ key }) => key.length > 0) && isSimpleBranch(success) && isSimpleBranch(failure);
+  const isWithinOpLimit = Math.max(compare.length, success.length, failure.length) <= MAX_TXN_OPS;
+  return (
+    isWithinOpLimit && compare.every(({ key }) => key.length > 0) && isSimpleBranch(success) && isSimpleBranch(failure)
+  );
 }
 
 function isSimpleBranch(operations: readonly RequestOp[]): boolean {

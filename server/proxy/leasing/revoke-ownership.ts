@@ -12,7 +12,7 @@ import type { OpenWatch } from "../watch/watch-ranges.ts";
 const MAX_CONCURRENT_REVOKES = 32;
 
 /** The leasing keys of other proxies that were found in an interval at a revision. */
-export interface ForeignKeys {
+export interface OtherProxiesKeys {
   readonly interval: KeyInterval;
   readonly leasingKeys: readonly KeyValue[];
   readonly revision: bigint;
@@ -23,23 +23,27 @@ export interface ForeignKeys {
  * until its lease expires. Other proxies may acquire the keys again afterwards.
  */
 export async function revokeOwnership(
-  foreign: ForeignKeys,
+  otherProxiesKeys: OtherProxiesKeys,
   { kv, openWatch }: { readonly kv: UpstreamKv; readonly openWatch: OpenWatch },
   origin: Origin,
 ): Promise<void> {
-  const toRevoke = foreign.leasingKeys.filter((leasingKey) => !isRevokeRequested(leasingKey));
+  const toRevoke = otherProxiesKeys.leasingKeys.filter((leasingKey) => !isRevokeRequested(leasingKey));
   for (let offset = 0; offset < toRevoke.length; offset += MAX_CONCURRENT_REVOKES) {
     const batch = toRevoke.slice(offset, offset + MAX_CONCURRENT_REVOKES);
     await Promise.all(batch.map((leasingKey) => kv.txn(requestRevokeTxn(leasingKey), origin)));
   }
-  await waitForDeletion(foreign, openWatch, origin);
+  await waitForDeletion(otherProxiesKeys, openWatch, origin);
 }
 
 /**
  * Resolves when all of the leasing keys have been deleted since they were read, or when a compaction makes that
  * impossible to determine.
  */
-async function waitForDeletion({ interval, leasingKeys, revision }: ForeignKeys, openWatch: OpenWatch, origin: Origin) {
+async function waitForDeletion(
+  { interval, leasingKeys, revision }: OtherProxiesKeys,
+  openWatch: OpenWatch,
+  origin: Origin,
+) {
   const remaining = new Set<ByteString>(leasingKeys.map(({ key }) => byteString(key)));
   const outcome = Promise.withResolvers<void>();
   const start = { from: revision + 1n, token: origin.metadata("token") };

@@ -7,7 +7,7 @@ import type { MetricsText } from "./proxy-http.ts";
 const TIMEOUT_MS = 10_000;
 
 /** Fetches a member's metrics over HTTP, or over HTTPS if the gRPC connection to it also uses TLS. */
-export function memberMetrics(endpoint: string, tls: UpstreamTls | undefined): Promise<MetricsText> {
+export function fetchMemberMetrics(endpoint: string, tls: UpstreamTls | undefined): Promise<MetricsText> {
   const scheme = isEncrypted(endpoint, tls) ? "https" : "http";
   const base = /^https?:/.test(endpoint) ? endpoint : `${scheme}://${endpoint}`;
   const url = new URL("/metrics", base);

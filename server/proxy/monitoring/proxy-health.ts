@@ -9,7 +9,7 @@ import type { Origin, Upstream } from "../upstream/upstream.ts";
 const READ_TIMEOUT_MS = 1000;
 const WATCH_TIMEOUT_MS = 3000;
 /** The key that is read. It need not exist. */
-const KEY = Uint8Array.of(0x61);
+const PROBE_KEY = Uint8Array.of(0x61);
 
 /** A health result in etcd's JSON format. */
 export interface Health {
@@ -19,15 +19,15 @@ export interface Health {
 
 /** Checks whether a linearizable read gets a response. A permission error also counts as healthy. */
 export async function readHealth(upstream: Upstream): Promise<Health> {
-  const [origin, stop] = originWithTimeout(READ_TIMEOUT_MS);
+  const [origin, stopTimer] = originWithTimeout(READ_TIMEOUT_MS);
   try {
-    await upstream.unary(KV.method.range, create(RangeRequestSchema, { key: KEY }), origin);
+    await upstream.unary(KV.method.range, create(RangeRequestSchema, { key: PROBE_KEY }), origin);
     return HEALTHY;
   } catch (error) {
     if (error instanceof RpcError && error.code === Code.PERMISSION_DENIED) return HEALTHY;
     return { health: "false", reason: `GET ERROR:${messageOf(error)}` };
   } finally {
-    stop();
+    stopTimer();
   }
 }
 
@@ -39,7 +39,7 @@ export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
   const stream = self.duplex(Watch.method.watch);
   const timer = after(WATCH_TIMEOUT_MS, () => stream.cancel());
   try {
-    stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key: KEY } } }));
+    stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key: PROBE_KEY } } }));
     const first = await stream[Symbol.asyncIterator]().next();
     if (!first.done) return HEALTHY;
   } catch {

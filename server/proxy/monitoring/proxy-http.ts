@@ -29,11 +29,11 @@ export function proxyHttp(sources: ProxyHttpSources) {
   return (request: IncomingMessage, response: ServerResponse): Promise<void> =>
     route(sources, request, response).catch((error: unknown) => {
       sources.logger.warn("failed to serve an HTTP request", { url: request.url, error: String(error) });
-      send(response, 500, TEXT, "Internal server error\n");
+      send(response, 500, TEXT_CONTENT_TYPE, "Internal server error\n");
     });
 }
 
-const TEXT = "text/plain; charset=utf-8";
+const TEXT_CONTENT_TYPE = "text/plain; charset=utf-8";
 
 async function route(sources: ProxyHttpSources, request: IncomingMessage, response: ServerResponse): Promise<void> {
   switch ((request.url ?? "/").split("?", 1)[0] ?? "") {
@@ -48,7 +48,7 @@ async function route(sources: ProxyHttpSources, request: IncomingMessage, respon
     case "/proxy/metrics":
       return serveMetrics(await sources.proxyMetrics(), response);
     default:
-      send(response, 404, TEXT, "404 page not found\n");
+      send(response, 404, TEXT_CONTENT_TYPE, "404 page not found\n");
   }
 }
 
@@ -60,14 +60,14 @@ async function serveHealth(
 ): Promise<void> {
   if (request.method !== "GET") {
     response.setHeader("Allow", "GET");
-    send(response, 405, TEXT, "Method Not Allowed\n");
+    send(response, 405, TEXT_CONTENT_TYPE, "Method Not Allowed\n");
     return;
   }
   const health = await checkHealth();
   const output = JSON.stringify(health);
-  if (health.health === "true") return send(response, 200, TEXT, output);
+  if (health.health === "true") return send(response, 200, TEXT_CONTENT_TYPE, output);
   logger.warn("/health error", { output, "status-code": 503 });
-  send(response, 503, TEXT, `${output}\n`);
+  send(response, 503, TEXT_CONTENT_TYPE, `${output}\n`);
 }
 
 function serveMetrics({ contentType, text }: MetricsText, response: ServerResponse): void {

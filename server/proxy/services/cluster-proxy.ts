@@ -27,8 +27,8 @@ export function clusterProxy({ upstream, self, proxies }: ClusterProxyOptions): 
     memberList(request, call) {
       if (!self) return upstream.unary(memberList, request, call);
       const registered = proxies();
-      const shown = registered.length > 0 ? registered : [self];
-      const members = shown.map(({ name, address }) => ({ name, clientURLs: [address] }));
+      const listedProxies = registered.length > 0 ? registered : [self];
+      const members = listedProxies.map(({ name, address }) => ({ name, clientURLs: [address] }));
       return create(MemberListResponseSchema, { members });
     },
   };

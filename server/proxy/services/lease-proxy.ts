@@ -6,7 +6,7 @@ import { LeaseRenewals } from "../upstream/lease-renewals.ts";
 import type { Upstream } from "../upstream/upstream.ts";
 
 /** The most renewals of one client stream that may be in flight at once. */
-const MAX_OUTSTANDING = 1000;
+const MAX_OUTSTANDING_RENEWALS = 1000;
 
 /** The dependencies of the proxy's Lease service. */
 export interface LeaseProxyDependencies {
@@ -38,15 +38,15 @@ export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependenci
     },
     async leaseKeepAlive(call) {
       const token = call.metadata("token");
-      const shared = renewalsForToken(token);
+      const sharedRenewals = renewalsForToken(token);
       const guard = leader.guard(call);
-      shared.join();
+      sharedRenewals.join();
       try {
-        await Promise.race([keepAlive(call, shared), ...(guard ? [guard.lost] : [])]);
+        await Promise.race([keepAlive(call, sharedRenewals), ...(guard ? [guard.lost] : [])]);
       } finally {
         guard?.stop();
-        shared.leave();
-        if (shared.isUnused) renewals.delete(token);
+        sharedRenewals.leave();
+        if (sharedRenewals.isUnused) renewals.delete(token);
       }
     },
   };
@@ -74,7 +74,7 @@ async function keepAlive(
     for await (const { ID } of call.requests) {
       const renewal = renew(ID).finally(() => outstanding.delete(renewal));
       outstanding.add(renewal);
-      if (outstanding.size >= MAX_OUTSTANDING) await Promise.race(outstanding);
+      if (outstanding.size >= MAX_OUTSTANDING_RENEWALS) await Promise.race(outstanding);
     }
     await Promise.all(outstanding);
   };

@@ -47,9 +47,9 @@ export class RemotePicker<R extends Remote> {
 
   /** Returns the next remote, or undefined if none is active. */
   pick(): R | undefined {
-    const live = this.#remotes.filter((remote) => !this.#inactive.has(remote));
-    const best = Math.min(...live.map(({ priority }) => priority));
-    const candidates = live.filter(({ priority }) => priority === best);
+    const active = this.#remotes.filter((remote) => !this.#inactive.has(remote));
+    const lowestPriority = Math.min(...active.map(({ priority }) => priority));
+    const candidates = active.filter(({ priority }) => priority === lowestPriority);
     const weighted = candidates.filter(({ weight }) => weight > 0);
     const unweighted = candidates.filter(({ weight }) => weight === 0);
     if (weighted.length === 0) return this.#pickRoundRobin(unweighted);
@@ -62,7 +62,7 @@ export class RemotePicker<R extends Remote> {
   }
 
   #pickByWeight(remotes: readonly R[]): R | undefined {
-    let left = this.#random.below(remotes.reduce((sum, { weight }) => sum + weight, 0));
-    return remotes.find(({ weight }) => (left -= weight) < 0);
+    let remainingWeight = this.#random.below(remotes.reduce((sum, { weight }) => sum + weight, 0));
+    return remotes.find(({ weight }) => (remainingWeight -= weight) < 0);
   }
 }

@@ -12,7 +12,7 @@ export interface DiscoveredEndpoint extends Remote {
 }
 
 /** The options for looking up SRV records and validating their endpoints. */
-export interface SrvDiscovery {
+export interface SrvDiscoveryOptions {
   /** The domain to query (--discovery-srv). The endpoints' certificates must also be valid for this name. */
   readonly domain: string;
   /** The suffix for the service name (--discovery-srv-name). */
@@ -27,14 +27,14 @@ export interface SrvDiscovery {
 /**
  * Returns the endpoints of `_etcd-client-ssl._tcp.DOMAIN` and `_etcd-client._tcp.DOMAIN`. Rejects if both lookups fail.
  */
-export async function discoverEndpoints(options: SrvDiscovery): Promise<readonly DiscoveredEndpoint[]> {
+export async function discoverEndpoints(options: SrvDiscoveryOptions): Promise<readonly DiscoveredEndpoint[]> {
   const { domain, logger, isInsecure } = options;
   const secure = await lookUp(options, "etcd-client-ssl", "https");
-  const plain = await lookUp(options, "etcd-client", "http");
-  if (secure instanceof Error && plain instanceof Error) {
-    throw new Error(`dns lookup errors: ${secure.message} and ${plain.message}`);
+  const plaintext = await lookUp(options, "etcd-client", "http");
+  if (secure instanceof Error && plaintext instanceof Error) {
+    throw new Error(`dns lookup errors: ${secure.message} and ${plaintext.message}`);
   }
-  const found = [secure, plain].flatMap((records) => (records instanceof Error ? [] : records));
+  const found = [secure, plaintext].flatMap((records) => (records instanceof Error ? [] : records));
   const fields = { "srv-server": domain, endpoints: found.map(({ url }) => url) };
   logger.info("discovered cluster from SRV", fields);
   if (isInsecure) return found;
@@ -52,7 +52,7 @@ export async function discoverEndpoints(options: SrvDiscovery): Promise<readonly
 }
 
 async function lookUp(
-  { domain, serviceName, lookup = resolveSrv }: SrvDiscovery,
+  { domain, serviceName, lookup = resolveSrv }: SrvDiscoveryOptions,
   service: string,
   scheme: "http" | "https",
 ): Promise<readonly DiscoveredEndpoint[] | Error> {
@@ -72,17 +72,17 @@ async function lookUp(
 /** Returns the reason for rejecting an endpoint, or undefined if it presents a valid certificate for the domain. */
 function validateEndpoint(
   { url, host, port }: DiscoveredEndpoint,
-  { domain, ca }: SrvDiscovery,
+  { domain, ca }: SrvDiscoveryOptions,
 ): Promise<string | undefined> {
   if (!url.startsWith("https:")) return Promise.resolve(`"${url}" is insecure`);
   return new Promise((resolve) => {
     const socket = connect({ host, port, servername: domain, ...(ca && { ca: Buffer.from(ca) }) });
-    const end = (refusal: string | undefined): void => {
+    const finish = (refusal: string | undefined): void => {
       socket.destroy();
       resolve(refusal);
     };
-    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => end(`"${url}" failed to dial (timeout)`));
-    socket.once("error", (error) => end(`"${url}" failed to dial (${error.message})`));
-    socket.once("secureConnect", () => end(undefined));
+    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => finish(`"${url}" failed to dial (timeout)`));
+    socket.once("error", (error) => finish(`"${url}" failed to dial (${error.message})`));
+    socket.once("secureConnect", () => finish(undefined));
   });
 }

@@ -9,7 +9,7 @@ import { originWith, type Origin, type Upstream } from "./upstream.ts";
  * A key that is watched only to detect the loss of the leader, from a revision that is never reached (etcd's
  * grpcproxy/leader).
  */
-const KEY = new TextEncoder().encode("__lostleader");
+const LOST_LEADER_KEY = new TextEncoder().encode("__lostleader");
 const UNREACHABLE_REVISION = 2n ** 63n - 3n;
 /** The delay before checking again whether the cluster has a leader. */
 const RETRY_PAUSE_MS = 100;
@@ -68,7 +68,7 @@ export class LeaderWatch {
 
   async #watchOnce(): Promise<void> {
     const stream = this.#upstream.duplex(Watch.method.watch, originWith({ hasleader: "true" }));
-    const value = { key: KEY, startRevision: UNREACHABLE_REVISION };
+    const value = { key: LOST_LEADER_KEY, startRevision: UNREACHABLE_REVISION };
     stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } }));
     const timer = after(FIRST_RESPONSE_TIMEOUT_MS, () => {
       if (this.#hasLeader !== true) this.#onLeaderLost();

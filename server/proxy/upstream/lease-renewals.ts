@@ -27,8 +27,8 @@ interface Renewal extends PromiseWithResolvers<LeaseKeepAliveResponse> {
 export class LeaseRenewals {
   readonly #upstream: Upstream;
   readonly #token: string | undefined;
-  readonly #waiting = new Map<bigint, Renewal>();
-  #users = 0;
+  readonly #pendingRenewals = new Map<bigint, Renewal>();
+  #userCount = 0;
   #stream: Stream | undefined;
 
   constructor(upstream: Upstream, token: string | undefined) {
@@ -38,27 +38,27 @@ export class LeaseRenewals {
 
   /** Whether the stream has no users left. */
   get isUnused(): boolean {
-    return this.#users === 0;
+    return this.#userCount === 0;
   }
 
   /** Registers a user of the stream. The stream is closed when its last user calls `leave`. */
   join(): void {
-    this.#users++;
+    this.#userCount++;
   }
 
   leave(): void {
-    this.#users--;
-    if (this.#users > 0) return;
+    this.#userCount--;
+    if (this.#userCount > 0) return;
     this.#stream?.cancel();
     this.#stream = undefined;
   }
 
   /** Renews a lease, or waits for the renewal that is already in flight. */
   renew(id: bigint): Promise<LeaseKeepAliveResponse> {
-    const pending = this.#waiting.get(id);
+    const pending = this.#pendingRenewals.get(id);
     if (pending) return pending.promise;
     const renewal = { ...Promise.withResolvers<LeaseKeepAliveResponse>(), startedAtMs: performance.now() };
-    this.#waiting.set(id, renewal);
+    this.#pendingRenewals.set(id, renewal);
     this.#open().send(keepAliveRequest(id));
     return renewal.promise;
   }
@@ -75,8 +75,8 @@ export class LeaseRenewals {
     let failure: unknown = new RpcError(Code.UNAVAILABLE, "the cluster closed the lease keepalive stream");
     try {
       for await (const response of stream) {
-        this.#waiting.get(response.ID)?.resolve(response);
-        this.#waiting.delete(response.ID);
+        this.#pendingRenewals.get(response.ID)?.resolve(response);
+        this.#pendingRenewals.delete(response.ID);
       }
     } catch (error) {
       failure = error;
@@ -93,16 +93,16 @@ export class LeaseRenewals {
   async #retryPending(failure: unknown): Promise<void> {
     const isTransient = failure instanceof RpcError && failure.code === Code.UNAVAILABLE;
     const nowMs = performance.now();
-    for (const [id, { startedAtMs, reject }] of this.#waiting) {
+    for (const [id, { startedAtMs, reject }] of this.#pendingRenewals) {
       if (isTransient && nowMs - startedAtMs < RENEWAL_TIMEOUT_MS) continue;
-      this.#waiting.delete(id);
+      this.#pendingRenewals.delete(id);
       reject(failure);
     }
-    if (this.#waiting.size === 0) return;
+    if (this.#pendingRenewals.size === 0) return;
     await pause(RETRY_PAUSE_MS);
     if (this.isUnused) return;
     const stream = this.#open();
-    for (const id of this.#waiting.keys()) stream.send(keepAliveRequest(id));
+    for (const id of this.#pendingRenewals.keys()) stream.send(keepAliveRequest(id));
   }
 }
 

@@ -1,7 +1,7 @@
 import { Code, RpcError } from "../../rpc/status.ts";
 
 /** How many stale responses per endpoint are tolerated before a read fails (etcd's ordering package). */
-const MAX_ROUNDS = 5;
+const MAX_RETRIES_PER_ENDPOINT = 5;
 
 /**
  * Keeps the revisions of responses from decreasing, whichever member serves them
@@ -9,7 +9,7 @@ const MAX_ROUNDS = 5;
  */
 export class RevisionOrder {
   readonly #endpointCount: () => number;
-  #revision = 0n;
+  #highestRevision = 0n;
 
   constructor(endpointCount: () => number) {
     this.#endpointCount = endpointCount;
@@ -19,12 +19,12 @@ export class RevisionOrder {
     send: () => Promise<Response>,
   ): Promise<Response> {
     // Concurrent reads may raise the revision while this one is in flight, so compare with its value at the start.
-    const minRevision = this.#revision;
-    for (let attempt = 0; attempt <= MAX_ROUNDS * this.#endpointCount(); attempt++) {
+    const minRevision = this.#highestRevision;
+    for (let attempt = 0; attempt <= MAX_RETRIES_PER_ENDPOINT * this.#endpointCount(); attempt++) {
       const response = await send();
       const revision = response.header?.revision ?? 0n;
       if (revision < minRevision) continue;
-      if (revision > this.#revision) this.#revision = revision;
+      if (revision > this.#highestRevision) this.#highestRevision = revision;
       return response;
     }
     throw new RpcError(

@@ -29,7 +29,7 @@ export interface ChannelSettings {
 }
 
 /** A placeholder server name for endpoints that are IP addresses, which Node does not accept for SNI (RFC 6066). */
-const NO_SERVER_NAME = "address.invalid";
+const PLACEHOLDER_SERVER_NAME = "address.invalid";
 
 /** The connection to one endpoint of the cluster. */
 export class UpstreamChannel {
@@ -49,7 +49,7 @@ export class UpstreamChannel {
       return;
     }
     const name = hostOf(target);
-    const serverName = isIP(name) === 0 ? name : NO_SERVER_NAME;
+    const serverName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
     this.grpc = new GrpcClient(target, tlsCredentials(settings.tls ?? {}, name), {
       ...options,
       "grpc.ssl_target_name_override": serverName,
@@ -106,8 +106,8 @@ function targetOf(endpoint: string): string {
 
 /** Returns the host of `host:port` or `[address]:port`. Any other target is returned unchanged. */
 function hostOf(target: string): string {
-  const [, bracketed, plain] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
-  return bracketed ?? plain ?? target;
+  const [, bracketed, unbracketed] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
+  return bracketed ?? unbracketed ?? target;
 }
 
 /**

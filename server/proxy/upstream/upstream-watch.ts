@@ -19,10 +19,10 @@ const RESUME_PAUSE_MS = 100;
 export function upstreamWatches(
   upstream: Upstream,
   namespace: KeyNamespace | undefined,
-  needs: "a leader" | "no leader" = "no leader",
+  requirement: "a leader" | "no leader" = "no leader",
 ): OpenWatch {
   return (keys, token, sink) => {
-    const origin = originWith({ token, hasleader: needs === "a leader" ? "true" : undefined });
+    const origin = originWith({ token, hasleader: requirement === "a leader" ? "true" : undefined });
     const watch = new UpstreamWatch(upstream, namespace, origin, sink);
     void watch.run(namespace?.interval(keys) ?? keys);
     return watch;

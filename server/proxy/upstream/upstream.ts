@@ -1,7 +1,7 @@
 import type { DescMessage, DescMethod, MessageShape } from "@bufbuild/protobuf";
 import { Metadata } from "@grpc/grpc-js";
 import { must } from "../../base/assert.ts";
-import { callResponses, toRpcError } from "../../client/call-responses.ts";
+import { iterateResponses, toRpcError } from "../../client/iterate-responses.ts";
 import { methodCodec, type Codec } from "../../client/calls.ts";
 import { mayRetry } from "../../client/retry.ts";
 import type { CallContext } from "../../rpc/service.ts";
@@ -91,7 +91,7 @@ export class Upstream {
     const codec = methodCodec(method);
     const cancellation = trackCancellation(origin);
     for (let attempt = 1; ; attempt++) {
-      const channel = await this.#pick();
+      const channel = await this.#pickChannel();
       try {
         return await callOnce(channel, codec, request, forwardedMetadata(origin), cancellation);
       } catch (error) {
@@ -111,11 +111,17 @@ export class Upstream {
     origin: Origin = NO_ORIGIN,
   ): UpstreamResponses<MessageShape<O>> {
     const { path, encode, decode } = methodCodec(method);
-    const call = this.#next().grpc.makeServerStreamRequest(path, encode, decode, request, forwardedMetadata(origin));
+    const call = this.#nextChannel().grpc.makeServerStreamRequest(
+      path,
+      encode,
+      decode,
+      request,
+      forwardedMetadata(origin),
+    );
     origin.onCancelled(() => {
       call.cancel();
     });
-    return { cancel: () => call.cancel(), [Symbol.asyncIterator]: () => callResponses<MessageShape<O>>(call) };
+    return { cancel: () => call.cancel(), [Symbol.asyncIterator]: () => iterateResponses<MessageShape<O>>(call) };
   }
 
   /** Opens a bidirectional stream on one endpoint. It is not retried: the caller handles failures. */
@@ -124,13 +130,13 @@ export class Upstream {
     origin: Origin = NO_ORIGIN,
   ): UpstreamStream<MessageShape<I>, MessageShape<O>> {
     const { path, encode, decode } = methodCodec(method);
-    const call = this.#next().grpc.makeBidiStreamRequest(path, encode, decode, forwardedMetadata(origin));
+    const call = this.#nextChannel().grpc.makeBidiStreamRequest(path, encode, decode, forwardedMetadata(origin));
     return {
       send: (request) => {
         call.write(request);
       },
       cancel: () => call.cancel(),
-      [Symbol.asyncIterator]: () => callResponses<MessageShape<O>>(call),
+      [Symbol.asyncIterator]: () => iterateResponses<MessageShape<O>>(call),
     };
   }
 
@@ -142,17 +148,17 @@ export class Upstream {
    * Picks the next channel. With several endpoints, it first waits briefly for one to connect, because an unconnected
    * one may never respond.
    */
-  async #pick(): Promise<UpstreamChannel> {
+  async #pickChannel(): Promise<UpstreamChannel> {
     const deadline = performance.now() + CONNECT_TIMEOUT_MS;
     while (this.#channels.length > 1 && performance.now() < deadline) {
       if (this.#channels.some(({ isReady }) => isReady) || this.#channels.every(({ isUnreachable }) => isUnreachable))
         break;
       await pause(CONNECT_POLL_MS);
     }
-    return this.#next();
+    return this.#nextChannel();
   }
 
-  #next(): UpstreamChannel {
+  #nextChannel(): UpstreamChannel {
     const count = this.#channels.length;
     const rotated = this.#channels.map((_, offset) => must(this.#channels[(this.#nextIndex + offset) % count]));
     const channel = rotated.find(({ isReady }) => isReady) ?? must(rotated[0], "there is an endpoint");

@@ -18,10 +18,14 @@ export class WatchBroadcast {
   #responseCount = 0;
   #lastHeader: ResponseHeader | undefined;
 
-  constructor(first: WatchReceiver, token: string | undefined, open: (broadcast: WatchBroadcast) => WatchSource) {
-    this.#nextRevision = first.nextRevision;
+  constructor(
+    firstReceiver: WatchReceiver,
+    token: string | undefined,
+    open: (broadcast: WatchBroadcast) => WatchSource,
+  ) {
+    this.#nextRevision = firstReceiver.nextRevision;
     this.token = token;
-    this.receivers.add(first);
+    this.receivers.add(firstReceiver);
     this.#source = open(this);
   }
 
@@ -33,7 +37,7 @@ export class WatchBroadcast {
     return this.#nextRevision;
   }
 
-  get hasBegun(): boolean {
+  get hasReceivedResponse(): boolean {
     return this.#responseCount > 0;
   }
 
@@ -49,12 +53,13 @@ export class WatchBroadcast {
   admit(receiver: WatchReceiver, createdResponse: (header: ResponseHeader | undefined) => WatchResponse): boolean {
     const { nextRevision } = receiver;
     // A broadcast that starts at the current revision may miss events for a watcher with an explicit start revision.
-    const isFromNowOn = this.#nextRevision === FROM_NOW_ON;
-    const isTooLate = this.#nextRevision > nextRevision || (isFromNowOn && nextRevision !== FROM_NOW_ON);
-    if (isTooLate) return false;
+    const startsAtCurrentRevision = this.#nextRevision === FROM_NOW_ON;
+    const mayMissEvents =
+      this.#nextRevision > nextRevision || (startsAtCurrentRevision && nextRevision !== FROM_NOW_ON);
+    if (mayMissEvents) return false;
     this.receivers.add(receiver);
     // The cluster has already sent its "created" response, so a late watcher gets one from the proxy.
-    if (this.hasBegun) receiver.receive(createdResponse(this.#lastHeader));
+    if (this.hasReceivedResponse) receiver.receive(createdResponse(this.#lastHeader));
     return true;
   }
 
@@ -63,7 +68,7 @@ export class WatchBroadcast {
    * is still reading history, they would have to wait, and a compaction could cancel them.
    */
   absorb(other: WatchBroadcast): boolean {
-    if (!this.hasBegun || other.nextRevision !== this.#nextRevision) return false;
+    if (!this.hasReceivedResponse || other.nextRevision !== this.#nextRevision) return false;
     for (const receiver of other.receivers) this.receivers.add(receiver);
     other.receivers.clear();
     return true;

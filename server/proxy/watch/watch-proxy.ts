@@ -69,7 +69,7 @@ class ProxyWatchStream {
   readonly #dependencies: WatchProxyDependencies;
   readonly #call: Call;
   #receivers = new IdMap<WatchReceiver>();
-  readonly #settle: PromiseWithResolvers<void>;
+  readonly #endResolvers: PromiseWithResolvers<void>;
   readonly #queue = new Fifo<{ readonly response: WatchResponse; readonly bytes: number }>();
   #queuedBytes = 0;
   /** Many watchers on a stream may reference the same upstream message, which is counted only once. */
@@ -81,12 +81,12 @@ class ProxyWatchStream {
   constructor(dependencies: WatchProxyDependencies, call: Call) {
     this.#dependencies = dependencies;
     this.#call = call;
-    this.#settle = Promise.withResolvers<void>();
-    this.ended = this.#settle.promise;
+    this.#endResolvers = Promise.withResolvers<void>();
+    this.ended = this.#endResolvers.promise;
     // Avoid an unhandled rejection if the caller has stopped waiting.
     this.ended.catch(() => undefined);
     call.onCancelled(() => {
-      this.#settle.resolve();
+      this.#endResolvers.resolve();
     });
   }
 
@@ -200,10 +200,12 @@ class ProxyWatchStream {
       this.#dependencies.logger.error("closed a watch stream because its client does not read its responses", {
         queued: this.#queue.length,
       });
-      this.#settle.reject(new RpcError(Code.UNAVAILABLE, "grpc proxy: the client does not read its watch responses"));
+      this.#endResolvers.reject(
+        new RpcError(Code.UNAVAILABLE, "grpc proxy: the client does not read its watch responses"),
+      );
       return;
     }
-    if (!this.#isSending) void this.#send().catch((error: unknown) => this.#settle.reject(error));
+    if (!this.#isSending) void this.#send().catch((error: unknown) => this.#endResolvers.reject(error));
   }
 
   #countNewBytes({ events }: WatchResponse): number {

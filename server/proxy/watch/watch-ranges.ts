@@ -8,7 +8,7 @@ import { WatchBroadcast, type WatchSource } from "./watch-broadcast.ts";
 import type { WatchReceiver } from "./watch-receiver.ts";
 
 /** A broadcast with at least this many receivers is not merged into another (etcd's maxCoalesceReceivers). */
-const MAX_MOVED_RECEIVERS = 5;
+const MAX_COALESCE_RECEIVERS = 5;
 
 /** The receiver of an upstream watch's responses. */
 export interface WatchSink {
@@ -32,7 +32,7 @@ export class WatchRanges {
   readonly #open: OpenWatch;
   readonly #broadcasts = new LargeMap<Set<WatchBroadcast>>();
   readonly #subscriptions = new Map<WatchReceiver, Subscription>();
-  #sharedEvents = 0;
+  #coalescedEventCount = 0;
 
   constructor(open: OpenWatch) {
     this.#open = open;
@@ -47,7 +47,7 @@ export class WatchRanges {
 
   /** The number of extra deliveries of shared upstream responses, beyond the first receiver of each. */
   get coalescedEvents(): number {
-    return this.#sharedEvents;
+    return this.#coalescedEventCount;
   }
 
   add(keys: KeyInterval, receiver: WatchReceiver, token: string | undefined): void {
@@ -79,11 +79,11 @@ export class WatchRanges {
     if (!subscription) return;
     this.#subscriptions.delete(receiver);
     subscription.broadcast.receivers.delete(receiver);
-    if (subscription.broadcast.receivers.size === 0) this.#end(subscription.range, subscription.broadcast);
+    if (subscription.broadcast.receivers.size === 0) this.#closeBroadcast(subscription.range, subscription.broadcast);
   }
 
   #deliver(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
-    this.#sharedEvents += Math.max(0, broadcast.receivers.size - 1);
+    this.#coalescedEventCount += Math.max(0, broadcast.receivers.size - 1);
     if (response.canceled) return this.#cancel(range, broadcast, response);
     broadcast.deliver(response);
     this.#coalesce(range, broadcast);
@@ -107,7 +107,7 @@ export class WatchRanges {
       // Unregister the watchers before they are notified.
       this.#subscriptions.delete(receiver);
     }
-    this.#end(range, broadcast);
+    this.#closeBroadcast(range, broadcast);
     for (const [receiver, { keys, token }] of unaffected) this.add(keys, receiver, token);
     broadcast.deliver(response);
   }
@@ -115,17 +115,17 @@ export class WatchRanges {
   /** Moves the watchers of a broadcast to another one at the same revision, and closes the emptied broadcast. */
   #coalesce(range: string, broadcast: WatchBroadcast): void {
     const { size } = broadcast.receivers;
-    if (size === 0 || size >= MAX_MOVED_RECEIVERS) return;
+    if (size === 0 || size >= MAX_COALESCE_RECEIVERS) return;
     for (const other of must(this.#broadcasts.get(range))) {
       const moved = [...broadcast.receivers];
       if (other === broadcast || !other.absorb(broadcast)) continue;
       for (const receiver of moved) must(this.#subscriptions.get(receiver)).broadcast = other;
-      this.#end(range, broadcast);
+      this.#closeBroadcast(range, broadcast);
       return;
     }
   }
 
-  #end(range: string, broadcast: WatchBroadcast): void {
+  #closeBroadcast(range: string, broadcast: WatchBroadcast): void {
     const broadcasts = this.#broadcasts.get(range);
     broadcasts?.delete(broadcast);
     if (broadcasts?.size === 0) this.#broadcasts.delete(range);

@@ -52,7 +52,7 @@ export class WatchReceiver {
     this.#isCreated ||= response.created;
     const newEvents = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
-    if (isProgress(response) && !this.#options.progressNotify) return;
+    if (isProgressNotification(response) && !this.#options.progressNotify) return;
     const events = newEvents
       .filter((event) => this.#passesFilters(event))
       .map((event) => this.#applyPrevKvOption(event));
@@ -74,6 +74,6 @@ export class WatchReceiver {
 }
 
 /** Checks whether a response is only a progress notification. */
-export function isProgress({ events, created, canceled, compactRevision }: WatchResponse): boolean {
+export function isProgressNotification({ events, created, canceled, compactRevision }: WatchResponse): boolean {
   return events.length === 0 && !created && !canceled && compactRevision === 0n;
 }

@@ -53,7 +53,7 @@ export class CorruptionCheck {
     this.#options = options;
     const { corruptCheckMs, compactHashCheckMs } = options;
     this.#timers = [
-      ...this.#schedule(corruptCheckMs, "failed to check hash KV", () => this.#compareAll()),
+      ...this.#schedule(corruptCheckMs, "failed to check hash KV", () => this.#compareFullHashes()),
       ...this.#schedule(compactHashCheckMs, "failed compaction hash check", () => this.#compareCompactions()),
     ];
   }
@@ -96,7 +96,7 @@ export class CorruptionCheck {
     const local = await hashing.hashKv(0);
     logger.info("starting initial corruption check", { revision: local.revision, hash: local.hash });
     const responses = await this.#fetchPeerHashes(local.revision);
-    const differing = responses.filter(({ response }) => differs(local, response));
+    const differing = responses.filter(({ response }) => hashesDiffer(local, response));
     if (differing.length > 0) {
       const peers = differing.map(({ member }) => hexId(member.id)).join(", ");
       throw new CorruptionError(
@@ -112,24 +112,24 @@ export class CorruptionCheck {
    * follower can be ahead of a leader that has caught up with the log. A round raises at most one alarm, because one is
    * enough to stop the cluster from serving.
    */
-  async #compareAll(): Promise<void> {
+  async #compareFullHashes(): Promise<void> {
     const { selfId, hashing, catchUp, logger } = this.#options;
-    const before = await hashing.hashKv(0);
-    const responses = await this.#fetchPeerHashes(before.revision);
+    const hashBefore = await hashing.hashKv(0);
+    const responses = await this.#fetchPeerHashes(hashBefore.revision);
     await catchUp();
-    const after = await hashing.hashKv(0);
+    const hashAfter = await hashing.hashKv(0);
     const hasChanged =
-      after.revision === before.revision &&
-      after.compactRevision === before.compactRevision &&
-      after.hash !== before.hash;
+      hashAfter.revision === hashBefore.revision &&
+      hashAfter.compactRevision === hashBefore.compactRevision &&
+      hashAfter.hash !== hashBefore.hash;
     const suspect = responses.find(
       ({ response }) =>
-        response.revision > after.revision ||
-        response.compactRevision > after.compactRevision ||
-        differs(before, response),
+        response.revision > hashAfter.revision ||
+        response.compactRevision > hashAfter.compactRevision ||
+        hashesDiffer(hashBefore, response),
     );
-    if (hasChanged) await this.#raiseAlarm(selfId, before);
-    else if (suspect) await this.#raiseAlarm(suspect.member.id, before);
+    if (hasChanged) await this.#raiseAlarm(selfId, hashBefore);
+    else if (suspect) await this.#raiseAlarm(suspect.member.id, hashBefore);
     logger.info("finished peer corruption check", { "number-of-peers-checked": responses.length });
   }
 
@@ -215,7 +215,7 @@ export class CorruptionCheck {
   }
 }
 
-function differs(local: HashKvResult, other: PeerHashKv): boolean {
+function hashesDiffer(local: HashKvResult, other: PeerHashKv): boolean {
   return isComparable(local, other) && other.hash !== local.hash;
 }
 

@@ -22,7 +22,7 @@ export interface HashingOptions {
   /** Tracks reads in progress. While a read holds a pin, a later compaction does not delete rows. */
   readonly pins: Pins;
   /** Held while a view of the store is read. */
-  readonly views: Pins;
+  readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly stats?: NodeStats | undefined;
 }
@@ -34,7 +34,7 @@ export interface HashingOptions {
 export class Hashing {
   readonly #options: HashingOptions;
   readonly #stats: NodeStats;
-  readonly #waiting: (() => void)[] = [];
+  readonly #compactionHashWaiters: (() => void)[] = [];
 
   constructor(options: HashingOptions) {
     this.#options = options;
@@ -49,7 +49,7 @@ export class Hashing {
    */
   async hashKv(revision: Revision, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult> {
     const { replica, pins } = this.#options;
-    while (this.#isCompactionUnhashed(revision)) await this.#nextCompactionHash();
+    while (this.#isCompactionHashPending(revision)) await this.#waitForCompactionHash();
     const { mvcc } = replica.machine;
     const cached = revision === 0 ? undefined : mvcc.cachedHash(revision);
     if (cached) return cached;
@@ -69,18 +69,18 @@ export class Hashing {
    * will be.
    */
   onCompactionHashed(): void {
-    for (const wake of this.#waiting.splice(0)) wake();
+    for (const wake of this.#compactionHashWaiters.splice(0)) wake();
   }
 
-  #isCompactionUnhashed(revision: Revision): boolean {
+  #isCompactionHashPending(revision: Revision): boolean {
     const { mvcc } = this.#options.replica.machine;
     const isPending = mvcc.compactionJobs.some((job) => job.revision === revision && !job.isResumed);
     return isPending && mvcc.cachedHash(revision) === undefined;
   }
 
-  #nextCompactionHash(): Promise<void> {
+  #waitForCompactionHash(): Promise<void> {
     return new Promise((resolve) => {
-      this.#waiting.push(resolve);
+      this.#compactionHashWaiters.push(resolve);
     });
   }
 
@@ -128,7 +128,7 @@ export class Hashing {
     onRow: (key: Uint8Array, value: Uint8Array) => void,
   ): Promise<void> {
     const scan = this.#options.replica.store.scan(range);
-    const unpin = this.#options.views.pin();
+    const unpin = this.#options.scanPins.pin();
     try {
       for await (const rows of readAhead(scan, SLICE_BYTES)) {
         if (context.isCancelled) throw new DomainError("canceled");

@@ -28,7 +28,7 @@ const HEALTHY_AFTER_MS = 5000;
 const CONTACT_POLL_MS = 10;
 const MAX_CONTACT_WAIT_MS = 2000;
 /** A learner may be promoted once it has this share of the leader's log (etcd's readyPercentThreshold). */
-const READY_SHARE = 0.9;
+const LEARNER_READY_FRACTION = 0.9;
 /** How often a change that Raft dropped is proposed again. */
 const RETRY_MS = 100;
 
@@ -50,7 +50,7 @@ export interface MemberChangesOptions {
    * Whether every member's /version shows that it is Kvorum, and so accepts ConfChangeV2. With `mustAnswer`, an earlier
    * response does not count.
    */
-  readonly canUseJoint: (mustAnswer?: boolean) => Promise<boolean>;
+  readonly canUseJoint: (mustRespond?: boolean) => Promise<boolean>;
 }
 
 /** A requested membership change. */
@@ -96,15 +96,15 @@ export class MemberChanges {
     const { replica, clock, strictReconfigCheck } = this.#options;
     const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
     const member: Member = { id, peerUrls: peerUrls.toSorted(), isLearner, name: "", clientUrls: [], replaces };
-    await this.#change({
+    await this.#runChange({
       requestContext: context,
       changes: [{ type: isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, nodeId: id }],
       context: encoder.encode(memberJson(member)),
       check: async () => {
         if (!strictReconfigCheck) return;
         const progress = await this.#waitForVoterContact();
-        if (!isLearner) this.#checkStarted();
-        if (replaces === undefined) this.#checkHealthy(progress);
+        if (!isLearner) this.#checkEnoughVotersStarted();
+        if (replaces === undefined) this.#checkEnoughVotersHealthy(progress);
         else this.#checkQuorum(progress);
       },
     });
@@ -113,7 +113,7 @@ export class MemberChanges {
 
   async remove(id: NodeId, context: RequestContext): Promise<void> {
     const { replica, selfId, moveLeaderFrom, strictReconfigCheck } = this.#options;
-    const removal = this.#change({
+    const removal = this.#runChange({
       requestContext: context,
       changes: [{ type: ConfChangeType.RemoveNode, nodeId: id }],
       check: async () => {
@@ -145,7 +145,7 @@ export class MemberChanges {
       clientUrls: [],
       replaces: undefined,
     };
-    await this.#change({
+    await this.#runChange({
       requestContext: context,
       changes: [{ type: ConfChangeType.UpdateNode, nodeId: id }],
       context: encoder.encode(memberJson(updated)),
@@ -155,19 +155,19 @@ export class MemberChanges {
 
   /** Promotes a learner to a voter. Works only on the leader, because only the leader knows the learner's progress. */
   async promote(id: NodeId, context: RequestContext): Promise<void> {
-    await this.#change({
+    await this.#runChange({
       requestContext: context,
       changes: [{ type: ConfChangeType.AddNode, nodeId: id }],
       context: encoder.encode(promoteJson(id)),
       check: async () => {
         await this.#checkPromotable(id);
-        if (this.#options.strictReconfigCheck) this.#checkStarted();
+        if (this.#options.strictReconfigCheck) this.#checkEnoughVotersStarted();
       },
     });
   }
 
   /** Promotes the learner and removes the member that it replaces, in one joint change. Works only on the leader. */
-  async swap(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
+  async swapMembers(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
     await this.#checkPromotable(successor);
     if (!(await this.#options.canUseJoint())) throw new DomainError("not-capable");
     if (replaced === this.#options.selfId && this.#voters().length > 1) {
@@ -175,7 +175,7 @@ export class MemberChanges {
       await this.#options.moveLeaderFrom(replaced);
       throw new DomainError("leader-changed");
     }
-    await this.#change({
+    await this.#runChange({
       requestContext: context,
       changes: [
         { type: ConfChangeType.AddNode, nodeId: successor },
@@ -190,7 +190,7 @@ export class MemberChanges {
   onApplied(outcome: ConfOutcome, change: ConfChange | ConfChangeV2, isJointNow: boolean): void {
     const id = changeId(change);
     if (id !== undefined && outcome.fault !== undefined) this.#reject(id, outcome.fault);
-    else if (id !== undefined && isJointNow && this.#areEnoughStarted(0)) this.#awaitingJointExit.add(id);
+    else if (id !== undefined && isJointNow && this.#hasStartedQuorum(0)) this.#awaitingJointExit.add(id);
     else if (id !== undefined) this.#resolve(id, outcome);
     if (isJointNow) return;
     for (const pendingId of this.#awaitingJointExit) this.#resolve(pendingId, outcome);
@@ -218,7 +218,7 @@ export class MemberChanges {
    * checked before it is queued, so that an invalid one fails immediately. It is checked again against the membership
    * at the time that it runs.
    */
-  async #change(request: ChangeRequest): Promise<void> {
+  async #runChange(request: ChangeRequest): Promise<void> {
     await request.check();
     const result = this.#lastChange.then(async () => {
       await request.prepare?.();
@@ -291,7 +291,7 @@ export class MemberChanges {
     const member = this.#options.replica.machine.membership.member(first.nodeId);
     const isNewVoter = first.type === ConfChangeType.AddNode && !member;
     const isSimple =
-      (isNewVoter && !this.#areEnoughStarted(1)) ||
+      (isNewVoter && !this.#hasStartedQuorum(1)) ||
       first.type === ConfChangeType.AddLearnerNode ||
       first.type === ConfChangeType.UpdateNode ||
       (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
@@ -313,7 +313,7 @@ export class MemberChanges {
    * configuration cannot be left until more members start. etcd responds in that state and then waits for them, and
    * Kvorum does the same.
    */
-  #areEnoughStarted(added: number): boolean {
+  #hasStartedQuorum(added: number): boolean {
     const voters = this.#voters();
     return voters.filter((member) => member.name !== "").length >= quorumSize(voters.length + added);
   }
@@ -323,7 +323,7 @@ export class MemberChanges {
   }
 
   /** Checks that the started voters still form a quorum with one more voter (etcd's IsReadyToAddVotingMember). */
-  #checkStarted(): void {
+  #checkEnoughVotersStarted(): void {
     const voters = this.#voters();
     const started = voters.filter((member) => member.name !== "").length;
     // A single member may grow to two. Otherwise a one-member cluster could never grow.
@@ -335,7 +335,7 @@ export class MemberChanges {
    * Checks that the healthy voters still form a quorum with one more voter. A new member counts as down until it
    * connects.
    */
-  #checkHealthy(progress: ClusterProgress): void {
+  #checkEnoughVotersHealthy(progress: ClusterProgress): void {
     const voters = this.#voters();
     if (voters.length > 1 && this.#countHealthyVoters(progress) < quorumSize(voters.length + 1))
       throw new DomainError("unhealthy");
@@ -377,7 +377,7 @@ export class MemberChanges {
         const memberProgress = progress.members.get(id);
         return memberProgress?.activeSinceMs !== undefined && !memberProgress.isSeenSincePause;
       };
-      const isSettled = progress.isCurrent && !this.#voters().some(isAwaitingContact);
+      const isSettled = progress.isLeaderConfirmed && !this.#voters().some(isAwaitingContact);
       if (isSettled || clock.monotonicMs() >= deadlineMs) return progress;
       await pause(clock, CONTACT_POLL_MS);
     }
@@ -401,7 +401,7 @@ export class MemberChanges {
     const { members } = await log.clusterProgress();
     const learnerMatch = members.get(id)?.match ?? 0;
     const leaderMatch = members.get(selfId)?.match ?? 0;
-    if (learnerMatch < leaderMatch * READY_SHARE) throw new DomainError("learner-not-ready");
+    if (learnerMatch < leaderMatch * LEARNER_READY_FRACTION) throw new DomainError("learner-not-ready");
   }
 }
 

@@ -111,7 +111,7 @@ export class MemberService {
     }
     if (!successor.isLearner) return { phase: "replaced", successor };
     try {
-      await changes.swap(successor.id, replaced, context);
+      await changes.swapMembers(successor.id, replaced, context);
     } catch (error) {
       if (error instanceof DomainError && error.fault === "learner-not-ready") return { phase: "learner", successor };
       throw error;

@@ -10,7 +10,7 @@ import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
 /** How often the members' versions are polled (etcd's monitorVersionInterval). */
-const MONITOR_MS = 4000;
+const POLL_INTERVAL_MS = 4000;
 const PEER_TIMEOUT_MS = 1000;
 /** The bytes of the log that are scanned at a time. */
 const PAGE_BYTES = 1024 * 1024;
@@ -43,7 +43,7 @@ export class VersionMonitor {
 
   constructor(options: VersionMonitorOptions) {
     this.#options = options;
-    this.#timer = options.clock.every(MONITOR_MS, () => {
+    this.#timer = options.clock.every(POLL_INTERVAL_MS, () => {
       this.check();
     });
     options.leadership.onChange(() => {
@@ -74,7 +74,7 @@ export class VersionMonitor {
     this.updateStorage().catch(this.#logFailure);
     if (this.#isPolling) return;
     this.#isPolling = true;
-    (this.#options.leadership.isConfirmedLeader ? this.#decide() : this.#fetchVersions())
+    (this.#options.leadership.isConfirmedLeader ? this.#decideClusterVersion() : this.#fetchVersions())
       .catch(this.#logFailure)
       .finally(() => {
         this.#isPolling = false;
@@ -90,13 +90,13 @@ export class VersionMonitor {
   async updateStorage(): Promise<void> {
     const { replica, logger } = this.#options;
     const { clusterVersion: targetClusterVersion } = replica.machine.membership;
-    const needed = replica.machine.storageVersion.isDowngradeTo(targetClusterVersion)
-      ? await this.#newestInLog()
+    const requiredVersion = replica.machine.storageVersion.isDowngradeTo(targetClusterVersion)
+      ? await this.#versionRequiredByLog()
       : undefined;
     // Read the state again, because it may have changed while the log was scanned.
     const { membership, storageVersion } = replica.machine;
     const { clusterVersion, downgrade } = membership;
-    const step = storageVersion.updateToClusterVersion(clusterVersion, () => needed);
+    const step = storageVersion.updateToClusterVersion(clusterVersion, () => requiredVersion);
     if (step.kind === "same") return;
     const versions = { "cluster-version": clusterVersion, "storage-version": step.from };
     if (step.kind === "refused") {
@@ -114,7 +114,7 @@ export class VersionMonitor {
   }
 
   /** Returns the newest release that the log requires since the last snapshot. */
-  async #newestInLog(): Promise<MinorVersion | undefined> {
+  async #versionRequiredByLog(): Promise<MinorVersion | undefined> {
     let newest: MinorVersion | undefined;
     let lastIndex = 0;
     for (;;) {
@@ -140,9 +140,9 @@ export class VersionMonitor {
     );
   }
 
-  async #decide(): Promise<void> {
+  async #decideClusterVersion(): Promise<void> {
     const { replica, propose } = this.#options;
-    const versions = await this.#versions();
+    const versions = await this.#fetchSortedVersions();
     const [lowest] = versions;
     const { clusterVersion: current, downgrade } = replica.machine.membership;
     if (current === undefined) await propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
@@ -164,7 +164,7 @@ export class VersionMonitor {
    * Returns the major and minor version of each member, oldest first. Returns an empty list if any member did not
    * respond.
    */
-  async #versions(): Promise<readonly string[]> {
+  async #fetchSortedVersions(): Promise<readonly string[]> {
     const versions = [formatStoredVersion(this.#options.replica.machine.compatibility.release)];
     for (const response of await this.#fetchVersions()) {
       if (!response) return [];

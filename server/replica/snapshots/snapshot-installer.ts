@@ -47,7 +47,7 @@ export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
   readonly #stats: NodeStats;
   /** The folders of the stores whose snapshots Raft has accepted and that are not installed yet, by snapshot index. */
-  readonly #accepted = new Map<Index, string>();
+  readonly #acceptedFolders = new Map<Index, string>();
   #nextFileNumber = 0;
 
   constructor(options: SnapshotInstallerOptions) {
@@ -88,7 +88,7 @@ export class SnapshotInstaller {
 
   /** Keeps a received store whose snapshot Raft has accepted, until it is installed. */
   accept(index: Index, newFolder: string): void {
-    this.#accepted.set(index, newFolder);
+    this.#acceptedFolders.set(index, newFolder);
   }
 
   /** Deletes a received store whose snapshot Raft did not accept. */
@@ -101,9 +101,9 @@ export class SnapshotInstaller {
    * are committed, and then never installs it.
    */
   async discardObsolete(applied: Index): Promise<void> {
-    for (const [index, newFolder] of this.#accepted) {
+    for (const [index, newFolder] of this.#acceptedFolders) {
       if (index > applied) continue;
-      this.#accepted.delete(index);
+      this.#acceptedFolders.delete(index);
       await this.discard(newFolder);
     }
   }
@@ -115,9 +115,9 @@ export class SnapshotInstaller {
   async install(snapshot: Snapshot, replica: Replica): Promise<void> {
     const { disk, folder, machine: options, openStore, workQueue, logger, onFailure } = this.#options;
     const { index, confState } = snapshot.metadata;
-    const newFolder = this.#accepted.get(index);
+    const newFolder = this.#acceptedFolders.get(index);
     assert(newFolder !== undefined, "the body of a snapshot is received before Raft accepts its message");
-    this.#accepted.delete(index);
+    this.#acceptedFolders.delete(index);
     const targetFolder = storeFolder(folder, index);
     await disk.remove(targetFolder);
     await disk.rename(newFolder, targetFolder);
@@ -130,18 +130,21 @@ export class SnapshotInstaller {
     await loadStore(metered, machine, (work) => workQueue.run(work));
     warnOfUnreadableNames(machine, logger);
     // A snapshot holds this member's alarm, but not its cause.
-    if (replica.machine.indexMemory.hasCausedAlarm && machine.alarms.isRaisedBy(machine.memberId, AlarmType.NOSPACE))
-      machine.indexMemory.setCausedAlarm(true);
+    if (
+      replica.machine.indexMemory.hasCausedNoSpaceAlarm &&
+      machine.alarms.isRaisedBy(machine.memberId, AlarmType.NOSPACE)
+    )
+      machine.indexMemory.setCausedNoSpaceAlarm(true);
     replica.machine = machine;
     replica.store = store;
     replica.storeFolder = targetFolder;
     replica.confState = confState;
-    this.#retire(old.store, old.folder).catch(onFailure);
+    this.#closeAndDeleteStore(old.store, old.folder).catch(onFailure);
     logger.info("applied snapshot", { "snapshot-index": index, "current-revision": machine.mvcc.currentRevision });
   }
 
   /** Closes and deletes the old store, once the reads that are still using it have finished. */
-  async #retire(store: Store, path: string): Promise<void> {
+  async #closeAndDeleteStore(store: Store, path: string): Promise<void> {
     const { disk, readers } = this.#options;
     await Promise.all(readers.map((pins) => pins.waitForExistingPins()));
     await store.close();

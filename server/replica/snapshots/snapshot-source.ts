@@ -7,7 +7,7 @@ import { V2Store } from "../../cluster/v2-store.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
 import type { DatabaseLayout } from "../../snapshot/bbolt-writer.ts";
-import { databaseBytes, databaseChunks, layOutDatabase, type RowSlices } from "../../snapshot/database-stream.ts";
+import { databaseBytes, databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
 import { LayoutOverflowError, reservedLayout } from "../../snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import { NodeStats } from "../node-stats.ts";
@@ -32,7 +32,7 @@ export interface SnapshotSourceOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
   /** Held while a view of the store is read. */
-  readonly views: Pins;
+  readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
   readonly stats?: NodeStats | undefined;
@@ -48,7 +48,7 @@ export class SnapshotSource {
   readonly #stats: NodeStats;
   readonly #slots = new SnapshotSlots();
   /** False once the store has been found to hold records that are missing from the key index. */
-  #trustsTotals = true;
+  #areTotalsReliable = true;
 
   constructor(options: SnapshotSourceOptions) {
     this.#options = options;
@@ -70,15 +70,15 @@ export class SnapshotSource {
   /** Takes a snapshot of the whole current state. The caller must release it. */
   async take(isWanted = (): boolean => true): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
-    const { replica, flusher, views, logger } = this.#options;
+    const { replica, flusher, scanPins, logger } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
     // The scan is opened before another flush can begin, so its view is exactly what this flush has written.
-    const { position, totals, scan } = await flusher.flushAnd((written) => ({
+    const { position, totals, scan } = await flusher.flushAndRun((written) => ({
       position: written,
       totals: flusher.flushedTotals,
       scan: replica.store.scan(ALL_BUCKETS),
     }));
-    const unpin = views.pin();
+    const unpin = scanPins.pin();
     const release = async (): Promise<void> => {
       stop();
       unpin();
@@ -86,7 +86,7 @@ export class SnapshotSource {
     };
     try {
       const v2Store = new V2Store();
-      const usesTotals = this.#trustsTotals && totals.bytes > SLICE_BYTES;
+      const usesTotals = this.#areTotalsReliable && totals.bytes > SLICE_BYTES;
       const rows = usesTotals ? this.#readRowsExceptRecords(scan, isWanted) : this.#readRows(scan, isWanted);
       const countedLayout = await layOutDatabase(BUCKETS, copyIntoV2Store(v2Store, rows));
       const layout = usesTotals ? reservedLayout(countedLayout, totals) : countedLayout;
@@ -105,7 +105,7 @@ export class SnapshotSource {
     }
   }
 
-  async *#chunks(layout: DatabaseLayout, rows: RowSlices): AsyncGenerator<Uint8Array> {
+  async *#chunks(layout: DatabaseLayout, rows: RowBatches): AsyncGenerator<Uint8Array> {
     try {
       for await (const chunk of databaseChunks(layout, BUCKETS, rows)) {
         yield chunk;
@@ -114,7 +114,7 @@ export class SnapshotSource {
       }
     } catch (error) {
       if (!(error instanceof LayoutOverflowError)) throw error;
-      this.#trustsTotals = false;
+      this.#areTotalsReliable = false;
       this.#options.logger.warn(
         "the store has more records than the key index; the next snapshot will count them first",
       );
@@ -122,7 +122,7 @@ export class SnapshotSource {
     }
   }
 
-  async *#readRowsExceptRecords(scan: StoreScan, isWanted: () => boolean): RowSlices {
+  async *#readRowsExceptRecords(scan: StoreScan, isWanted: () => boolean): RowBatches {
     for await (const rows of this.#readRows(scan, isWanted)) {
       const leadingRows = rows.filter(({ bucket }) => bucket < "key");
       yield leadingRows;
@@ -132,7 +132,7 @@ export class SnapshotSource {
   }
 
   /** Yields the rows of the view, one slice per event-loop iteration, for as long as they are wanted. */
-  async *#readRows(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowSlices {
+  async *#readRows(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowBatches {
     scan.rewind(from);
     for await (const rows of readAhead(scan, SLICE_BYTES)) {
       if (!isWanted()) throw new DomainError("canceled");

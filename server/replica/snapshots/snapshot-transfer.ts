@@ -108,7 +108,7 @@ export class SnapshotTransfer implements Pick<
     await applyQueue.pauseWhenIdle();
     await flusher.flush();
     const previousRevision = replica.machine.mvcc.currentRevision;
-    await flusher.whileStopped(() => installer.install(snapshot, replica));
+    await flusher.runWithoutFlushing(() => installer.install(snapshot, replica));
     applied.advanceTo(snapshot.metadata.index);
     localSnapshotter.onInstalled(snapshot.metadata.index);
     this.#syncMembersToLog();

@@ -9,7 +9,7 @@ import type { Replica } from "../../data-dir/replica.ts";
 /** The check interval in revision mode (etcd's revInterval). */
 const REVISION_CHECK_MS = 5 * 60 * 1000;
 /** Periodic mode compacts once per period, at least hourly, and takes ten samples in that time (etcd's retryDivisor). */
-const SAMPLES = 10;
+const SAMPLES_PER_INTERVAL = 10;
 const HOUR_MS = 60 * 60 * 1000;
 
 /**
@@ -45,7 +45,8 @@ export class AutoCompactor {
     this.#options = options;
     const { policy, clock } = options;
     this.#lastCompactionMs = clock.monotonicMs();
-    const stepMs = policy.mode === "revision" ? REVISION_CHECK_MS : Math.min(policy.retentionMs, HOUR_MS) / SAMPLES;
+    const stepMs =
+      policy.mode === "revision" ? REVISION_CHECK_MS : Math.min(policy.retentionMs, HOUR_MS) / SAMPLES_PER_INTERVAL;
     this.#timer = clock.every(stepMs, () => {
       if (policy.mode === "revision") this.#compactByRevision(policy.retention);
       else this.#compactByTime(policy.retentionMs, stepMs);
@@ -64,7 +65,7 @@ export class AutoCompactor {
     const { replica, clock } = this.#options;
     this.#samples.push(replica.machine.mvcc.currentRevision);
     if (this.#samples.length > Math.ceil(retentionMs / stepMs) + 1) this.#samples.splice(0, 1);
-    const isDue = clock.monotonicMs() - this.#lastCompactionMs >= SAMPLES * stepMs;
+    const isDue = clock.monotonicMs() - this.#lastCompactionMs >= SAMPLES_PER_INTERVAL * stepMs;
     const [oldest] = this.#samples;
     if (!isDue || oldest === undefined || this.#samples.length <= Math.ceil(retentionMs / stepMs)) return;
     this.#lastCompactionMs = clock.monotonicMs();

@@ -15,7 +15,7 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
  * The bytes that compactions may delete while a snapshot or a hash is being read. Beyond this limit, they wait for that
  * read.
  */
-const MAX_BYTES_UNDER_VIEWS = 16 * 1024 * 1024;
+const MAX_BYTES_DELETED_DURING_SCANS = 16 * 1024 * 1024;
 
 export interface CompactorOptions {
   readonly replica: Replica;
@@ -29,7 +29,7 @@ export interface CompactorOptions {
    * The pins of the snapshots and hashes that are being read. The store keeps rows that are deleted during such a read
    * in memory.
    */
-  readonly views: Pins;
+  readonly scanPins: Pins;
   readonly hashing: Hashing;
   readonly workQueue: WorkQueue;
   readonly clock: Clock;
@@ -52,7 +52,7 @@ export class Compactor {
   readonly #options: CompactorOptions;
   readonly #stats: NodeStats;
   #isRunning = false;
-  #bytesUnderViews = 0;
+  #bytesDeletedDuringScans = 0;
   #waiters: { readonly revision: Revision; readonly resolve: () => void }[] = [];
 
   constructor(options: CompactorOptions) {
@@ -61,8 +61,8 @@ export class Compactor {
   }
 
   /** Whether a compaction is waiting for a snapshot or a hash to be read, which can take any time. */
-  get isWaitingForView(): boolean {
-    return this.#options.views.isAwaited;
+  get isWaitingForScan(): boolean {
+    return this.#options.scanPins.hasWaiters;
   }
 
   /** Starts running the scheduled compactions, including any that were scheduled before a restart. */
@@ -73,7 +73,7 @@ export class Compactor {
   }
 
   /** Resolves when the compaction to this revision has deleted its rows. */
-  async finished(revision: Revision): Promise<void> {
+  async waitUntilFinished(revision: Revision): Promise<void> {
     const { mvcc } = this.#options.replica.machine;
     if (!mvcc.compactionJobs.some((job) => job.revision <= revision)) return;
     await new Promise<void>((resolve) => {
@@ -82,8 +82,8 @@ export class Compactor {
   }
 
   /** Resolves when the store has also written those deletions. */
-  async flushed(revision: Revision): Promise<void> {
-    await this.finished(revision);
+  async waitUntilFlushed(revision: Revision): Promise<void> {
+    await this.waitUntilFinished(revision);
     await this.#options.flusher.flushForRequest();
   }
 
@@ -109,10 +109,11 @@ export class Compactor {
   }
 
   /** Counts rows that are about to be deleted while views are open. Returns whether those views must close first. */
-  #exceedsViewLimit(rows: readonly KeyVersion[]): boolean {
-    this.#bytesUnderViews = this.#options.views.count === 0 ? 0 : this.#bytesUnderViews + recordBytes(rows);
-    if (this.#bytesUnderViews <= MAX_BYTES_UNDER_VIEWS) return false;
-    this.#bytesUnderViews = 0;
+  #mustWaitForScans(rows: readonly KeyVersion[]): boolean {
+    this.#bytesDeletedDuringScans =
+      this.#options.scanPins.count === 0 ? 0 : this.#bytesDeletedDuringScans + recordBytes(rows);
+    if (this.#bytesDeletedDuringScans <= MAX_BYTES_DELETED_DURING_SCANS) return false;
+    this.#bytesDeletedDuringScans = 0;
     return true;
   }
 
@@ -131,26 +132,26 @@ export class Compactor {
     const hash = job.isResumed ? undefined : await this.#options.hashing.hashAt(point);
     if (replica.machine === machine && hash) machine.mvcc.storeCompactionHash(hash);
     this.#options.hashing.onCompactionHashed();
-    let deleted = 0;
-    let sincePause = 0;
+    let deletedRows = 0;
+    let rowsSincePause = 0;
     const { compaction } = this.#stats;
     let sliceStartMs = clock.monotonicMs();
     for (const rows of machine.mvcc.compactionSlices(job)) {
       compaction.indexPauseMs.observe(clock.monotonicMs() - sliceStartMs);
-      if (this.#exceedsViewLimit(rows)) await this.#options.views.waitForExistingPins();
+      if (this.#mustWaitForScans(rows)) await this.#options.scanPins.waitForExistingPins();
       if (replica.machine !== machine) return;
       const indexedMs = clock.monotonicMs();
       machine.mvcc.deleteRows(rows);
       compaction.rowsPauseMs.observe(clock.monotonicMs() - indexedMs);
-      deleted += rows.length;
-      sincePause += rows.length;
+      deletedRows += rows.length;
+      rowsSincePause += rows.length;
       this.#options.flusher.onApplied();
-      if (sincePause < batchLimit) {
+      if (rowsSincePause < batchLimit) {
         await workQueue.next();
         sliceStartMs = clock.monotonicMs();
         continue;
       }
-      sincePause = 0;
+      rowsSincePause = 0;
       await pause(clock, pauseMs);
       if (this.#options.flusher.isOverfull) await this.#options.flusher.flush();
       sliceStartMs = clock.monotonicMs();
@@ -158,13 +159,13 @@ export class Compactor {
     if (replica.machine !== machine) return;
     machine.mvcc.finishCompaction(job);
     this.#options.flusher.onApplied();
-    compaction.deletedRows += deleted;
+    compaction.deletedRows += deletedRows;
     compaction.lastUnixSeconds = clock.unixMs() / 1000;
     compaction.totalMs.observe(clock.monotonicMs() - startMs);
     logger.info("finished scheduled compaction", {
       "compact-revision": job.revision,
       took: `${(clock.monotonicMs() - startMs).toFixed(1)}ms`,
-      "number-of-keys-compacted": deleted,
+      "number-of-keys-compacted": deletedRows,
       hash: hash?.hash,
       "current-db-size-bytes": machine.sizes.dbSize,
       "current-db-size-in-use-bytes": machine.sizes.dbSizeInUse,

@@ -11,7 +11,12 @@ import type { TreeIndex } from "../../mvcc/tree-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import { headRow, pageKey, readSavedIndexHead, type SavedIndexHead } from "../../data-dir/store/saved-index.ts";
+import {
+  savedIndexHeaderRow,
+  pageKey,
+  readSavedIndexHeader,
+  type SavedIndexHeader,
+} from "../../data-dir/store/saved-index.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
@@ -23,9 +28,9 @@ const UNCHANGED_KEY_COST = 1 / 32;
  * The share of the records that may be unsaved. At startup, an unsaved record takes five times as long to load as one
  * on a page.
  */
-const UNSAVED_SHARE = 1 / 32;
+const MAX_UNSAVED_FRACTION = 1 / 32;
 /** The pages may contain at most this many times the number of existing records. */
-const MAX_GROWTH = 1.5;
+const MAX_SAVED_RECORDS_RATIO = 1.5;
 /**
  * The delay after an aborted save, and before a full save that a compaction requires. Without it, a client that
  * compacts every second would cause a save every second.
@@ -57,7 +62,7 @@ export class IndexSaver {
   #isRunning = false;
   #isStopped = false;
   #lastOutcome: Outcome | undefined;
-  #lastMs = 0;
+  #lastSaveMs = 0;
 
   constructor(options: IndexSaverOptions) {
     this.#options = options;
@@ -70,14 +75,14 @@ export class IndexSaver {
     const { unsavedRecords, records, isSavedIndexObsolete } = replica.machine.mvcc;
     if (records < minRecords) return;
     const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
-    if (needsCooldown && clock.monotonicMs() < this.#lastMs + COOLDOWN_MS) return;
-    if (!isSavedIndexObsolete && unsavedRecords < Math.max(minRecords / 4, records * UNSAVED_SHARE)) return;
+    if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return;
+    if (!isSavedIndexObsolete && unsavedRecords < Math.max(minRecords / 4, records * MAX_UNSAVED_FRACTION)) return;
     this.#isRunning = true;
     this.#save().then(
       (outcome) => {
         this.#isRunning = false;
         this.#lastOutcome = outcome;
-        this.#lastMs = clock.monotonicMs();
+        this.#lastSaveMs = clock.monotonicMs();
       },
       (error: unknown) => {
         if (!this.#isStopped) onFailure(error);
@@ -112,7 +117,7 @@ export class IndexSaver {
     const { flusher, workQueue, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { currentRevision: revision, compactRevision, unsavedRecords, records } = mvcc;
-    const previous = await readSavedIndexHead(store);
+    const previous = await readSavedIndexHeader(store);
     const isAppend = previous !== undefined && canAppendTo(previous, { compactRevision, unsavedRecords, records });
     const base = isAppend ? previous : emptyHead(previous, compactRevision);
     let { pages } = base;
@@ -127,7 +132,7 @@ export class IndexSaver {
     await flusher.flush();
     if (isInvalid()) return "aborted";
     const head = { ...base, pages, revision, records: isAppend ? base.records + unsavedRecords : records };
-    await store.write([headRow(head)], { sync: true });
+    await store.write([savedIndexHeaderRow(head)], { sync: true });
     mvcc.onIndexSaved(revision, unsavedRecords);
     if (isAppend) return "added";
     await store.write([...stalePageDeletions(head, previous)], { sync: true });
@@ -142,16 +147,17 @@ export class IndexSaver {
  * versions that are on no page. It also cannot if startup would have to read too many dropped versions.
  */
 function canAppendTo(
-  head: SavedIndexHead,
+  head: SavedIndexHeader,
   current: Pick<Mvcc, "compactRevision" | "unsavedRecords" | "records">,
 ): boolean {
   return (
-    current.compactRevision <= head.revision && head.records + current.unsavedRecords <= current.records * MAX_GROWTH
+    current.compactRevision <= head.revision &&
+    head.records + current.unsavedRecords <= current.records * MAX_SAVED_RECORDS_RATIO
   );
 }
 
 /** Returns the head for a new full index. It uses the location that the previous index does not occupy. */
-function emptyHead(previous: SavedIndexHead | undefined, compactRevision: Revision): SavedIndexHead {
+function emptyHead(previous: SavedIndexHeader | undefined, compactRevision: Revision): SavedIndexHeader {
   const location = previous?.place === 0 ? 1 : 0;
   return { place: location, pages: 0, otherPages: previous?.pages ?? 0, records: 0, revision: 0, compactRevision };
 }
@@ -160,28 +166,28 @@ function emptyHead(previous: SavedIndexHead | undefined, compactRevision: Revisi
 function* buildPages(
   index: TreeIndex,
   lessor: Lessor,
-  after: Revision,
+  afterRevision: Revision,
   revision: Revision,
 ): Generator<Uint8Array | undefined, void> {
   const writer = new IndexPageWriter();
-  let work = 0;
+  let workUnits = 0;
   const visit = (history: KeyIndex): void => {
-    const versions = history.versionsBetween(after, revision);
+    const versions = history.versionsBetween(afterRevision, revision);
     if (versions.length === 0) return;
     const { key } = history;
     writer.add({ key, versions, lease: lessor.leaseOf(key) });
-    work += keyUnits(key.length);
+    workUnits += keyUnits(key.length);
   };
   let remaining: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
   while (remaining) {
     // Wait for a partly applied write to finish, because a flush could not bring the store up to it.
     while (lessor.isChanging) yield undefined;
     remaining = index.scan(remaining, SLICE_KEYS, visit);
-    work += SLICE_KEYS * UNCHANGED_KEY_COST;
+    workUnits += SLICE_KEYS * UNCHANGED_KEY_COST;
     if (writer.isFull || (!remaining && !writer.isEmpty)) yield writer.take();
-    else if (work >= SLICE_KEYS) yield undefined;
+    else if (workUnits >= SLICE_KEYS) yield undefined;
     else continue;
-    work = 0;
+    workUnits = 0;
   }
 }
 
@@ -190,8 +196,8 @@ function* buildPages(
  * location.
  */
 function* stalePageDeletions(
-  { place: location, pages }: SavedIndexHead,
-  previous: SavedIndexHead | undefined,
+  { place: location, pages }: SavedIndexHeader,
+  previous: SavedIndexHeader | undefined,
 ): Generator<StoreOperation> {
   if (!previous) return;
   for (let page = 0; page < previous.pages; page++) yield { key: pageKey(previous.place, page), value: undefined };

@@ -15,7 +15,7 @@ export class Pins {
   }
 
   /** Whether a caller is waiting for pins to be released. */
-  get isAwaited(): boolean {
+  get hasWaiters(): boolean {
     return this.#waiters.length > 0;
   }
 

@@ -20,7 +20,7 @@ export class Prefetcher {
   readonly #replica: Replica;
   readonly #reader: StoreReader;
   /** The index of the last examined entry, so that no entry is examined twice. */
-  #examined: Index = 0;
+  #lastExaminedIndex: Index = 0;
 
   constructor(replica: Replica, reader: StoreReader) {
     this.#replica = replica;
@@ -34,18 +34,21 @@ export class Prefetcher {
   async prefetchAfter(index: Index, entries: readonly Entry[]): Promise<void> {
     const { mvcc } = this.#replica.machine;
     const first = must(entries[0]).index;
-    const ahead = entries.slice(Math.max(index, this.#examined) + 1 - first, index + 1 + MAX_ENTRIES - first);
-    const versions = upcomingReads(mvcc, this.#requests(ahead));
+    const upcomingEntries = entries.slice(
+      Math.max(index, this.#lastExaminedIndex) + 1 - first,
+      index + 1 + MAX_ENTRIES - first,
+    );
+    const versions = upcomingReads(mvcc, this.#decodeRequests(upcomingEntries));
     if (versions.length === 0) return;
     const records = await this.#reader.fetch(versions);
     for (const [position, version] of versions.entries()) mvcc.cacheFetched(version, must(records[position]));
   }
 
-  *#requests(entries: readonly Entry[]): Generator<InternalRaftRequest> {
+  *#decodeRequests(entries: readonly Entry[]): Generator<InternalRaftRequest> {
     let bytes = 0;
     for (const { index, type, data } of entries) {
       if (bytes > MAX_DECODED_BYTES) return;
-      this.#examined = index;
+      this.#lastExaminedIndex = index;
       if (type !== EntryType.Normal || !data || data.length > MAX_ENTRY_BYTES) continue;
       bytes += data.length;
       const request = tryFastDecodeEntry(data);

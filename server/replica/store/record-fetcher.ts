@@ -22,7 +22,7 @@ interface Lookup {
 export class RecordFetcher {
   readonly #clock: LoopClock;
   /** The lookup that further reads can still join. */
-  #open: Lookup | undefined;
+  #openLookup: Lookup | undefined;
 
   constructor(clock: LoopClock) {
     this.#clock = clock;
@@ -30,26 +30,26 @@ export class RecordFetcher {
 
   /** Resolves with the records in the order of `revisions`. They must exist, because the key index refers to them. */
   async fetch(revisions: readonly SizedRevision[], store: Store): Promise<readonly Uint8Array[]> {
-    if (this.#open?.store !== store) this.#send();
-    const lookup = (this.#open ??= this.#begin(store));
+    if (this.#openLookup?.store !== store) this.#sendLookup();
+    const lookup = (this.#openLookup ??= this.#beginLookup(store));
     const from = lookup.keys.length;
     for (const revision of revisions) {
       lookup.keys.push(rowKey(revision));
       lookup.bytes += revision.rowBytes ?? 0;
     }
-    if (lookup.keys.length >= MAX_LOOKUP_RECORDS || lookup.bytes >= MAX_LOOKUP_BYTES) this.#send();
+    if (lookup.keys.length >= MAX_LOOKUP_RECORDS || lookup.bytes >= MAX_LOOKUP_BYTES) this.#sendLookup();
     const rows = await lookup.rows.promise;
     return revisions.map((_, index) => must(rows[from + index], "a record that the index names is in the store"));
   }
 
-  #begin(store: Store): Lookup {
-    this.#clock.nextIteration(() => this.#send());
+  #beginLookup(store: Store): Lookup {
+    this.#clock.nextIteration(() => this.#sendLookup());
     return { store, keys: [], bytes: 0, rows: Promise.withResolvers() };
   }
 
-  #send(): void {
-    const lookup = this.#open;
-    this.#open = undefined;
+  #sendLookup(): void {
+    const lookup = this.#openLookup;
+    this.#openLookup = undefined;
     lookup?.rows.resolve(lookup.store.getMany(lookup.keys));
   }
 }

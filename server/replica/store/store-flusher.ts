@@ -78,7 +78,7 @@ export class StoreFlusher {
    * Flushes everything that was applied before this call, and resolves with the position that the store has reached.
    */
   flush(): Promise<AppliedPosition> {
-    return this.flushAnd((position) => position);
+    return this.flushAndRun((position) => position);
   }
 
   /**
@@ -94,7 +94,7 @@ export class StoreFlusher {
    * Like `flush`, but calls `onFlushed` before another flush can start, so a scan opened there shows exactly that
    * position.
    */
-  async flushAnd<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
+  async flushAndRun<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
     while (this.#running) await this.#running;
     const writing = this.#write().then(onFlushed);
     this.#running = writing;
@@ -110,7 +110,7 @@ export class StoreFlusher {
   }
 
   /** Waits for the running flush, then runs a task during which no flush can start. */
-  async whileStopped(task: () => Promise<void>): Promise<void> {
+  async runWithoutFlushing(task: () => Promise<void>): Promise<void> {
     while (this.#running) await this.#running;
     const running = task();
     this.#running = running;
@@ -154,7 +154,7 @@ export class StoreFlusher {
     for (; step.done !== true; step = sealing.next()) await nextIteration(this.#clock);
     const operations = step.value;
     await this.#stats.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
-    machine.buffer.flushed();
+    machine.buffer.onFlushed();
     stop();
     this.#flushedRevision = revision;
     this.#flushedTotals = { rows, bytes };

@@ -53,20 +53,21 @@ export class StoreReader {
    */
   run<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
     // Even small responses add up if the client does not read them.
-    const wait = context?.consumer?.isBehind === true ? this.reserveMemory(context, SMALL_RESPONSE_BYTES) : undefined;
-    return wait ? wait.then(() => this.#begin(work, context)) : this.#begin(work, context);
+    const wait =
+      context?.consumer?.hasSendBacklog === true ? this.reserveMemory(context, SMALL_RESPONSE_BYTES) : undefined;
+    return wait ? wait.then(() => this.#beginRead(work, context)) : this.#beginRead(work, context);
   }
 
   /** Reserves memory for a response. Returns undefined if it is available immediately, and a promise otherwise. */
-  reserveMemory({ consumer, isDone }: RequestContext, bytes: number): Promise<void> | undefined {
+  reserveMemory({ consumer, isWriteApplied }: RequestContext, bytes: number): Promise<void> | undefined {
     if (!consumer) return undefined;
-    if (isDone !== true) return this.#budget.reserve(consumer, bytes);
-    this.#budget.count(consumer, bytes);
-    consumer.memory?.keepUntilEncoded(bytes);
+    if (isWriteApplied !== true) return this.#budget.reserve(consumer, bytes);
+    this.#budget.reserveUnconditionally(consumer, bytes);
+    consumer.memory?.chargeUntilEncoded(bytes);
     return consumer.memory?.isClosed === true ? Promise.reject(new DomainError("canceled")) : undefined;
   }
 
-  #begin<T>(work: Fetching<T>, context: RequestContext | undefined): T | Promise<T> {
+  #beginRead<T>(work: Fetching<T>, context: RequestContext | undefined): T | Promise<T> {
     const step = work.next();
     return step.done ? step.value : this.#continueRead(work, step, context);
   }
@@ -82,8 +83,8 @@ export class StoreReader {
     const { store } = this.#replica;
     return {
       release,
-      isBlockingOthers: () => this.#pins.isAwaited,
-      run: async (work, context) => this.#drive(work, work.next(), { store, context }),
+      isBlockingOthers: () => this.#pins.hasWaiters,
+      run: async (work, context) => this.#runSteps(work, work.next(), { store, context }),
     };
   }
 
@@ -118,13 +119,13 @@ export class StoreReader {
         throw new DomainError("too-many-requests");
     };
     try {
-      return await this.#drive(work, first, { store, context, reserve });
+      return await this.#runSteps(work, first, { store, context, reserve });
     } finally {
       unpin();
     }
   }
 
-  async #drive<T>(
+  async #runSteps<T>(
     work: Fetching<T>,
     first: IteratorResult<FetchRequest, T>,
     { store, context, reserve }: ReadState,
@@ -132,14 +133,14 @@ export class StoreReader {
     let step = first;
     let canSkipYield = false;
     while (!step.done) {
-      const needs = step.value;
-      const records = typeof needs === "object" ? await this.fetch(needs, store) : undefined;
+      const fetchRequest = step.value;
+      const records = typeof fetchRequest === "object" ? await this.fetch(fetchRequest, store) : undefined;
       // A read reserves memory for its records and then for its response. Both happen in one event-loop iteration, or
       // the read would hold all its records while it waits in the queue.
-      const isSameIteration: boolean = canSkipYield && typeof needs === "number";
-      canSkipYield = !isSameIteration && typeof needs === "number";
+      const isSameIteration: boolean = canSkipYield && typeof fetchRequest === "number";
+      canSkipYield = !isSameIteration && typeof fetchRequest === "number";
       if (!records && !isSameIteration) await this.#workQueue.next(context);
-      if (typeof needs === "number") await reserve?.(needs);
+      if (typeof fetchRequest === "number") await reserve?.(fetchRequest);
       if (context?.isCancelled) throw new DomainError("canceled");
       step = work.next(records);
     }

@@ -43,7 +43,7 @@ export interface WatchSink {
   /** Called when the watcher becomes unsynced and must read history. */
   onBehind?(): void;
   /** Called when a pass through the history begins and when it ends. The events of one pass may be sent together. */
-  onPass?(state: "begun" | "ended"): void;
+  onCatchUpPass?(state: "begun" | "ended"): void;
   /** Called when the history that the watcher needs has been compacted. The watcher has been removed. */
   onCompacted(compactRevision: Revision): void;
   /** Whether the sink accepts events again after it has stopped delivery. */
@@ -92,7 +92,7 @@ class Watcher implements WatchHandle, HubWatcher {
     if (!this.sink.deliver(events, revision, revision)) this.#owner.markUnsynced(this);
   }
 
-  readLater(revision: Revision): void {
+  deferToHistory(revision: Revision): void {
     this.minRevision = revision;
     this.#owner.markUnsynced(this, { keepsHistory: true });
   }
@@ -125,10 +125,10 @@ export class Watchers {
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
   readonly #all = new Set<Watcher>();
-  readonly #behind = new Set<Watcher>();
+  readonly #unsynced = new Set<Watcher>();
   /** The watchers whose history is currently being read. */
-  readonly #reading = new Set<Watcher>();
-  readonly #lanes: Readonly<Record<Distance, { isRunning: boolean }>> = {
+  readonly #readingHistory = new Set<Watcher>();
+  readonly #catchUpLoops: Readonly<Record<Distance, { isRunning: boolean }>> = {
     near: { isRunning: false },
     far: { isRunning: false },
   };
@@ -165,7 +165,7 @@ export class Watchers {
   }
 
   get behindCount(): number {
-    return this.#behind.size;
+    return this.#unsynced.size;
   }
 
   /**
@@ -176,14 +176,14 @@ export class Watchers {
     const minRevision = startRevision > 0 ? startRevision : this.currentRevision + 1;
     const watcher = new Watcher(this, { ...target, minRevision }, sink);
     this.#all.add(watcher);
-    if (minRevision > this.currentRevision) this.#attach(watcher);
-    else this.#fallBehind(watcher);
+    if (minRevision > this.currentRevision) this.#addSynced(watcher);
+    else this.#addUnsynced(watcher);
     return watcher;
   }
 
   remove(watcher: Watcher): void {
     if (watcher.state === "synced") this.#replica.machine.watchHub.remove(watcher);
-    this.#behind.delete(watcher);
+    this.#unsynced.delete(watcher);
     this.#all.delete(watcher);
     watcher.releaseHistory();
     watcher.state = "removed";
@@ -201,8 +201,8 @@ export class Watchers {
       // The watcher has seen all of the old replica's history, even if no event matched. A compaction within that
       // history must not cancel it.
       watcher.minRevision = Math.max(watcher.minRevision, previousRevision + 1);
-      if (watcher.minRevision > this.currentRevision) this.#attach(watcher);
-      else this.#fallBehind(watcher);
+      if (watcher.minRevision > this.currentRevision) this.#addSynced(watcher);
+      else this.#addUnsynced(watcher);
     }
   }
 
@@ -211,19 +211,19 @@ export class Watchers {
     assert(watcher.state === "synced", "only a synced watcher is in the hub");
     if (keepsHistory) watcher.historyPin = this.#pins.pin();
     this.#replica.machine.watchHub.remove(watcher);
-    this.#fallBehind(watcher);
+    this.#addUnsynced(watcher);
   }
 
-  #attach(watcher: Watcher): void {
+  #addSynced(watcher: Watcher): void {
     watcher.releaseHistory();
     watcher.state = "synced";
-    this.#behind.delete(watcher);
+    this.#unsynced.delete(watcher);
     this.#replica.machine.watchHub.add(watcher);
   }
 
-  #fallBehind(watcher: Watcher): void {
+  #addUnsynced(watcher: Watcher): void {
     watcher.state = "behind";
-    this.#behind.add(watcher);
+    this.#unsynced.add(watcher);
     watcher.sink.onBehind?.();
     this.#startCatchUp(this.#distanceOf(watcher), 0);
   }
@@ -235,8 +235,8 @@ export class Watchers {
   /** Schedules further passes for the watchers that are still behind after a pass. */
   #scheduleNextPasses(): void {
     const delays = new Map<Distance, number>();
-    for (const watcher of this.#behind) {
-      if (this.#reading.has(watcher)) continue;
+    for (const watcher of this.#unsynced) {
+      if (this.#readingHistory.has(watcher)) continue;
       const distance = this.#distanceOf(watcher);
       if (delays.get(distance) !== 0) delays.set(distance, watcher.sink.isReady() ? 0 : RETRY_MS);
       if (delays.size === 2 && delays.get("near") === 0 && delays.get("far") === 0) break;
@@ -245,13 +245,13 @@ export class Watchers {
   }
 
   #startCatchUp(distance: Distance, delayMs: number): void {
-    const lane = this.#lanes[distance];
-    if (lane.isRunning) return;
-    lane.isRunning = true;
+    const loop = this.#catchUpLoops[distance];
+    if (loop.isRunning) return;
+    loop.isRunning = true;
     const run = (): void => {
       this.#catchUp(distance).then(
         () => {
-          lane.isRunning = false;
+          loop.isRunning = false;
           this.#scheduleNextPasses();
         },
         (error: unknown) => {
@@ -267,26 +267,26 @@ export class Watchers {
   async #catchUp(distance: Distance): Promise<void> {
     const batch = this.#dropCompacted(this.#nextBatch(distance));
     if (batch.length === 0) return;
-    for (const watcher of batch) this.#reading.add(watcher);
+    for (const watcher of batch) this.#readingHistory.add(watcher);
     const generation = this.#generation;
     const unpin = this.#pins.pin();
-    for (const { sink } of batch) sink.onPass?.("begun");
+    for (const { sink } of batch) sink.onCatchUpPass?.("begun");
     try {
       await this.#flusher.flush();
       if (generation !== this.#generation) return;
       // The scan's view holds exactly the revisions up to this one. Later ones are in the buffer or in a later flush.
-      const scannedTo = this.#flusher.flushedRevision;
+      const scannedRevision = this.#flusher.flushedRevision;
       const completed = await retryAbortedScan(() => this.#readHistory(batch, generation));
       if (generation !== this.#generation) return;
-      for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedTo + 1);
-      if (this.#flusher.flushedRevision === scannedTo) this.#attachFromBuffer(completed);
+      for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedRevision + 1);
+      if (this.#flusher.flushedRevision === scannedRevision) this.#syncFromBuffer(completed);
     } catch (error) {
       // The next pass continues from the position that each watcher has reached.
       if (!(error instanceof ScanAbortedError)) throw error;
     } finally {
       for (const watcher of batch) {
-        this.#reading.delete(watcher);
-        watcher.sink.onPass?.("ended");
+        this.#readingHistory.delete(watcher);
+        watcher.sink.onCatchUpPass?.("ended");
       }
       unpin();
     }
@@ -300,7 +300,7 @@ export class Watchers {
     const from = Math.min(...batch.map((watcher) => watcher.minRevision));
     const scan = this.#replica.store.scan(bucketRange("key", encodeRevision(from, 0, false)));
     const reading = new Set(batch);
-    const events = this.#eventsFor(reading);
+    const events = this.#createHistoryEvents(reading);
     try {
       for (;;) {
         const rows = await scan.next(SLICE_BYTES);
@@ -326,19 +326,19 @@ export class Watchers {
    * Delivers the buffered rows and registers the watchers with the hub, all in one event-loop iteration. If the buffer
    * holds too many rows for that, the next pass reads them from the store.
    */
-  #attachFromBuffer(batch: readonly Watcher[]): void {
+  #syncFromBuffer(batch: readonly Watcher[]): void {
     const from = Math.min(...batch.map((watcher) => watcher.minRevision));
     const rows = this.#replica.machine.buffer.revisionRowsFrom(from, MAX_BUFFERED_ROWS + 1);
     if (rows.length > MAX_BUFFERED_ROWS) return;
     const reading = new Set(batch);
     removeBusyWatchers(reading);
-    const events = this.#eventsFor(reading);
+    const events = this.#createHistoryEvents(reading);
     runToCompletion(events.addRows(rows));
     events.finish();
     for (const watcher of reading) {
-      if (!this.#behind.has(watcher)) continue;
+      if (!this.#unsynced.has(watcher)) continue;
       watcher.minRevision = Math.max(watcher.minRevision, this.currentRevision + 1);
-      this.#attach(watcher);
+      this.#addSynced(watcher);
     }
   }
 
@@ -346,7 +346,7 @@ export class Watchers {
    * Creates the event source that delivers history to each watcher from its own position. A watcher that stops delivery
    * is removed from the set.
    */
-  #eventsFor(reading: Set<Watcher>): HistoryEvents<Watcher> {
+  #createHistoryEvents(reading: Set<Watcher>): HistoryEvents<Watcher> {
     const deliver = (watcher: Watcher, events: readonly Event[], revision: Revision): void => {
       if (!reading.has(watcher) || watcher.state !== "behind" || revision < watcher.minRevision) return;
       watcher.minRevision = revision + 1;
@@ -357,8 +357,8 @@ export class Watchers {
 
   #nextBatch(distance: Distance): Watcher[] {
     const batch: Watcher[] = [];
-    for (const watcher of this.#behind) {
-      if (this.#reading.has(watcher)) continue;
+    for (const watcher of this.#unsynced) {
+      if (this.#readingHistory.has(watcher)) continue;
       if (!watcher.sink.isReady()) watcher.releaseHistory();
       else if (batch.length < WATCHERS_PER_PASS && this.#distanceOf(watcher) === distance) batch.push(watcher);
     }

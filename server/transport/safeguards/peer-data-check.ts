@@ -40,15 +40,15 @@ export interface PeerDataCheckOptions extends PeerProcessCheckOptions {
  * Kvorum's own headers, in requests to Raft endpoints and in their responses. A log ID is sent together with its member
  * ID, because a different member may respond at a URL.
  */
-const ORIGIN = "X-Kvorum-Data-Origin";
-const LOG = "X-Kvorum-Log";
+const ORIGIN_HEADER = "X-Kvorum-Data-Origin";
+const LOG_ID_HEADER = "X-Kvorum-Log";
 /** The log ID that the sender has recorded for the recipient. */
-const KNOWN_LOG = "X-Kvorum-Known-Log";
+const KNOWN_LOG_HEADER = "X-Kvorum-Known-Log";
 /** The ID of the log with which the recipient bootstrapped the cluster. */
-const FIRST_LOG = "X-Kvorum-First-Log";
+const BOOTSTRAP_LOG_HEADER = "X-Kvorum-First-Log";
 /** The applied index that the sender has recorded for the recipient, on any of its disks. */
-const KNOWN_APPLIED = "X-Kvorum-Known-Applied";
-const HAS_LEADER = "X-Kvorum-Is-Led";
+const KNOWN_APPLIED_HEADER = "X-Kvorum-Known-Applied";
+const HAS_LEADER_HEADER = "X-Kvorum-Is-Led";
 
 /**
  * Compares this member's data with a peer's before Raft receives the peer's messages. An initial member writes the same
@@ -71,15 +71,18 @@ export class PeerDataCheck {
     const knownLog = peer === undefined ? undefined : logs?.logId(peer);
     const bootstrapLog = peer === undefined ? undefined : logs?.bootstrapLogId(peer);
     return {
-      ...(bootstrapLog !== undefined && { [FIRST_LOG]: bootstrapLog }),
-      ...(dataOrigin !== undefined && { [ORIGIN]: dataOrigin }),
-      ...(logId !== undefined && { [LOG]: formatLogHeader(selfId, logId), ...this.processes.headersFor(peer) }),
+      ...(bootstrapLog !== undefined && { [BOOTSTRAP_LOG_HEADER]: bootstrapLog }),
+      ...(dataOrigin !== undefined && { [ORIGIN_HEADER]: dataOrigin }),
+      ...(logId !== undefined && {
+        [LOG_ID_HEADER]: formatLogHeader(selfId, logId),
+        ...this.processes.headersFor(peer),
+      }),
       ...(peer !== undefined &&
         knownLog !== undefined && {
-          [KNOWN_LOG]: formatLogHeader(peer, knownLog),
-          [KNOWN_APPLIED]: String(logs?.appliedIndex(peer)),
+          [KNOWN_LOG_HEADER]: formatLogHeader(peer, knownLog),
+          [KNOWN_APPLIED_HEADER]: String(logs?.appliedIndex(peer)),
         }),
-      ...(hasLeader() && { [HAS_LEADER]: "true" }),
+      ...(hasLeader() && { [HAS_LEADER_HEADER]: "true" }),
     };
   }
 
@@ -90,15 +93,15 @@ export class PeerDataCheck {
    */
   findMismatch(headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, dataOrigin, logId, logs } = this.#options;
-    const peerOrigin = getHeader(headers, ORIGIN);
+    const peerOrigin = getHeader(headers, ORIGIN_HEADER);
     if (peerOrigin !== undefined && dataOrigin !== undefined && peerOrigin !== dataOrigin) return "origin";
     // An initial member's original disk may return after a start without it. That counts as an older copy, not as a
     // lost disk.
-    const recordedLog = parseLogHeader(headers, KNOWN_LOG);
+    const recordedLog = parseLogHeader(headers, KNOWN_LOG_HEADER);
     const isLogUnrecorded = logId !== undefined && recordedLog?.member === selfId && recordedLog.log !== logId;
-    if (isLogUnrecorded && dataOrigin !== undefined && (getHeader(headers, FIRST_LOG) ?? logId) !== logId)
-      return getHeader(headers, HAS_LEADER) === undefined ? "self-lost-disk" : "superseded";
-    const peerLog = parseLogHeader(headers, LOG);
+    if (isLogUnrecorded && dataOrigin !== undefined && (getHeader(headers, BOOTSTRAP_LOG_HEADER) ?? logId) !== logId)
+      return getHeader(headers, HAS_LEADER_HEADER) === undefined ? "self-lost-disk" : "superseded";
+    const peerLog = parseLogHeader(headers, LOG_ID_HEADER);
     const bootstrapLog = peerLog && logs?.bootstrapLogId(peerLog.member);
     if (peerOrigin !== undefined && bootstrapLog !== undefined && peerLog?.log !== bootstrapLog)
       return "peer-lost-disk";
@@ -109,9 +112,9 @@ export class PeerDataCheck {
   checkPeer(peer: NodeId, headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, comparison, isKnown } = this.#options;
     const mismatch = this.findMismatch(headers);
-    if (mismatch || parseLogHeader(headers, LOG)?.member !== peer) return mismatch;
-    const applied = Number(getHeader(headers, KNOWN_APPLIED));
-    if (parseLogHeader(headers, KNOWN_LOG)?.member === selfId && Number.isSafeInteger(applied))
+    if (mismatch || parseLogHeader(headers, LOG_ID_HEADER)?.member !== peer) return mismatch;
+    const applied = Number(getHeader(headers, KNOWN_APPLIED_HEADER));
+    if (parseLogHeader(headers, KNOWN_LOG_HEADER)?.member === selfId && Number.isSafeInteger(applied))
       comparison.onRecordedIndex(peer, applied);
     return !isKnown(peer) || this.processes.compareLogs(peer, headers) ? undefined : "diverged";
   }
@@ -128,13 +131,13 @@ export class PeerDataCheck {
   /** Records the log ID of an accepted peer, and whether it is etcd. */
   recordPeer(member: NodeId, headers: IncomingHttpHeaders): void {
     const { logs, onRejoined, onEntriesLost } = this.#options;
-    const peerLog = parseLogHeader(headers, LOG);
+    const peerLog = parseLogHeader(headers, LOG_ID_HEADER);
     if (peerLog) this.#etcdMembers.delete(member);
     else this.#etcdMembers.add(member);
     if (!logs || peerLog?.member !== member) return;
     const knownLog = logs.logId(member);
     if (knownLog === peerLog.log) return;
-    logs.recordLogId(member, peerLog.log, getHeader(headers, ORIGIN) !== undefined);
+    logs.recordLogId(member, peerLog.log, getHeader(headers, ORIGIN_HEADER) !== undefined);
     if (knownLog === undefined) return;
     onEntriesLost(member);
     onRejoined(member);

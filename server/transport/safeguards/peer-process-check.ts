@@ -4,15 +4,15 @@ import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
 import { getHeader, parseHexId } from "../network-identity.ts";
 
 /** The header with the sender's incarnation, a random ID that identifies one process of a member. */
-const INCARNATION = "X-Kvorum-Incarnation";
+const INCARNATION_HEADER = "X-Kvorum-Incarnation";
 /** The numeric fields of a `LogEnd`, separated by spaces. */
-const LOG_END = "X-Kvorum-Log-End";
-const VOTERS = "X-Kvorum-Voters";
+const LOG_END_HEADER = "X-Kvorum-Log-End";
+const VOTERS_HEADER = "X-Kvorum-Voters";
 /**
  * The incarnation whose log has diverged from the sender's. It must be sent, because only the member with the longer
  * log can detect that.
  */
-const CONTRADICTED = "X-Kvorum-Contradicted";
+const CONTRADICTED_HEADER = "X-Kvorum-Contradicted";
 
 /** The HTTP status with which a duplicate process is rejected. */
 export const DUPLICATE_PROCESS_STATUS = 409;
@@ -36,8 +36,8 @@ export class PeerProcessCheck {
   readonly #options: PeerProcessCheckOptions;
   /** The incarnations that currently respond at the members' own peer URLs. */
   readonly #responders = new Map<NodeId, string | undefined>();
-  readonly #compared = new Map<NodeId, string>();
-  readonly #contradicted = new Map<NodeId, string>();
+  readonly #comparedIncarnations = new Map<NodeId, string>();
+  readonly #divergedIncarnations = new Map<NodeId, string>();
 
   constructor(options: PeerProcessCheckOptions) {
     this.#options = options;
@@ -46,12 +46,12 @@ export class PeerProcessCheck {
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
     const { incarnation, comparison } = this.#options;
     const { index, term, fingerprint, appliedIndex, appliedTerm, voters } = comparison.end();
-    const contradicted = peer === undefined ? undefined : this.#contradicted.get(peer);
+    const divergedIncarnation = peer === undefined ? undefined : this.#divergedIncarnations.get(peer);
     return {
-      [INCARNATION]: incarnation,
-      [LOG_END]: [index, term, fingerprint, appliedIndex, appliedTerm].join(" "),
-      [VOTERS]: voters.map(hexId).join(" "),
-      ...(contradicted !== undefined && { [CONTRADICTED]: contradicted }),
+      [INCARNATION_HEADER]: incarnation,
+      [LOG_END_HEADER]: [index, term, fingerprint, appliedIndex, appliedTerm].join(" "),
+      [VOTERS_HEADER]: voters.map(hexId).join(" "),
+      ...(divergedIncarnation !== undefined && { [CONTRADICTED_HEADER]: divergedIncarnation }),
     };
   }
 
@@ -60,7 +60,7 @@ export class PeerProcessCheck {
    * function is called.
    */
   trackResponder(member: NodeId, headers: IncomingHttpHeaders): () => void {
-    this.#responders.set(member, getHeader(headers, INCARNATION));
+    this.#responders.set(member, getHeader(headers, INCARNATION_HEADER));
     return () => {
       this.#responders.delete(member);
     };
@@ -72,7 +72,7 @@ export class PeerProcessCheck {
    */
   isDuplicate(member: NodeId, headers: IncomingHttpHeaders): boolean {
     const responder = this.#responders.get(member);
-    return responder !== undefined && responder !== getHeader(headers, INCARNATION);
+    return responder !== undefined && responder !== getHeader(headers, INCARNATION_HEADER);
   }
 
   /**
@@ -80,24 +80,28 @@ export class PeerProcessCheck {
    */
   compareLogs(member: NodeId, headers: IncomingHttpHeaders): boolean {
     const { incarnation, comparison, onEntriesLost } = this.#options;
-    const peerIncarnation = getHeader(headers, INCARNATION);
+    const peerIncarnation = getHeader(headers, INCARNATION_HEADER);
     const end = parseLogEnd(headers);
     if (peerIncarnation === undefined || !end) return true;
-    if (comparison.contradicts(end)) this.#contradicted.set(member, peerIncarnation);
-    if (this.#contradicted.get(member) === peerIncarnation || getHeader(headers, CONTRADICTED) === incarnation)
+    if (comparison.contradicts(end)) this.#divergedIncarnations.set(member, peerIncarnation);
+    if (
+      this.#divergedIncarnations.get(member) === peerIncarnation ||
+      getHeader(headers, CONTRADICTED_HEADER) === incarnation
+    )
       return false;
     // Check for lost entries only at first contact. Later headers may be older than acknowledgements that have
     // overtaken them.
-    if (this.#compared.get(member) !== peerIncarnation && comparison.onFirstContact(member, end)) onEntriesLost(member);
-    this.#compared.set(member, peerIncarnation);
+    if (this.#comparedIncarnations.get(member) !== peerIncarnation && comparison.onFirstContact(member, end))
+      onEntriesLost(member);
+    this.#comparedIncarnations.set(member, peerIncarnation);
     return true;
   }
 }
 
 function parseLogEnd(headers: IncomingHttpHeaders): LogEnd | undefined {
-  const text = getHeader(headers, LOG_END) ?? "";
+  const text = getHeader(headers, LOG_END_HEADER) ?? "";
   if (!/^\d{1,15}(?: \d{1,15}){4}$/.test(text)) return undefined;
   const [index = 0, term = 0, fingerprint = 0, appliedIndex = 0, appliedTerm = 0] = text.split(" ").map(Number);
-  const voters = (getHeader(headers, VOTERS) ?? "").split(" ").flatMap((id) => parseHexId(id) ?? []);
+  const voters = (getHeader(headers, VOTERS_HEADER) ?? "").split(" ").flatMap((id) => parseHexId(id) ?? []);
   return { index, term, fingerprint, appliedIndex, appliedTerm, voters };
 }

@@ -10,7 +10,7 @@ const NAME = "etcdutl-3.7";
 const MODULE: GoModule = {
   name: NAME,
   require: [`go.etcd.io/etcd/etcdutl/v3@${NEWER_ETCD}`],
-  released: (_, architecture) => etcdRelease(NEWER_ETCD)("etcdutl", architecture),
+  releaseLayout: (_, architecture) => etcdRelease(NEWER_ETCD)("etcdutl", architecture),
   builds: [{ name: NAME, path: "go.etcd.io/etcd/etcdutl/v3", seconds: 50 }],
 };
 

@@ -2,7 +2,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
-import { selfSigned } from "../../../server/host/x509/self-signed.ts";
+import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
 import { clientTls } from "../../../server/host/tls/tls-files.ts";
 import { serverOptions } from "../../support/tls-port.ts";
 import { memberId } from "../../../server/data-dir/bootstrap/member-id.ts";
@@ -114,7 +114,7 @@ async function autoTls(): Promise<Security> {
     clock: nodeClock,
     logger: silentLogger,
   };
-  const files = await selfSigned(options);
+  const files = await ensureSelfSignedCertificate(options);
   const client = clientTls(files, silentLogger, { isVerified: false });
   return { flags: ["--peer-auto-tls"], tls: { server: serverOptions(files), client } };
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
-import type { RowSlices } from "../../../server/snapshot/database-stream.ts";
+import type { RowBatches } from "../../../server/snapshot/database-stream.ts";
 import { etcdBinary, run, startEtcd } from "../../support/etcd-binaries.ts";
 import { goldenPath } from "../../support/golden.ts";
 import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
@@ -30,7 +30,7 @@ function restore(path: string): string {
   return dataDir;
 }
 
-async function writeSnapshot(slices: () => RowSlices, layOut?: typeof layOutByTotals): Promise<string> {
+async function writeSnapshot(slices: () => RowBatches, layOut?: typeof layOutByTotals): Promise<string> {
   const path = join(tempFolder(), "ours.db");
   await writeDatabase(nodeDisk, path, ETCD_BUCKETS, slices, layOut);
   await appendTrailer(nodeDisk, path);

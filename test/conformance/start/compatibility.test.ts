@@ -74,7 +74,7 @@ const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | 
   txnPutReportsMissing: "neither key nor lease",
   authStatusNeedsRoot: "auth status without credentials",
   alarmSuffix: "alarms",
-  unreadableText: "malformed request",
+  decodeErrorText: "malformed request",
   hasLatencyMetrics: "etcd_server_request_duration_seconds",
   hasV2StoreMetrics: "etcd_debugging_store_writes_total",
 };

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeClock } from "../../../server/host/node-clock.ts";
-import { selfSigned } from "../../../server/host/x509/self-signed.ts";
+import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
 import { errorIgnoringPort } from "../../support/error-ignoring-port.ts";
 import { TestCA } from "../../support/certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
@@ -15,11 +15,11 @@ const curl = promisify(execFile);
 
 async function createCertificates() {
   const ca = await TestCA.make(tempFolder(), "good");
-  return { ca, server: await authority.issue("server", ["127.0.0.1", "localhost"]) };
+  return { ca, server: await ca.issue("server", ["127.0.0.1", "localhost"]) };
 }
 
 test("curl accepts a self-signed certificate only with --cacert or --insecure", async () => {
-  const files = await selfSigned({
+  const files = await ensureSelfSignedCertificate({
     folder: tempFolder(),
     hosts: ["127.0.0.1"],
     validityYears: 1,

@@ -62,7 +62,7 @@ test.each(GOLDENS)(
       const target = {
         random: cryptoRandom,
         folder: dataFolder(root, undefined),
-        hasOwnWalFolder: false,
+        hasSeparateWalFolder: false,
         disk: nodeDisk,
       };
       const options = { ...target, openStore: openLeveldownStore, file, cluster: CLUSTER, bumpRevision: 0 };

@@ -22,7 +22,7 @@ test("a verified backup can be taken from a learner whose voters are down", asyn
   const manifest = await takeBackup({
     location: { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "b" },
     endpoints: [{ endpoint: clientUrl, peerUrl }],
-    isAlone: true,
+    allowWithoutQuorum: true,
     store: new VolumeStore(nodeDisk, tempFolder()),
     workFolder: tempFolder(),
     dependencies: testJobDependencies(),

@@ -43,7 +43,7 @@ const skipSomeEntries = (node: Node): Node => {
   const { machine } = node;
   const apply = machine.apply.bind(machine);
   machine.apply = (entry, request, options) =>
-    apply(entry, entry.index % 97 === 0 && !options.isWaiting ? undefined : request, options);
+    apply(entry, entry.index % 97 === 0 && !options.hasWaitingRequest ? undefined : request, options);
   return node;
 };
 

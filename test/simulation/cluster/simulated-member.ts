@@ -209,7 +209,7 @@ export class SimulatedMember {
     return {
       strictReconfigCheck,
       preVote,
-      callersMs: 300,
+      peerDialWindowMs: 300,
       snapshotCount,
       snapshotCatchUpEntries,
       savedIndexRecords,

@@ -131,7 +131,7 @@ test.each(CASES)("a crash undoes no acknowledged call near the $limit limit (see
   const observe = () => {
     const { sizes, mvcc, indexMemory } = cluster.node().machine;
     const { currentRevision, compactRevision, keyCount } = mvcc;
-    const [alarms, isMemory] = [cluster.alarms(), indexMemory.hasCausedAlarm];
+    const [alarms, isMemory] = [cluster.alarms(), indexMemory.hasCausedNoSpaceAlarm];
     return { currentRevision, compactRevision, keyCount, alarms, isMemory, dbSize: sizes.dbSize };
   };
   const recoverySteps = [

@@ -1,4 +1,4 @@
-import type { SeedRestore, Replacement } from "../../../operator/plan/cluster/observation.ts";
+import type { SeedRestore, InPlaceRestore } from "../../../operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /**
@@ -11,14 +11,14 @@ export function observedSeedRestore({ recorded, job }: World): SeedRestore | und
 }
 
 /** Returns the state of an in-place restore that is requested or in progress. */
-export function observedReplacement({ recorded, restore, recovery }: World): Replacement | undefined {
+export function observedReplacement({ recorded, restore, recovery }: World): InPlaceRestore | undefined {
   const isRequested = restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
   if (!recorded.restoring) return isRequested ? { isRequested } : undefined;
   // A later restore is requested only after this one has been abandoned.
   const isAbandoned = recovery
     ? !recovery.isCurrent
     : restore?.isAbandoned !== false || restore.incarnation !== recorded.incarnation;
-  return { isRequested, begun: { isAbandoned, canRollBack: recorded.restoring.formerIncarnation !== undefined } };
+  return { isRequested, inProgress: { isAbandoned, canRollBack: recorded.restoring.formerIncarnation !== undefined } };
 }
 
 function jobOutcome(job: ModelJob | undefined, incarnation: number): SeedRestore["job"] {
@@ -36,7 +36,7 @@ function jobOutcome(job: ModelJob | undefined, incarnation: number): SeedRestore
       return {
         kind: "Failed",
         endedMs,
-        isOver: true,
+        isTerminal: true,
         reason: "StoreUnreachable",
         message: "the store does not answer",
       };

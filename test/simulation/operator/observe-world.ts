@@ -17,7 +17,7 @@ export function observeWorld(world: World, removed: RemovedMemberBehavior, cache
   const { clusterId, seed, operation, incarnation, restoring } = cached.recorded;
   const members = listMembers(world, cached);
   const seedRestore = observedSeedRestore(cached);
-  const replacement = observedReplacement(cached);
+  const inPlaceRestore = observedReplacement(cached);
   return {
     nowMs: NOW_MS,
     cluster: {
@@ -46,7 +46,7 @@ export function observeWorld(world: World, removed: RemovedMemberBehavior, cache
             ...(cached.applied === LOW_QUOTA_TEMPLATE && { quotaBytes: TIGHT_QUOTA }),
             ...(cached.template === LOW_QUOTA_TEMPLATE &&
               cached.applied !== LOW_QUOTA_TEMPLATE && { desiredLimits: { quotaBytes: TIGHT_QUOTA } }),
-            ...(cached.appliedIncarnation !== incarnation && { isFormer: true }),
+            ...(cached.appliedIncarnation !== incarnation && { isForFormerData: true }),
           },
     pods: cached.slots.flatMap((slot, ordinal) => observePod(world, cached, slot, ordinal, removed)),
     claims: cached.slots.flatMap(({ claim }, ordinal) =>
@@ -70,7 +70,7 @@ export function observeWorld(world: World, removed: RemovedMemberBehavior, cache
       name: hasRun ? `x-${String(ordinal)}` : "",
     })),
     ...(seedRestore && { seedRestore }),
-    ...(replacement && { replacement }),
+    ...(inPlaceRestore && { inPlaceRestore }),
     ...(cached.recovery && { recovery: observedRecovery(cached.recovery) }),
     objects: observeObjects(cached),
     refusals: world.backedOff.map((key) => ({
@@ -142,10 +142,10 @@ function observePod(
       terminating: pod.isTerminating,
       ready: cachedProcess.kind === "Running" && cachedProcess.healthy,
       upToDate: pod.template === cached.applied && pod.incarnation === cached.appliedIncarnation,
-      ...(pod.incarnation !== cached.recorded.incarnation && { isFormer: true }),
+      ...(pod.incarnation !== cached.recorded.incarnation && { isForFormerData: true }),
       ...(world.arePodsRefused && { replacementRefusal: "the API server would reject the new pod" }),
       sinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS,
-      ...(process.kind === "Unreachable" && { silentSinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS }),
+      ...(process.kind === "Unreachable" && { unresponsiveSinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS }),
       process,
     },
   ];

@@ -183,7 +183,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "ignores which incarnation a pod was created for",
     plan: (observation) => {
-      const pods = observation.pods.map((pod) => ({ ...pod, isFormer: false }));
+      const pods = observation.pods.map((pod) => ({ ...pod, isForFormerData: false }));
       return plan({ ...observation, pods });
     },
     violation: /the id of a former cluster is taken for that of the restored one/,
@@ -198,7 +198,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       const decision = plan(observation);
       const last = observation.claims.findLast(({ ordinal, terminating }) => ordinal > 0 && !terminating);
       const isFilled = observation.claims.some((claim) => claim.isRestored);
-      if (!observation.replacement?.begun || !isFilled || !last) return decision;
+      if (!observation.inPlaceRestore?.inProgress || !isFilled || !last) return decision;
       const { ordinal, uid } = last;
       return act({ kind: "DeleteClaim", ordinal, uid }, "RestoringVolume", "freeing disk space", decision.operation);
     },
@@ -211,10 +211,10 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "assumes that a restore can always be rolled back",
     plan: (observation) => {
-      const { replacement } = observation;
-      if (!replacement?.begun) return plan(observation);
-      const begun = { ...replacement.begun, canRollBack: true };
-      return plan({ ...observation, replacement: { ...replacement, begun } });
+      const { inPlaceRestore } = observation;
+      if (!inPlaceRestore?.inProgress) return plan(observation);
+      const inProgress = { ...inPlaceRestore.inProgress, canRollBack: true };
+      return plan({ ...observation, inPlaceRestore: { ...inPlaceRestore, inProgress } });
     },
     violation: /data are given back, and there are none/,
     members: 1,
@@ -225,7 +225,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "creates pods for the data of an abandoned restore",
     plan: (observation) => {
-      const { isFormer: _, ...statefulSet } = observation.statefulSet ?? { replicas: 0, templateObserved: true };
+      const { isForFormerData: _, ...statefulSet } = observation.statefulSet ?? { replicas: 0, templateObserved: true };
       return plan(observation.statefulSet ? { ...observation, statefulSet } : observation);
     },
     violation: /gets stuck/,

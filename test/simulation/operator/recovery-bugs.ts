@@ -71,7 +71,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     name: "treats a pod on an unresponsive node as stopped",
     plan: (observation: Observation) => {
       const pods = observation.pods.filter(
-        ({ isFormer, process }) => isFormer !== true || process.kind !== "Unreachable",
+        ({ isForFormerData, process }) => isForFormerData !== true || process.kind !== "Unreachable",
       );
       return plan({ ...observation, pods });
     },
@@ -83,11 +83,11 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   {
     name: "continues a recovery although the quorum has returned",
     plan: (observation: Observation) => {
-      const { replacement } = observation;
-      if (!replacement?.begun) return plan(observation);
+      const { inPlaceRestore } = observation;
+      if (!inPlaceRestore?.inProgress) return plan(observation);
       return plan({
         ...observation,
-        replacement: { ...replacement, begun: { ...replacement.begun, isAbandoned: false } },
+        inPlaceRestore: { ...inPlaceRestore, inProgress: { ...inPlaceRestore.inProgress, isAbandoned: false } },
       });
     },
     violation: /a void recovery is carried out/,

@@ -50,7 +50,7 @@ beforeEach(() => {
     propose: async (command: Command) => {
       proposed.push(command);
       const outcome = member.apply(command);
-      for (const fact of outcome.facts) if (fact.kind === "logged-in") logins.add(fact.username, fact.token);
+      for (const fact of outcome.applyEvents) if (fact.kind === "logged-in") logins.add(fact.username, fact.token);
       return outcome;
     },
   } as unknown as Node;
@@ -98,7 +98,7 @@ function loginAs(name: string, password: string, tokens?: TokenScheme, onMatch: 
       return candidate === "right" && hash === "hash of alice";
     },
   };
-  const options = { node, access: accessWith(tokens), hasher, newPrefix: () => "prefix" };
+  const options = { node, access: accessWith(tokens), hasher, newTokenPrefix: () => "prefix" };
   return login(options, { $typeName: "etcdserverpb.AuthenticateRequest", name, password }, callWith({}));
 }
 

@@ -35,7 +35,7 @@ beforeEach(() => {
   grant(Type.READ, "r");
   grant(Type.WRITE, "w");
   member.apply({ authUserGrantRole: { user: "alice", role: "reader" } });
-  expect(member.apply({ authEnable: {} })).toMatchObject({ fault: undefined, facts: [{ kind: "auth-enabled" }] });
+  expect(member.apply({ authEnable: {} })).toMatchObject({ fault: undefined, applyEvents: [{ kind: "auth-enabled" }] });
 });
 
 function asUser(username: string, request: Command): RequestInit {
@@ -48,7 +48,7 @@ function faultFor(username: string, request: Command): Fault | undefined {
 }
 
 function factsFor(request: Command) {
-  return member.apply(asUser("root", request)).facts;
+  return member.apply(asUser("root", request)).applyEvents;
 }
 
 const key = (name: string, rangeEnd = "") => ({ key: bytes(name), rangeEnd: bytes(rangeEnd) });
@@ -185,15 +185,17 @@ describe("users and roles", () => {
 
 describe("logins", () => {
   test("a simple token is the prefix plus the entry's index, and applying the entry reports it", () => {
-    const { facts, response } = member.apply({ authenticate: { name: "alice", simpleToken: "abcdefghijklmnop" } });
+    const { applyEvents, response } = member.apply({
+      authenticate: { name: "alice", simpleToken: "abcdefghijklmnop" },
+    });
     const token = `abcdefghijklmnop.${member.machine.consistentIndex}`;
-    expect(facts).toEqual([{ kind: "logged-in", username: "alice", token }]);
+    expect(applyEvents).toEqual([{ kind: "logged-in", username: "alice", token }]);
     expect(member.resolve(response!)).toMatchObject({ token });
   });
 
   test("applying a login for a signed token produces no token and no facts", () => {
     const request = { authenticate: { name: "alice" } };
-    expect(member.apply(request).facts).toEqual([]);
+    expect(member.apply(request).applyEvents).toEqual([]);
     expect(member.answer(AuthenticateResponseSchema, request).token).toBe("");
   });
 

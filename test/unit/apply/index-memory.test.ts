@@ -39,7 +39,7 @@ test.each([
   expect(n).toBeGreaterThan(maxWrites / 4);
   expect(write(member, n + 1)).toMatchObject({
     fault: "no-space",
-    facts: expect.arrayContaining([expect.objectContaining({ kind: "quota-exceeded" })]),
+    applyEvents: expect.arrayContaining([expect.objectContaining({ kind: "quota-exceeded" })]),
   });
 });
 
@@ -51,7 +51,7 @@ test("deleting and compacting free all memory, and writes succeed again", () => 
   member.compact(member.apply({ leaseRevoke: { ID: 1n } }).revision);
   expect(member.machine.lessor.memory.bytes).toBe(0);
   member.machine.mvcc.index.compact("", Infinity, 10, []);
-  expect(member.machine.indexMemory.bytes).toBe(new TestMachine().machine.indexMemory.bytes);
+  expect(member.machine.indexMemory.usedBytes).toBe(new TestMachine().machine.indexMemory.usedBytes);
   expect(member.put("key", "").fault).toBeUndefined();
 });
 
@@ -70,12 +70,12 @@ test("deleting scattered keys frees memory, and the other keys keep their histor
 
 test("a large lease reserves the memory for its revocation", () => {
   const { lessor, indexMemory } = new TestMachine().machine;
-  const empty = indexMemory.bytes;
+  const empty = indexMemory.usedBytes;
   lessor.grant(1n, 9, 0);
   for (let n = 0; n < 20_000; n++) lessor.attach(nthKey(n), 1n);
-  expect(indexMemory.bytes).toBeGreaterThan(2 * lessor.memory.bytes);
+  expect(indexMemory.usedBytes).toBeGreaterThan(2 * lessor.memory.bytes);
   lessor.revoke(1n);
-  expect(indexMemory.bytes).toBe(empty);
+  expect(indexMemory.usedBytes).toBe(empty);
 });
 
 test("the cause of the alarm is logged once, and stored until the alarm is disarmed", () => {
@@ -90,12 +90,12 @@ test("the cause of the alarm is logged once, and stored until the alarm is disar
     propose: async (command: never) => member.apply(command),
   } as never);
   const effects = new ApplyEffects({ selfId: 1n, replica: member, spaceAlarm } as never);
-  effects.onFacts(member.put("key", "").facts);
+  effects.onApplyEvents(member.put("key", "").applyEvents);
   spaceAlarm.onExceeded(1, true);
   expect(warnings).toEqual([expect.stringContaining("memory")]);
-  expect(member.restarted().machine.indexMemory.hasCausedAlarm).toBe(true);
-  effects.onFacts(member.apply({ alarm: { action: 2, memberID: 1n, alarm: 1 } }).facts);
-  expect(member.restarted().machine.indexMemory.hasCausedAlarm).toBe(false);
+  expect(member.restarted().machine.indexMemory.hasCausedNoSpaceAlarm).toBe(true);
+  effects.onApplyEvents(member.apply({ alarm: { action: 2, memberID: 1n, alarm: 1 } }).applyEvents);
+  expect(member.restarted().machine.indexMemory.hasCausedNoSpaceAlarm).toBe(false);
 });
 
 function deletion(from: number, to: number) {

@@ -106,7 +106,7 @@ test.each(Array.from({ length: 25 }, (_, seed) => seed))(
     const installed = new TestMachine({}, rows).machine;
     for (const loaded of [restarted, installed]) {
       expect(loaded.mvcc.index.bytes).toBeLessThanOrEqual(member.machine.mvcc.index.bytes);
-      expect(loaded.indexMemory.bytes).toBeLessThanOrEqual(member.machine.indexMemory.bytes);
+      expect(loaded.indexMemory.usedBytes).toBeLessThanOrEqual(member.machine.indexMemory.usedBytes);
       expect(histories(loaded)).toBe(histories(member.machine));
     }
   },
@@ -122,7 +122,7 @@ test.each(["long random", "short random", "ascending"] as const)(
     const restarted = running.restarted();
     for (let n = 10_000; n < keys.length; n += 100) {
       for (const member of [running, restarted]) put(member, keys.slice(n, n + 100));
-      expect(restarted.machine.indexMemory.bytes).toBeLessThan(running.machine.indexMemory.bytes * 1.02);
+      expect(restarted.machine.indexMemory.usedBytes).toBeLessThan(running.machine.indexMemory.usedBytes * 1.02);
     }
   },
 );
@@ -132,5 +132,5 @@ test("800,000 short random keys fit in 64 MiB of accounted memory", () => {
   const keys = Array.from({ length: 5000 }, () => `/j/${hex(random, 16)}`);
   const member = new TestMachine();
   put(member, keys);
-  expect(member.machine.indexMemory.bytes / keys.length).toBeLessThanOrEqual(2 ** 26 / 800_000);
+  expect(member.machine.indexMemory.usedBytes / keys.length).toBeLessThanOrEqual(2 ** 26 / 800_000);
 });

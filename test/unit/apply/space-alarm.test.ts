@@ -20,7 +20,7 @@ function laggingMember(limit: keyof typeof LIMITS, catchUp: CatchUp = () => Prom
   const alarm = new SpaceAlarm({
     selfId: 1n,
     replica: { machine } as never,
-    compactor: { isWaitingForView: false },
+    compactor: { isWaitingForScan: false },
     flusher: { flushForRequest: () => Promise.resolve() },
     clock,
     logger: silentLogger,

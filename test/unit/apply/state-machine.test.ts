@@ -489,7 +489,7 @@ describe("a large entry", () => {
       toRaftRequest({ deleteRange: { key: bytes("n/"), rangeEnd: bytes("n0") } }),
       {
         nowMs: 0,
-        isWaiting: true,
+        hasWaitingRequest: true,
       },
     );
     const outcome = member.run(applying, () => {
@@ -518,7 +518,7 @@ describe("a large entry", () => {
         throw new Error("a planted fault");
       },
     });
-    expect(() => member.run(member.machine.apply(nextEntry(), request, { nowMs: 0, isWaiting: true }))).toThrow(
+    expect(() => member.run(member.machine.apply(nextEntry(), request, { nowMs: 0, hasWaitingRequest: true }))).toThrow(
       EntryFailure,
     );
     expect(member.hashAll("everything")).toBe(before);
@@ -587,7 +587,7 @@ describe("compaction", () => {
   test("rejects reads below its revision, allows reads at it, and keeps tombstones at it until the next compaction", () => {
     expect(member.compact(6)).toMatchObject({
       fault: undefined,
-      facts: [{ kind: "compaction-scheduled", revision: 6, previousRevision: -1, isPhysical: true }],
+      applyEvents: [{ kind: "compaction-scheduled", revision: 6, previousRevision: -1, isPhysical: true }],
     });
     expect(keys(rangeAll({ revision: 6n }))).toEqual(["a"]);
     expect(() => rangeAll({ revision: 5n })).toThrow("compacted");
@@ -609,7 +609,7 @@ describe("compaction", () => {
     [7, "future-revision"],
   ])("to revision %i after a compaction to 4 is rejected with %s", (revision, fault) => {
     member.compact(4);
-    expect(member.compact(revision)).toMatchObject({ fault, facts: [] });
+    expect(member.compact(revision)).toMatchObject({ fault, applyEvents: [] });
   });
 
   test("resumes after a restart if it was interrupted", () => {
@@ -656,9 +656,9 @@ describe("leases", () => {
     });
     for (const key of ["c", "a", "b"]) member.put(key, "x", 5n);
     member.put("b", "y"); // detaches the key from the lease
-    const { changes, revision, facts } = member.apply({ leaseRevoke: { ID: 5n } });
+    const { changes, revision, applyEvents } = member.apply({ leaseRevoke: { ID: 5n } });
     expect([changes.map(({ name }) => name), revision]).toEqual([["a", "c"], 6]);
-    expect(facts).toEqual([{ kind: "lease-revoked", id: 5n }]);
+    expect(applyEvents).toEqual([{ kind: "lease-revoked", id: 5n }]);
     expect(member.apply({ leaseRevoke: { ID: 5n } })).toMatchObject({ fault: "lease-not-found", revision: 6 });
   });
 
@@ -688,8 +688,8 @@ describe("alarms and quota", () => {
 
   test("an alarm is raised, listed, kept across a restart and cleared", () => {
     const raised = member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } });
-    expect(raised.facts).toMatchObject([{ kind: "alarm-raised", alarm: nospace }]);
-    expect(member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } }).facts).toEqual([]);
+    expect(raised.applyEvents).toMatchObject([{ kind: "alarm-raised", alarm: nospace }]);
+    expect(member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } }).applyEvents).toEqual([]);
     member = member.restarted();
     expect(member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.GET } }).alarms).toMatchObject([nospace]);
     const cleared = member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
@@ -721,7 +721,7 @@ describe("alarms and quota", () => {
         machine.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 2n, alarm } });
         const outcome = machine.apply(request);
         expect(outcome.fault).toBe(fault);
-        expect(outcome.facts.some(({ kind }) => kind === "quota-exceeded")).toBe(false);
+        expect(outcome.applyEvents.some(({ kind }) => kind === "quota-exceeded")).toBe(false);
       }
     },
   );
@@ -735,7 +735,7 @@ describe("alarms and quota", () => {
     for (; outcome.fault === undefined; puts++) outcome = member.put("2nd", "b".repeat(4096));
     expect(puts).toBeGreaterThan(2);
     expect(puts).toBeLessThan(10);
-    expect(outcome).toMatchObject({ fault: "no-space", facts: [{ kind: "quota-exceeded" }] });
+    expect(outcome).toMatchObject({ fault: "no-space", applyEvents: [{ kind: "quota-exceeded" }] });
     // The write still takes effect, because the other members apply it too.
     expect(outcome.changes).toHaveLength(1);
     member.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
@@ -759,7 +759,7 @@ describe("alarms and quota", () => {
       const batch = runToCompletion(
         member.machine.seal({ index: member.machine.consistentIndex, term: 2, confState: undefined }),
       );
-      member.machine.buffer.flushed();
+      member.machine.buffer.onFlushed();
       expect(batch.filter((row) => (row.key[0] ?? 0) < KEY_PREFIX)).toEqual([]);
     }
   });
@@ -785,7 +785,7 @@ describe("alarms and quota", () => {
 
 describe("entries", () => {
   test("an empty entry and an entry of an unknown kind only advance the index", () => {
-    member.run(member.machine.apply({ index: 5, term: 3 }, undefined, { nowMs: 0, isWaiting: false }));
+    member.run(member.machine.apply({ index: 5, term: 3 }, undefined, { nowMs: 0, hasWaitingRequest: false }));
     expect([member.machine.consistentIndex, member.machine.term]).toEqual([5, 3]);
     expect(member.apply({ downgradeVersionTest: { ver: "3.5.0" } })).toMatchObject({
       fault: undefined,
@@ -797,7 +797,7 @@ describe("entries", () => {
   test("no entry is applied twice", () => {
     member.put("a", "1");
     const applyAgain = (): unknown =>
-      member.run(member.machine.apply({ index: 1, term: 2 }, undefined, { nowMs: 0, isWaiting: false }));
+      member.run(member.machine.apply({ index: 1, term: 2 }, undefined, { nowMs: 0, hasWaitingRequest: false }));
     expect(applyAgain).toThrow("no entry is applied twice");
   });
 
@@ -805,15 +805,15 @@ describe("entries", () => {
     const context = bytes('{"id":1,"peerURLs":["http://p:1"]}');
     member.machine.applyConfChange({ index: 1, term: 1 }, { id: 0n, type: 0, nodeId: 1n, context });
     const attributes = { memberID: 1n, memberAttributes: { name: "n1", clientUrls: ["http://c:1"] } };
-    expect(member.apply({ clusterMemberAttrSet: attributes }).facts).toMatchObject([
+    expect(member.apply({ clusterMemberAttrSet: attributes }).applyEvents).toMatchObject([
       { kind: "member-attributes-changed", member: { name: "n1", clientUrls: ["http://c:1"] } },
     ]);
     const v2 = { Method: "PUT", Path: "/0/members/1/attributes", Val: '{"name":"old","clientURLs":["http://o"]}' };
-    expect(member.apply({ v2 }).facts).toMatchObject([{ member: { name: "old", clientUrls: ["http://o"] } }]);
-    expect(member.apply({ v2: { Method: "PUT", Path: "/0/version", Val: "3.5.0" } }).facts).toMatchObject([
+    expect(member.apply({ v2 }).applyEvents).toMatchObject([{ member: { name: "old", clientUrls: ["http://o"] } }]);
+    expect(member.apply({ v2: { Method: "PUT", Path: "/0/version", Val: "3.5.0" } }).applyEvents).toMatchObject([
       { kind: "cluster-version-changed", version: "3.5.0" },
     ]);
-    expect(member.apply({ downgradeInfoSet: { enabled: false, ver: "3.5.0" } }).facts).toEqual([
+    expect(member.apply({ downgradeInfoSet: { enabled: false, ver: "3.5.0" } }).applyEvents).toEqual([
       { kind: "downgrade-changed", downgrade: { isEnabled: false, targetVersion: "" } },
     ]);
     const restarted = member.restarted().machine;
@@ -827,7 +827,7 @@ describe("entries", () => {
       index: 4,
       effective: { ...change, nodeId: 0n },
       fault: "member-not-found",
-      facts: [],
+      applyEvents: [],
     });
     expect(member.machine.consistentIndex).toBe(4);
   });

@@ -35,7 +35,7 @@ function flush(): void {
     if (value) rows.set(byteString(key), value);
     else rows.delete(byteString(key));
   }
-  buffer.flushed();
+  buffer.onFlushed();
 }
 
 function row(bucket: "auth" | "authRoles" | "authUsers", key: string): string | undefined {

@@ -1,5 +1,12 @@
 import { expect, test } from "vitest";
-import { BUCKETS, bucketKey, bucketRange, META, PRIVATE, splitBucketKey } from "../../../server/backend/buckets.ts";
+import {
+  BUCKETS,
+  bucketKey,
+  bucketRange,
+  META,
+  PRIVATE_BUCKET,
+  splitBucketKey,
+} from "../../../server/backend/buckets.ts";
 import { confStateJson, parseConfState } from "../../../server/backend/conf-state-json.ts";
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { compareBytes } from "../../../server/base/bytes.ts";
@@ -18,8 +25,8 @@ test("store keys sort by bucket name, with the private rows first", () => {
   const keys = BUCKETS.map((bucket) => bucketKey(bucket, text("k")));
   expect(keys.toSorted(compareBytes)).toEqual(keys);
   expect([...BUCKETS].toSorted()).toEqual(BUCKETS);
-  expect(compareBytes(bucketKey(PRIVATE, text("k")), keys[0]!)).toBeLessThan(0);
-  for (const bucket of [PRIVATE, ...BUCKETS] as const) {
+  expect(compareBytes(bucketKey(PRIVATE_BUCKET, text("k")), keys[0]!)).toBeLessThan(0);
+  for (const bucket of [PRIVATE_BUCKET, ...BUCKETS] as const) {
     const key = bucketKey(bucket, text("k"));
     const { from, to } = bucketRange(bucket);
     expect(splitBucketKey(key)).toEqual({ bucket, key: text("k") });
@@ -39,7 +46,7 @@ test("sealed writes stay readable until they are flushed, and later writes overr
   expect(buffer.get("members", text("a"))).toEqual(text("2"));
   expect(buffer.get("members", text("b"))).toBe("deleted");
   expect(buffer.getRevision(2, 0)).toEqual(text("2/0"));
-  buffer.flushed();
+  buffer.onFlushed();
   expect(buffer.getRevision(2, 0)).toBeUndefined();
   expect(buffer.getRevision(3, 0)).toEqual(text("3/0"));
   expect(buffer.get("members", text("b"))).toBe("deleted");

@@ -104,13 +104,13 @@ describe("simple changes", () => {
     ["promoting a voter", v1(AddNode, 1n, promoteJson(1n)), "member-not-learner"],
   ])("%s has no effect", (_what, change, fault) => {
     const before = membership.members;
-    expect(membership.apply(change)).toEqual({ effective: { ...change, nodeId: 0n }, fault, facts: [] });
+    expect(membership.apply(change)).toEqual({ effective: { ...change, nodeId: 0n }, fault, applyEvents: [] });
     expect(membership.members).toEqual(before);
     expect(() => membership.check(change)).toThrow(fault);
   });
 
   test("a removed ID cannot be added again", () => {
-    expect(membership.apply(v1(RemoveNode, 3n)).facts).toMatchObject([{ kind: "member-removed", id: 3n }]);
+    expect(membership.apply(v1(RemoveNode, 3n)).applyEvents).toMatchObject([{ kind: "member-removed", id: 3n }]);
     expect(membership.isRemoved(3n)).toBe(true);
     expect(membership.apply(v1(AddNode, 3n, memberJson(member(3n, 9)))).fault).toBe("member-not-found");
     expect(ids()).toEqual([1n, 2n]);
@@ -118,12 +118,12 @@ describe("simple changes", () => {
 
   test("a learner can be added and promoted, and a second learner is rejected", () => {
     const learner = member(4n, 4, { isLearner: true });
-    expect(membership.apply(v1(AddLearnerNode, 4n, memberJson(learner))).facts).toEqual([
+    expect(membership.apply(v1(AddLearnerNode, 4n, memberJson(learner))).applyEvents).toEqual([
       { kind: "member-added", member: learner },
     ]);
     const second = v1(AddLearnerNode, 5n, memberJson(member(5n, 5, { isLearner: true })));
     expect(membership.apply(second).fault).toBe("too-many-learners");
-    expect(membership.apply(v1(AddNode, 4n, promoteJson(4n))).facts).toMatchObject([{ kind: "member-promoted" }]);
+    expect(membership.apply(v1(AddNode, 4n, promoteJson(4n))).applyEvents).toMatchObject([{ kind: "member-promoted" }]);
     expect(membership.member(4n)?.isLearner).toBe(false);
   });
 
@@ -153,9 +153,9 @@ describe("joint changes", () => {
 
   test("a swap promotes the learner, and the outgoing voter stays a member until the joint configuration is left", () => {
     membership.apply(v2([{ type: AddLearnerNode, nodeId: 4n }], memberJson(successor)));
-    const { facts, fault } = membership.apply(v2(swap));
+    const { applyEvents, fault } = membership.apply(v2(swap));
     expect(fault).toBeUndefined();
-    expect(facts).toMatchObject([
+    expect(applyEvents).toMatchObject([
       { kind: "member-promoted", member: { id: 4n, isLearner: false, replaces: undefined } },
     ]);
     expect(ids()).toEqual([1n, 2n, 3n, 4n]);
@@ -165,11 +165,11 @@ describe("joint changes", () => {
     expect(leaveResult).toMatchObject({
       effective: v2([]),
       fault: undefined,
-      facts: [{ kind: "member-removed", id: 3n }],
+      applyEvents: [{ kind: "member-removed", id: 3n }],
     });
     expect(ids()).toEqual([1n, 2n, 4n]);
     expect(membership.isRemoved(3n)).toBe(true);
-    expect(membership.apply(v2([])).facts).toEqual([]);
+    expect(membership.apply(v2([])).applyEvents).toEqual([]);
   });
 
   test("the leaving flag round-trips through the member's JSON", () => {
@@ -183,7 +183,7 @@ describe("joint changes", () => {
     expect(membership.apply(alone)).toEqual({
       effective: v2([{ type: AddNode, nodeId: 0n }]),
       fault: "peer-url-exist",
-      facts: [],
+      applyEvents: [],
     });
   });
 
@@ -197,8 +197,8 @@ describe("joint changes", () => {
   });
 
   test("a single voter is added from the member JSON in the context", () => {
-    const { facts } = membership.apply(v2([{ type: AddNode, nodeId: 5n }], memberJson(member(5n, 5))));
-    expect(facts).toEqual([{ kind: "member-added", member: member(5n, 5) }]);
+    const { applyEvents } = membership.apply(v2([{ type: AddNode, nodeId: 5n }], memberJson(member(5n, 5))));
+    expect(applyEvents).toEqual([{ kind: "member-added", member: member(5n, 5) }]);
   });
 });
 

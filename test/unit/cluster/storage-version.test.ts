@@ -24,14 +24,16 @@ describe("the storage version", () => {
   });
 
   test("is reported for a snapshot only if there is a row", () => {
-    expect(storeWith(undefined).version.row).toBeUndefined();
-    expect(storeWith("3.6.0").version.row).toBe("3.6.0");
+    expect(storeWith(undefined).version.storedVersion).toBeUndefined();
+    expect(storeWith("3.6.0").version.storedVersion).toBe("3.6.0");
   });
 
   test("is rejected if it belongs to a later release", () => {
-    expect(storeWith("3.7.0").version.refusal).toBe('version "3.7.0" is not supported');
+    expect(storeWith("3.7.0").version.incompatibilityReason).toBe('version "3.7.0" is not supported');
     expect(
-      [storeWith("3.6.0"), storeWith(undefined), storeWith(undefined, 0)].map((store) => store.version.refusal),
+      [storeWith("3.6.0"), storeWith(undefined), storeWith(undefined, 0)].map(
+        (store) => store.version.incompatibilityReason,
+      ),
     ).toEqual([undefined, undefined, undefined]);
   });
 });
@@ -44,7 +46,7 @@ describe("updating to the cluster version", () => {
       from: "3.5.0",
       to: "3.6.0",
     });
-    expect([version.row, version.detected]).toEqual(["3.6.0", "3.6.0"]);
+    expect([version.storedVersion, version.detected]).toEqual(["3.6.0", "3.6.0"]);
     expect(written()).toEqual(new TextEncoder().encode("3.6.0"));
     expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({ kind: "same" });
   });
@@ -56,7 +58,7 @@ describe("updating to the cluster version", () => {
       from: "3.6.0",
       to: "3.5.0",
     });
-    expect([version.row, version.detected, written()]).toEqual([undefined, "3.5.0", "deleted"]);
+    expect([version.storedVersion, version.detected, written()]).toEqual([undefined, "3.5.0", "deleted"]);
   });
 
   test("keeps the row while the log requires a newer release", () => {
@@ -68,7 +70,7 @@ describe("updating to the cluster version", () => {
         "cannot downgrade storage, WAL contains newer entries, as the target version (3.5.0) is lower than " +
         "the version (3.6.0) detected from WAL logs",
     });
-    expect([version.row, written()]).toEqual(["3.6.0", undefined]);
+    expect([version.storedVersion, written()]).toEqual(["3.6.0", undefined]);
   });
 
   test("does not read the log for an upgrade", () => {
@@ -100,6 +102,6 @@ describe("updating to the cluster version", () => {
   ])("leaves the row unchanged %s", (_, row, term, clusterVersion, expected) => {
     const { version, written } = storeWith(row, term);
     expect(version.updateToClusterVersion(clusterVersion, noLogVersion)).toEqual(expected);
-    expect([version.row, written()]).toEqual([row, undefined]);
+    expect([version.storedVersion, written()]).toEqual([row, undefined]);
   });
 });

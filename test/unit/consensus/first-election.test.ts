@@ -10,10 +10,10 @@ const PEER_DIAL_WINDOW_TICKS = 12;
 /** Returns the number of ticks that member 1 needs to become leader after a restart. */
 function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
   const group = new RawNodeGroup({ voters, learners }, { preVote: true });
-  const start = { selfId: 1n, peers: [], isFresh: false, log: { hardState: { term: 3, vote: 0n } } };
+  const start = { selfId: 1n, peers: [], isFirstStart: false, log: { hardState: { term: 3, vote: 0n } } };
   const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks, preVote: true };
   const election = new FirstElection(start, group.node(1n), timing, { hasAllLogEnds: true });
-  election.advance();
+  election.fastForwardTicks();
   for (let tick = 1; tick < 200; tick++) {
     election.tick();
     group.settle();
@@ -36,11 +36,11 @@ test("one of several voters waits only for its random election timeout, and a le
 /** Restarts a member, and ticks all members until the restarted one has a leader. */
 function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, allMetAtTick = 1 } = {}) {
   const node = group.restart(id);
-  const start = { selfId: id, peers: [], isFresh: false, log: group.storages.get(id)!.initialState() };
+  const start = { selfId: id, peers: [], isFirstStart: false, log: group.storages.get(id)!.initialState() };
   const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote };
   const guard = { hasAllLogEnds: false };
   const election = new FirstElection(start, node, timing, guard);
-  election.advance();
+  election.fastForwardTicks();
   for (let ticks = 1; ticks < 200; ticks++) {
     guard.hasAllLogEnds = ticks >= allMetAtTick;
     for (const other of group.nodes.keys()) {
@@ -112,10 +112,15 @@ test.each([
   ["a member that has run before", 1n, false, 0n],
 ])(
   "when a peer connects to %s (ID %d, fresh: %s), the leader before the first tick is %d",
-  (_, selfId, isFresh, leader) => {
+  (_, selfId, isFirstStart, leader) => {
     const voters = [1n, 2n, 3n];
     const group = new RawNodeGroup({ voters });
-    const start = { selfId, peers: voters.map((id) => ({ id })), isFresh, log: { hardState: { term: 1, vote: 0n } } };
+    const start = {
+      selfId,
+      peers: voters.map((id) => ({ id })),
+      isFirstStart,
+      log: { hardState: { term: 1, vote: 0n } },
+    };
     const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote: true };
     new FirstElection(start, group.node(selfId), timing, { hasAllLogEnds: true }).onPeerConnected();
     group.settle();

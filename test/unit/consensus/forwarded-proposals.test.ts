@@ -22,7 +22,7 @@ function setUp() {
       return "accepted";
     },
     leaderTerm: () => state.term,
-    mayBeReplaced: () => state.mayBeReplaced,
+    mayHaveStaleLeader: () => state.mayBeReplaced,
     maxWaitMs: 1000,
   });
   return { clock, state, accepted, proposals };

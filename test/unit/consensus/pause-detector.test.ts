@@ -24,27 +24,27 @@ describe("PauseDetector", () => {
         return confirmation.promise;
       },
       onPause: (pausedMs) => events.push(`stood ${String(pausedMs)}`),
-      onCurrent: (sinceMs) => events.push(`current since ${String(clock.nowMs - sinceMs)}`),
+      onLeaderConfirmed: (sinceMs) => events.push(`current since ${String(clock.nowMs - sinceMs)}`),
     });
     clock.every(TICK_MS, () => pauseDetector.check());
   });
 
   test("is current as long as ticks arrive on time", () => {
     clock.advance(10_000);
-    expect(pauseDetector.isCurrent).toBe(true);
+    expect(pauseDetector.isLeaderConfirmed).toBe(true);
     expect(confirmations).toEqual([]);
   });
 
   test("detects a pause even before the next tick, and is not current until the leader is confirmed", async () => {
     clock.nowMs += 4000;
-    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.isLeaderConfirmed).toBe(false);
     expect(pauseDetector.pauseMs).toBe(4000);
     expect(events).toEqual(["stood 4000"]);
     clock.advance(TICK_MS);
-    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.isLeaderConfirmed).toBe(false);
     confirmations[0]?.resolve();
     await settle();
-    expect(pauseDetector.isCurrent).toBe(true);
+    expect(pauseDetector.isLeaderConfirmed).toBe(true);
     expect(pauseDetector.pauseMs).toBe(0);
     expect(events).toEqual(["stood 4000", "current since 4100"]);
   });
@@ -53,7 +53,7 @@ describe("PauseDetector", () => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + 60_000;
     clock.suspendedMs = () => 60_000;
-    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.isLeaderConfirmed).toBe(false);
     expect(pauseDetector.pauseMs).toBe(60_000);
     expect(events).toEqual(["stood 0"]);
   });
@@ -61,7 +61,7 @@ describe("PauseDetector", () => {
   test.each([60_000, -60_000])("does not mistake a wall clock step of %d ms for a pause", (stepMs) => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + stepMs;
-    expect(pauseDetector.isCurrent).toBe(true);
+    expect(pauseDetector.isLeaderConfirmed).toBe(true);
     expect(confirmations).toEqual([]);
   });
 
@@ -73,7 +73,7 @@ describe("PauseDetector", () => {
     clock.advance(TICK_MS);
     await settle();
     expect(confirmations).toHaveLength(2);
-    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.isLeaderConfirmed).toBe(false);
   });
 
   test("ignores a confirmation that was requested before the latest pause", async () => {
@@ -83,17 +83,17 @@ describe("PauseDetector", () => {
     pauseDetector.check();
     confirmations[0]?.resolve();
     await settle();
-    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.isLeaderConfirmed).toBe(false);
     confirmations[1]?.resolve();
     await settle();
-    expect(pauseDetector.isCurrent).toBe(true);
+    expect(pauseDetector.isLeaderConfirmed).toBe(true);
   });
 
   test("requires a confirmation after the member becomes leader", async () => {
     pauseDetector.requireConfirmation();
-    expect([pauseDetector.isCurrent, pauseDetector.pauseMs]).toEqual([false, 0]);
+    expect([pauseDetector.isLeaderConfirmed, pauseDetector.pauseMs]).toEqual([false, 0]);
     confirmations[0]?.resolve();
     await settle();
-    expect(pauseDetector.isCurrent).toBe(true);
+    expect(pauseDetector.isLeaderConfirmed).toBe(true);
   });
 });

@@ -133,7 +133,7 @@ describe("ReadyLoop", () => {
       },
       onApplied: () => undefined,
       onReadState: (_, index) => events.push(`read at ${String(index)}`),
-      isCurrent: () => isCurrent,
+      isLeaderConfirmed: () => isCurrent,
       onSoftState: (id, isLeader) => events.push(`leader ${String(id)} ${String(isLeader)}`),
       onSendSnapshot: ({ to }) => events.push(`snapshot to ${String(to)}`),
       onFailure: (error) => failures.push(error),

@@ -43,7 +43,7 @@ const EXISTING_CLUSTER: StartOptions = {
     selfName: "m0",
     token: "t",
     members: [self, { name: "m1", peerUrls: ["http://m1:2380"] }],
-    joinsAs: { selfId: 5n, clusterId: 9n },
+    expectedIdentity: { selfId: 5n, clusterId: 9n },
   },
   calls: {
     ...calls,

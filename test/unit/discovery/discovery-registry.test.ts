@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import {
   initialClusterText,
   sortByRegistration,
-  isFull,
-  parseSize,
+  isClusterFull,
+  parseClusterSize,
   registryKeys,
 } from "../../../server/discovery/discovery-registry.ts";
 
@@ -30,7 +30,7 @@ test.each([
   ["", undefined],
   ["3.5", undefined],
 ])("parses the size %j as %s", (text, size) => {
-  expect(parseSize(text)).toBe(size);
+  expect(parseClusterSize(text)).toBe(size);
 });
 
 test("orders members by registration, and ignores invalid entries", () => {
@@ -46,5 +46,5 @@ test.each([
   ["new", 2, true],
   ["new", 3, false],
 ])("for member %s and a cluster size of %i, isFull returns %s", (self, size, full) => {
-  expect(isFull([member("a", 1), member("b", 2)], self, size)).toBe(full);
+  expect(isClusterFull([member("a", 1), member("b", 2)], self, size)).toBe(full);
 });

@@ -17,12 +17,12 @@ class FakeRegistry implements Registry {
     this.size = size;
   }
 
-  async value(): Promise<string | undefined> {
+  async readValue(): Promise<string | undefined> {
     this.#attempt();
     return this.size;
   }
 
-  async membersUnder() {
+  async listMembers() {
     this.#attempt();
     return { members: [...this.members], revision: this.#revision };
   }

@@ -5,7 +5,7 @@ import { JsonSplitter } from "../../../server/gateway/json-splitter.ts";
 function split(pieces: readonly string[], maxLength = 1000): string[] {
   const splitter = new JsonSplitter(maxLength);
   const all = pieces.flatMap((piece) => [...splitter.push(piece)]);
-  const rest = splitter.rest();
+  const rest = splitter.bufferedText();
   return rest === "" ? all : [...all, rest];
 }
 

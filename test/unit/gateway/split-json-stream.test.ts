@@ -9,7 +9,7 @@ import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
  */
 async function read(pieces: readonly string[]): Promise<{ values: number; chargedBytes: number; iterations: number }> {
   let [chargedBytes, iterations] = [0, 0];
-  const memory = { keep: (bytes: number) => void (chargedBytes += bytes) } as CallMemory;
+  const memory = { charge: (bytes: number) => void (chargedBytes += bytes) } as CallMemory;
   let counting = setImmediate(function count() {
     iterations++;
     counting = setImmediate(count);

@@ -322,14 +322,14 @@ test("counts the memory of calls only while they hold it", async () => {
   // The handler's loop still references one request, and a small request may be a view of a large one's buffer.
   watching.write(framed(new Uint8Array()));
   await expect.poll(() => readCount).toBe(11);
-  expect(Math.floor(ledger.heldBytes / key.length)).toBe(1);
+  expect(Math.floor(ledger.chargedBytes / key.length)).toBe(1);
   const halfSent = call(session, "/etcdserverpb.KV/Put");
   halfSent.write(put({ key }).subarray(0, 100_000));
-  await expect.poll(() => ledger.heldBytes).toBeGreaterThan(300_000);
+  await expect.poll(() => ledger.chargedBytes).toBeGreaterThan(300_000);
   const unread = call(session, "/etcdserverpb.KV/Put").end(put({ key }));
   await expect.poll(() => ledger.responseBytes).toBeGreaterThan(200_000);
   for (const stream of [watching, halfSent, unread]) stream.close(constants.NGHTTP2_CANCEL);
-  await expect.poll(() => [ledger.heldBytes, ledger.responseBytes]).toEqual([0, 0]);
+  await expect.poll(() => [ledger.chargedBytes, ledger.responseBytes]).toEqual([0, 0]);
 });
 
 const readOneRequest: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());

@@ -26,7 +26,7 @@ test("charges each pipelined request to its connection until its response is sen
   for (const remaining of [2, 1, 0]) {
     await expect.poll(() => pendingResponses).toHaveLength(1);
     pendingResponses.pop()?.end();
-    await expect.poll(() => Math.floor(accounts.memory.ledger.heldBytes / HEADER_BYTES)).toBe(remaining);
+    await expect.poll(() => Math.floor(accounts.memory.ledger.chargedBytes / HEADER_BYTES)).toBe(remaining);
   }
 });
 

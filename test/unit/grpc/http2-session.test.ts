@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
-import { ALL_INPUT_MS, CONNECTION_INPUT_MS } from "../../../server/scheduling/limits.ts";
+import { TOTAL_INPUT_MS, CONNECTION_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
 
@@ -23,7 +23,10 @@ function newSession() {
   const writes: number[] = [];
   const socket = Object.assign(new PassThrough(), { write: ({ length }: Uint8Array) => writes.push(length) > 0 });
   const events = new ConnectionWithoutSocket();
-  const accounts = { memory: { maxCountedBytes: Infinity }, of: () => ({ unsentBytes: 0, setBuffered: () => {} }) };
+  const accounts = {
+    memory: { maxBytesCountedPerResponse: Infinity },
+    forSocket: () => ({ unsentBytes: 0, setBuffered: () => {} }),
+  };
   const session = new Http2Session({
     socket: socket as unknown as Socket,
     limits: LIMITS,
@@ -119,7 +122,7 @@ test("limits the input time per iteration for each connection and for all togeth
   connect("first", 10, 1);
   expect(handled).toHaveLength(CONNECTION_INPUT_MS);
   for (let index = 0; index < 50; index++) connect("other", 10, 1);
-  expect(handled.length).toBeLessThanOrEqual(ALL_INPUT_MS + CONNECTION_INPUT_MS);
+  expect(handled.length).toBeLessThanOrEqual(TOTAL_INPUT_MS + CONNECTION_INPUT_MS);
   vi.runAllTimers();
   expect(handled).toHaveLength(510);
 });

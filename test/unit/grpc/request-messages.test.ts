@@ -5,7 +5,7 @@ import { framed } from "./framed.ts";
 
 test("charges the memory overhead of one-byte frames queued behind a waiting message", () => {
   let chargedBytes = 0;
-  const memory = { keep: (bytes: number) => (chargedBytes += bytes) };
+  const memory = { charge: (bytes: number) => (chargedBytes += bytes) };
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
     memory,
     onMessage: () => {},
@@ -21,7 +21,7 @@ test("charges the memory overhead of one-byte frames queued behind a waiting mes
 test("delivers messages behind a large one in order, one per iteration, and later messages immediately", async () => {
   const lengths: number[] = [];
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
-    memory: { keep: () => undefined },
+    memory: { charge: () => undefined },
     onMessage: ({ length }) => lengths.push(length),
     onEnd: () => undefined,
   });

@@ -443,9 +443,9 @@ test("only a single ping acknowledgment may be delayed to wait for a response", 
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
   const client = establishedConnection();
   const canWaitAfter = (...frames: readonly Uint8Array[]): boolean => {
-    const { canOutputWait } = client.receive(...frames).connection;
+    const { canDelayOutput } = client.receive(...frames).connection;
     client.sent();
-    return canOutputWait;
+    return canDelayOutput;
   };
   expect(canWaitAfter(ping)).toBe(false);
   expect(canWaitAfter(completeRequest(1), ping)).toBe(true);
@@ -453,7 +453,7 @@ test("only a single ping acknowledgment may be delayed to wait for a response", 
   expect(canWaitAfter(ping, setting(4, 1000))).toBe(false);
   // The server's own ping has the same length as an acknowledgment.
   for (let second = 0; second < 60; second++) client.connection.tick();
-  expect(client.connection.canOutputWait).toBe(false);
+  expect(client.connection.canDelayOutput).toBe(false);
   expect(client.sent()).toEqual(["PING 0"]);
   client.connection.streams.send(client.streams.get(1)!, new Uint8Array(2000));
   client.sent();

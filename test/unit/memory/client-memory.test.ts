@@ -77,11 +77,11 @@ test("slow readers do not starve a response that is larger than a share", () => 
 
 test("above the limit, the host that uses the most memory loses connections, idle ones first", () => {
   const [otherHost, busy] = [connect("b"), connect("a", 0, MB)];
-  otherHost.call().keep(100 * MB);
+  otherHost.call().charge(100 * MB);
   const idle = Array.from({ length: 299 }, () => connect("a"));
-  for (const { call } of idle) call().keep(MB);
+  for (const { call } of idle) call().charge(MB);
   advanceSeconds(2);
-  busy.call().keep(2 * MB);
+  busy.call().charge(2 * MB);
   expect([otherHost.isEvicted, busy.isEvicted, idle.filter(({ isEvicted }) => isEvicted).length]).toEqual([
     false,
     false,
@@ -92,7 +92,7 @@ test("above the limit, the host that uses the most memory loses connections, idl
 test("one huge response neither blocks nor closes its connection", () => {
   const client = connect("a");
   const huge = client.call();
-  huge.keepUntilEncoded(1000 * MB);
+  huge.chargeUntilEncoded(1000 * MB);
   huge.reserve(1000 * MB);
   expect([client.isEvicted, client.call().hasBudget(MB)]).toEqual([false, true]);
 });
@@ -114,7 +114,7 @@ test("a host with too many abandoned requests is rejected on every connection un
   const abandoned = Array.from({ length: 51 }, () => {
     const { account, call } = connect("a");
     const callAccount = call();
-    callAccount.keep(2 * MB);
+    callAccount.charge(2 * MB);
     callAccount.beginHandling();
     callAccount.close();
     memory.close(account);

@@ -7,7 +7,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 /** A client that reads its response when the test calls `finish`. */
 class Client implements ResponseConsumer {
   readonly connection = {};
-  readonly isBehind = false;
+  readonly hasSendBacklog = false;
   readonly copies: number;
   readonly host: string;
   readonly #onFinished: (() => void)[] = [];
@@ -96,7 +96,7 @@ test("the response to an applied write is counted and does not wait", () => {
   const budget = createBudget(100);
   const [busy, writer] = [new Client("a"), new Client("a")];
   expect(budget.reserve(busy, 150 * UNIT)).toBeUndefined();
-  budget.count(writer, 500 * UNIT);
+  budget.reserveUnconditionally(writer, 500 * UNIT);
   writer.finish();
   busy.finish();
   expect(budget.reserve(new Client("a"), 100 * UNIT)).toBeUndefined();

@@ -12,7 +12,7 @@ const NO_CACHE = {
   record: () => undefined,
   peek: () => undefined,
   countLookups: () => undefined,
-  admits: () => false,
+  admitsLargeRead: () => false,
   cacheFetched: () => undefined,
 };
 
@@ -42,7 +42,7 @@ test("a small read is cached immediately, and a large one only if it is repeated
     let cachedCount = 0;
     const cache = {
       ...NO_CACHE,
-      admits: (first: RevisionKey) => doorkeeper.admits(first),
+      admitsLargeRead: (first: RevisionKey) => doorkeeper.admits(first),
       cacheFetched: () => cachedCount++,
     };
     runFetch(fetchRecords(cache, revisions(from, count)), () => new Uint8Array(10));

@@ -21,7 +21,7 @@ test("a stabbing query finds exactly the intervals that contain the key, after a
       }
       expect(tree.size).toBe(model.size);
       const found: string[] = [];
-      tree.stab(key, (id) => found.push(id));
+      tree.forEachContaining(key, (id) => found.push(id));
       const expected = [...model].filter(([, [from, to]]) => from <= key && (to === undefined || key < to));
       expect(found.toSorted()).toEqual(expected.map(([id]) => id).toSorted());
     }),
@@ -36,7 +36,7 @@ test("handles 20,000 intervals inserted in sorted order or in the order of a pre
     const tree = new IntervalTree<true>();
     for (const from of new Set(numbers)) tree.add(String(from).padStart(10, "0"), undefined, true);
     let found = 0;
-    tree.stab("z", () => found++);
+    tree.forEachContaining("z", () => found++);
     expect(found).toBe(tree.size);
   }
 });

@@ -189,7 +189,7 @@ test("live events and events read from history both match the model", () => {
         deliver: (events: readonly Event[]) => {
           for (const event of events) live.push(formatEvent(event));
         },
-        readLater: () => undefined,
+        deferToHistory: () => undefined,
       };
       machine.machine.watchHub.add(watcher);
       for (const action of steps) {

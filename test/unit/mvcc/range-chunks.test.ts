@@ -136,7 +136,7 @@ test("all chunks together cache no more records than a single read does", () => 
     record: () => undefined,
     peek: () => undefined,
     countLookups: () => undefined,
-    admits: () => true,
+    admitsLargeRead: () => true,
     cacheFetched: vi.fn(),
   };
   const chunks = new RangeChunks(member.machine.mvcc, cache, create(RangeRequestSchema, ALL));

@@ -34,7 +34,7 @@ const frame = fc
       count,
       more,
       strip: isKeysOnly ? withoutValue : undefined,
-      arrange: undefined,
+      sortAndLimit: undefined,
     })),
   );
 
@@ -72,7 +72,7 @@ describe("a range response", () => {
     const header = fc.sample(frame, 1)[0]?.header;
     if (!header) throw new Error("expected the sample to have a header");
     const response = new RangeWireResponse(
-      { header, count: records.length, more: false, strip: undefined, arrange: undefined },
+      { header, count: records.length, more: false, strip: undefined, sortAndLimit: undefined },
       records,
     );
     expect([...response.encode()]).toEqual([response.takeEncoded().length, undefined, undefined, undefined, undefined]);

@@ -25,7 +25,7 @@ function watcher(key: string, rangeEnd = "", extra: Partial<Watcher> = {}): Reco
       );
       received.push(`${revision}:${formatted.join(",")}`);
     },
-    readLater: (revision: number) => {
+    deferToHistory: (revision: number) => {
       received.push(`${revision}:later`);
     },
     ...extra,

@@ -13,6 +13,6 @@ test("truncates long fields and samples repeated messages so that a client canno
 test("admits the first 100 lines per second for each message, and then every 100th", () => {
   const sampler = new LogSampler();
   const admitted = (message: string, nowMs: number): number =>
-    Array.from({ length: 1000 }, () => sampler.admits(message, nowMs)).filter(Boolean).length;
+    Array.from({ length: 1000 }, () => sampler.shouldWrite(message, nowMs)).filter(Boolean).length;
   expect([admitted("a", 0), admitted("b", 0), admitted("a", 999), admitted("a", 1000)]).toEqual([109, 109, 10, 109]);
 });

@@ -3,7 +3,7 @@ import { byteString } from "../../../server/base/byte-string.ts";
 import { FROM_NOW_ON } from "../../../server/client/watch-position.ts";
 import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import { WatchResponseSchema, type WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
-import { spanHas, type KeySpan } from "../../../server/proxy/keys/key-span.ts";
+import { spanContains, type KeySpan } from "../../../server/proxy/keys/key-span.ts";
 import type { WatchSink } from "../../../server/proxy/watch/watch-ranges.ts";
 
 /** The events of one revision. */
@@ -99,7 +99,7 @@ export class ClusterWatch {
     const { history } = this.#cluster;
     for (let entry = history[this.#historyIndex++]; entry; entry = history[this.#historyIndex++]) {
       if (entry.revision < this.#start) continue;
-      const events = entry.events.filter(({ kv }) => spanHas(this.#span, byteString(kv!.key)));
+      const events = entry.events.filter(({ kv }) => spanContains(this.#span, byteString(kv!.key)));
       if (events.length > 0) return events;
     }
     this.#historyIndex = history.length;

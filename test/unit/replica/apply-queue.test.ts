@@ -92,7 +92,7 @@ describe("the apply queue", () => {
       applied,
       replica: { machine: machine.machine, store: new MemoryStore(), storeFolder: "", confState },
       proposals: {
-        isWaiting: (id: bigint) => id === 7n,
+        hasWaiter: (id: bigint) => id === 7n,
         settle: (id: bigint, outcome: Outcome) => settled.push([id, outcome]),
       } as unknown as Proposals<Outcome>,
       reader: {
@@ -107,7 +107,7 @@ describe("the apply queue", () => {
         events.push(`conf change at ${String(outcome.index)}, revision ${String(revision())}`);
         expect(change).toMatchObject({ nodeId: 2n });
       },
-      onFacts: (facts) => events.push(...facts.map((fact) => fact.kind)),
+      onApplyEvents: (facts) => events.push(...facts.map((fact) => fact.kind)),
       onBatchApplied: () => events.push("batch"),
       onEntryFailed: async (index, cause) => {
         events.push(`failed at ${String(index)}: ${(cause as Error).message}`);
@@ -208,11 +208,11 @@ describe("the apply queue", () => {
       clock,
       applied,
       replica: { machine, store: new MemoryStore(), storeFolder: "", confState },
-      proposals: { isWaiting: () => false } as unknown as Proposals<Outcome>,
+      proposals: { hasWaiter: () => false } as unknown as Proposals<Outcome>,
       reader: {} as StoreReader,
       flusher: flusher as unknown as StoreFlusher,
       onConfOutcome: () => {},
-      onFacts: () => {},
+      onApplyEvents: () => {},
       onBatchApplied: () => {},
       onEntryFailed: () => Promise.resolve(),
       onFailure: (error) => failures.push(error),

@@ -51,7 +51,7 @@ function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOpt
     requestTimeoutMs: 5000,
     hasCheckpoints: false,
     applied: new AppliedIndex(0),
-    committed: () => 0,
+    commitIndex: () => 0,
     catchUp: () => Promise.resolve(),
     propose: async (command, caller) => {
       proposed.push(command);
@@ -217,8 +217,8 @@ test("a bug in forwarding to the leader fails the request", async () => {
 });
 
 /** Returns a fake pause detector. `isCurrent` is whether the cluster has confirmed the leader. */
-function fakePauseDetector(): { isCurrent: boolean; readonly check: () => void } {
-  return { isCurrent: true, check: () => undefined };
+function fakePauseDetector(): { isLeaderConfirmed: boolean; readonly check: () => void } {
+  return { isLeaderConfirmed: true, check: () => undefined };
 }
 
 test("an unconfirmed leader revokes nothing, and the pause does not count against leases", () => {
@@ -228,10 +228,10 @@ test("an unconfirmed leader revokes nothing, and the pause does not count agains
   setLeader(setup);
   setup.clock.advance(5000);
   const pauseStartMs = setup.clock.nowMs;
-  pauseDetector.isCurrent = false;
+  pauseDetector.isLeaderConfirmed = false;
   setup.clock.advance(20_000);
   expect(setup.proposed).toEqual([]);
-  pauseDetector.isCurrent = true;
+  pauseDetector.isLeaderConfirmed = true;
   setup.expiry.postpone(pauseStartMs);
   setup.clock.advance(5000);
   expect(setup.proposed).toEqual([]);
@@ -255,7 +255,7 @@ test("a revocation is canceled when the leader changes, because the new leader r
 
 test("a leader applies all committed entries before it reports on a lease, because the last one may be its grant", async () => {
   const applied = new AppliedIndex(4);
-  const setup = setUp({}, { applied, committed: () => 5 });
+  const setup = setUp({}, { applied, commitIndex: () => 5 });
   setLeader(setup);
   const response = setup.expiry.timeToLiveAsLeader(7n, false);
   await settle();
@@ -278,7 +278,7 @@ test("a partitioned leader does not report a lease as missing, because a new lea
 });
 
 test("a renewal times out on a leader that makes no progress in applying entries", async () => {
-  const setup = setUp({}, { committed: () => 5 });
+  const setup = setUp({}, { commitIndex: () => 5 });
   setLeader(setup);
   const outcome = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
   await settle();
@@ -291,13 +291,13 @@ test("a renewal on an unconfirmed leader waits until its leadership is confirmed
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
-  pauseDetector.isCurrent = false;
+  pauseDetector.isLeaderConfirmed = false;
   const confirmedRenewal = setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT);
   await settle();
-  pauseDetector.isCurrent = true;
+  pauseDetector.isLeaderConfirmed = true;
   setup.clock.advance(50);
   expect(await confirmedRenewal).toBe(10);
-  pauseDetector.isCurrent = false;
+  pauseDetector.isLeaderConfirmed = false;
   const rejectedRenewal = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow(
     "not-primary-lessor",
   );
@@ -322,7 +322,7 @@ test.each([
 ])(
   "with FastLeaseKeepAlive=%s on a leader with unapplied entries, a renewal of lease %d gives: %s",
   async (hasFastKeepAlive, id, outcome) => {
-    const setup = setUp({}, { hasFastKeepAlive, committed: () => 5 });
+    const setup = setUp({}, { hasFastKeepAlive, commitIndex: () => 5 });
     setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
     setLeader(setup);
     expect(await Promise.race([setup.expiry.renew(id, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(outcome);

@@ -57,15 +57,15 @@ describe("NodeStats", () => {
 
   test("counts applied lease changes and failed promotions by fault, and keeps each check's latest result", () => {
     const stats = new NodeStats();
-    stats.onFacts([
+    stats.onApplyEvents([
       { kind: "lease-granted", id: 1n, ttlSeconds: 5 },
       { kind: "lease-granted", id: 2n, ttlSeconds: 6 },
       { kind: "lease-revoked", id: 1n },
     ]);
     stats.consensus.onPromotionFailed("learner-not-ready");
     stats.consensus.onPromotionFailed("learner-not-ready");
-    stats.onCheck("readyz", "non_learner", false);
-    stats.onCheck("readyz", "non_learner", true);
+    stats.onHealthCheck("readyz", "non_learner", false);
+    stats.onHealthCheck("readyz", "non_learner", true);
     expect([stats.leases.granted, stats.leases.revoked, stats.leases.ttlSeconds.sum]).toEqual([2, 1, 11]);
     expect([...stats.consensus.failedPromotions]).toEqual([["learner-not-ready", 2]]);
     expect([...stats.health.checks.values()]).toEqual([

@@ -14,7 +14,7 @@ import { encodeCommand } from "../../../server/replica/command.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { bytes } from "../../support/test-machine.ts";
 
-const OUTCOME: Outcome = { index: 1, response: undefined, fault: undefined, changes: [], revision: 1, facts: [] };
+const OUTCOME: Outcome = { index: 1, response: undefined, fault: undefined, changes: [], revision: 1, applyEvents: [] };
 
 const idsOf = (batch: readonly Uint8Array[]) =>
   batch.map((data) => must(fromBinary(InternalRaftRequestSchema, data).header).ID);
@@ -72,11 +72,11 @@ describe("proposals", () => {
 
   test("are resolved once, by the outcome with their ID", async () => {
     const first = put();
-    expect(proposals.isWaiting(1n)).toBe(true);
+    expect(proposals.hasWaiter(1n)).toBe(true);
     proposals.settle(1n, OUTCOME);
     proposals.settle(1n, OUTCOME);
     expect(await first).toBe(OUTCOME);
-    expect(proposals.isWaiting(1n)).toBe(false);
+    expect(proposals.hasWaiter(1n)).toBe(false);
   });
 
   test("that are too large are rejected", async () => {

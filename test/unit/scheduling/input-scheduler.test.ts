@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { InputScheduler } from "../../../server/scheduling/input-scheduler.ts";
-import { ALL_INPUT_MS } from "../../../server/scheduling/limits.ts";
+import { TOTAL_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { SteppedLoop } from "../../support/stepped-loop.ts";
 
 /** Creates a scheduler whose current iteration has no time left. */
@@ -8,7 +8,7 @@ function exhaustedScheduler() {
   const loop = new SteppedLoop();
   const scheduler = new InputScheduler(loop);
   scheduler.hasTime(loop.nowMs);
-  loop.nowMs += ALL_INPUT_MS;
+  loop.nowMs += TOTAL_INPUT_MS;
   const read: string[] = [];
   const wait = (name: string, isExpensive: boolean, costMs: number): void => {
     const readNow = (): void => {
@@ -31,7 +31,7 @@ test("each iteration has a new time budget", async () => {
 
 test("cheap connections read first, but one expensive connection reads in every iteration", async () => {
   const { wait, drain } = exhaustedScheduler();
-  for (const name of ["x", "y", "z"]) wait(name, true, ALL_INPUT_MS);
-  for (const name of ["a", "b", "c"]) wait(name, false, ALL_INPUT_MS / 2);
+  for (const name of ["x", "y", "z"]) wait(name, true, TOTAL_INPUT_MS);
+  for (const name of ["a", "b", "c"]) wait(name, false, TOTAL_INPUT_MS / 2);
   expect(await drain()).toEqual([["a", "b", "x"], ["c", "y"], ["z"], []]);
 });

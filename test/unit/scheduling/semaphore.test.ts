@@ -45,17 +45,17 @@ test("a waiter leaves at its deadline, and the slot goes to the next one", async
 
 test("a waiter leaves when its signal aborts, and takes no slot", async () => {
   const [semaphore, controller] = [fullSemaphore(), new AbortController()];
-  const waiting = semaphore.acquireUnless(controller.signal);
+  const waiting = semaphore.acquireUnlessAborted(controller.signal);
   controller.abort();
   expect([await waiting, semaphore.waiting]).toEqual([false, 0]);
   semaphore.release();
-  expect(await semaphore.acquireUnless(controller.signal)).toBe(false);
-  expect(await semaphore.acquireUnless(new AbortController().signal)).toBe(true);
+  expect(await semaphore.acquireUnlessAborted(controller.signal)).toBe(false);
+  expect(await semaphore.acquireUnlessAborted(new AbortController().signal)).toBe(true);
 });
 
 test("a waiter that gets its slot stops listening to its signal", async () => {
   const [semaphore, { signal }] = [fullSemaphore(), new AbortController()];
-  const waiting = semaphore.acquireUnless(signal);
+  const waiting = semaphore.acquireUnlessAborted(signal);
   semaphore.release();
   expect([await waiting, getEventListeners(signal, "abort")]).toEqual([true, []]);
 });

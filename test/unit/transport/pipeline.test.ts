@@ -47,7 +47,7 @@ test.each(["Prop", "ReadIndex"] as const)(
       client,
       dataCheck: { headersFor: () => ({}) },
       urls: { pick: () => url, markUnreachable: () => {} },
-      status: { up: () => {}, down: () => {} },
+      status: { markActive: () => {}, recordFailure: () => {} },
       mayPost: () => true,
       onSent: () => setImmediate(() => onFinished?.()),
       onLost: () => onFinished?.(),

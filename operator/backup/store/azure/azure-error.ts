@@ -17,7 +17,7 @@ const CONTAINER: Diagnosis = { fault: "Invalid", advice: "create the container, 
 const LOCATION: Diagnosis = { fault: "Invalid", advice: "check the store's account, container and endpoint" };
 
 /** The diagnoses by the error codes of the Blob service and of Node. */
-const BY_CODE: Readonly<Record<string, Diagnosis>> = {
+const DIAGNOSIS_BY_CODE: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("azure"),
   ENOTFOUND: { fault: "Unavailable", advice: "if this persists, correct the store's account or endpoint" },
   BlobNotFound: NOT_FOUND,
@@ -46,7 +46,7 @@ const BY_CODE: Readonly<Record<string, Diagnosis>> = {
   PARSE_ERROR: RETRY,
 };
 
-const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
+const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   400: LOCATION,
   401: CREDENTIALS,
   403: CREDENTIALS,
@@ -82,11 +82,16 @@ export function azureStoreError(error: unknown, request: StoreRequest): unknown 
 }
 
 function diagnoseCode(code: string): Diagnosis | undefined {
-  return Object.hasOwn(BY_CODE, code) ? BY_CODE[code] : undefined;
+  return Object.hasOwn(DIAGNOSIS_BY_CODE, code) ? DIAGNOSIS_BY_CODE[code] : undefined;
 }
 
 function diagnoseStatus(status: number | undefined): Diagnosis | undefined {
   if (status === undefined) return undefined;
   if (status >= 500) return RETRY;
-  return BY_STATUS[status] ?? { fault: "Unexpected", advice: "look up this code in the Blob service's documentation" };
+  return (
+    DIAGNOSIS_BY_STATUS[status] ?? {
+      fault: "Unexpected",
+      advice: "look up this code in the Blob service's documentation",
+    }
+  );
 }

@@ -17,7 +17,7 @@ import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "../upload-parts.ts";
 
 /** The metadata key by which a retry recognizes a blob that an earlier attempt of the same upload committed. */
-const UPLOAD_ID = "kvorumupload";
+const UPLOAD_ID_KEY = "kvorumupload";
 
 /** The location of a container, and the credential for it. */
 export interface AzureOptions extends AzureNetwork, PartLimits {
@@ -62,12 +62,12 @@ export class AzureStore implements ObjectStore {
     const blocks =
       source.size === 0 ? [] : await parts.send((part) => this.#stage(blob, uploadId, part), this.#dependencies.log);
     await this.#request(`completing ${key}`, async (attempt) => {
-      const options = { conditions: { ifNoneMatch: "*" }, metadata: { [UPLOAD_ID]: uploadId } };
+      const options = { conditions: { ifNoneMatch: "*" }, metadata: { [UPLOAD_ID_KEY]: uploadId } };
       try {
         await blob.commitBlockList([...blocks], options);
       } catch (error) {
         const properties = attempt === 1 ? undefined : await blob.getProperties().catch(() => undefined);
-        if (properties?.metadata?.[UPLOAD_ID] !== uploadId) throw error;
+        if (properties?.metadata?.[UPLOAD_ID_KEY] !== uploadId) throw error;
       }
     });
     return { parts: parts.count };

@@ -21,7 +21,7 @@ const BUCKET: Diagnosis = { fault: "Invalid", advice: "create the bucket, or cor
 const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store" };
 
 /** The diagnoses by S3's error codes, which compatible servers share, and by the error names of Node and the SDK. */
-const BY_NAME: Readonly<Record<string, Diagnosis>> = {
+const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("s3"),
   NoSuchKey: NOT_FOUND,
   NotFound: NOT_FOUND,
@@ -74,7 +74,7 @@ const BY_NAME: Readonly<Record<string, Diagnosis>> = {
 };
 
 /** The diagnoses for responses without an error code. A response to a HEAD request never has one. */
-const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
+const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   301: REGION,
   307: REGION,
   400: { fault: "Invalid", advice: "check the store's endpoint, region and bucket" },
@@ -98,8 +98,8 @@ const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
 export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   if (!(error instanceof Error)) return error;
   const { names, status } = errorIdentifiers(error);
-  const knownName = names.find((name) => Object.hasOwn(BY_NAME, name));
-  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : BY_NAME[knownName];
+  const knownName = names.find((name) => Object.hasOwn(DIAGNOSIS_BY_NAME, name));
+  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : DIAGNOSIS_BY_NAME[knownName];
   if (!diagnosis) return error;
   const reason = knownName ?? (status === undefined ? error.name : `status ${String(status)}`);
   const messageSuffix =
@@ -116,8 +116,8 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
 
 function diagnoseStatus(status: number | undefined, names: readonly string[]): Diagnosis | undefined {
   if (status === undefined) return names.includes("AggregateError") ? RETRY : undefined;
-  if (status >= 500) return BY_STATUS[status] ?? RETRY;
-  return BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
+  if (status >= 500) return DIAGNOSIS_BY_STATUS[status] ?? RETRY;
+  return DIAGNOSIS_BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
 }
 
 /** Returns an error's codes and names, the most specific first, and the HTTP status if there was a response. */

@@ -41,7 +41,7 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
       ...withoutRole,
       webIdentityToken,
       clientConfig,
-      clientPlugins: [exactPath],
+      clientPlugins: [stripTrailingSlashPlugin],
     });
     try {
       return await requestCredentials(properties);
@@ -55,7 +55,7 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
 }
 
 /** Removes the trailing slash that the SDK appends to the endpoint's path. MinIO's operator does not accept it. */
-const exactPath: NonNullable<Parameters<typeof fromWebToken>[0]["clientPlugins"]>[number] = {
+const stripTrailingSlashPlugin: NonNullable<Parameters<typeof fromWebToken>[0]["clientPlugins"]>[number] = {
   applyToStack: (stack) => {
     stack.add(
       (next) => (args) => {

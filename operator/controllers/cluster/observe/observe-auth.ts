@@ -16,7 +16,7 @@ export const AUTH_CACHE_TTL_MS = 60_000;
 
 /** Whether the members reported authentication as enabled, and the cluster ID that this applies to. */
 export interface AuthState {
-  readonly isOn: boolean;
+  readonly isEnabled: boolean;
   readonly clusterId: string | undefined;
 }
 
@@ -41,29 +41,33 @@ export async function observeAuth(
   const desired = spec.auth?.enabled;
   const acceptsCertificates = podModes(cluster, objects).some((mode) => mode !== "Disabled");
   const desiredMode = desiredTls(cluster, objects);
-  const losesTls = desiredMode === "Disabled" && acceptsCertificates;
+  const isDisablingTls = desiredMode === "Disabled" && acceptsCertificates;
   const lacksTls = desired === true && desiredMode !== "Required";
-  const isNeeded = acceptsCertificates ? desired !== undefined || losesTls : desired === true;
+  const isNeeded = acceptsCertificates ? desired !== undefined || isDisablingTls : desired === true;
   if (!isNeeded) return undefined;
   const nowMs = clock.monotonicMs();
   const cached = cache.get(metadata.uid, nowMs);
   // An in-place restore replaces the data, so a result for another cluster ID does not apply.
-  const cachedIsOn = cached?.clusterId === status?.clusterID ? cached?.isOn : undefined;
+  const cachedIsEnabled = cached?.clusterId === status?.clusterID ? cached?.isEnabled : undefined;
   // Disabling TLS requires a fresh result that authentication is off, while a cached "on" is good enough to keep TLS.
   // Without TLS the operator does not enable authentication, so a cached result is good enough there too.
-  const canUseCache = losesTls ? cachedIsOn === true && desired !== false : lacksTls || cachedIsOn === desired;
-  const isOn = cachedIsOn !== undefined && canUseCache ? cachedIsOn : await queryAuthEnabled(clients, probes);
-  if (isOn !== undefined && isOn !== cachedIsOn) cache.set(metadata.uid, { isOn, clusterId: status?.clusterID }, nowMs);
+  const canUseCache = isDisablingTls
+    ? cachedIsEnabled === true && desired !== false
+    : lacksTls || cachedIsEnabled === desired;
+  const isEnabled =
+    cachedIsEnabled !== undefined && canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, probes);
+  if (isEnabled !== undefined && isEnabled !== cachedIsEnabled)
+    cache.set(metadata.uid, { isEnabled, clusterId: status?.clusterID }, nowMs);
   const users = informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster));
   const unready = users.find(({ metadata: { deletionTimestamp }, status: { conditions } = {} }) => {
     return deletionTimestamp === undefined && findCondition(conditions, "Ready")?.status !== "True";
   });
   return {
     ...(desired !== undefined && { desired }),
-    ...(isOn !== undefined && { isOn }),
-    keepsTls: losesTls && isOn === true,
+    ...(isEnabled !== undefined && { isEnabled }),
+    keepsTls: isDisablingTls && isEnabled === true,
     ...(lacksTls && { lacksTls }),
-    ...(unready && { waitsFor: unready.metadata.name }),
+    ...(unready && { unreadyUser: unready.metadata.name }),
   };
 }
 
@@ -72,13 +76,13 @@ export async function observeAuth(
  * authentication is known to be off.
  */
 export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined): EtcdCluster {
-  if (auth?.isOn === undefined) return cluster;
-  return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isOn } } };
+  if (auth?.isEnabled === undefined) return cluster;
+  return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isEnabled } } };
 }
 
 async function queryAuthEnabled(clients: MemberClients, probes: readonly ProbedPod[]): Promise<boolean | undefined> {
   const endpoints = runningVoterEndpoints(probes);
   if (endpoints.length === 0) return undefined;
-  const result = await isAuthEnabled(clients.of(...endpoints));
+  const result = await isAuthEnabled(clients.clientFor(...endpoints));
   return result.ok ? result.value : undefined;
 }

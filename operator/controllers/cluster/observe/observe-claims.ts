@@ -20,8 +20,8 @@ export async function observeClaims(
   cluster: EtcdCluster,
   { claims }: Pick<ClusterObjects, "claims">,
 ): Promise<readonly Claim[]> {
-  const isWaiting = claims.some(({ claim }) => isUnbound(claim) || isTooSmall(cluster, claim));
-  const events = isWaiting ? await objectEvents(client, cluster.metadata.namespace, "PersistentVolumeClaim") : [];
+  const needsEvents = claims.some(({ claim }) => isUnbound(claim) || isTooSmall(cluster, claim));
+  const events = needsEvents ? await objectEvents(client, cluster.metadata.namespace, "PersistentVolumeClaim") : [];
   return claims.map(({ ordinal, claim }) => {
     const claimEvents = events.filter(({ regarding }) => regarding?.uid === claim.metadata.uid);
     return {

@@ -23,7 +23,7 @@ import { clusterClients, clusterPeers } from "../cluster-clients.ts";
 import { observedPod, observedStatefulSet, type ClusterObjects, type StoredPod } from "../cluster-objects.ts";
 import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import { isRestricted } from "../is-restricted.ts";
+import { hasDefaultNetworkPolicy } from "../has-default-network-policy.ts";
 import { orphanedObjects } from "./orphaned-objects.ts";
 import { probePod, readMembers } from "./probe-members.ts";
 import { observeAuth, withAuth, type AuthState } from "./observe-auth.ts";
@@ -39,7 +39,7 @@ import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
 import { withDryRuns } from "./with-dry-runs.ts";
 import { observeExternalAddresses } from "./observe-external-addresses.ts";
 import { observeRecovery } from "./observe-recovery.ts";
-import { observeReplacement } from "./observe-replacement.ts";
+import { observeInPlaceRestore } from "./observe-in-place-restore.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
 import { podCreationProblem } from "./pod-creation-problem.ts";
 import type { ExpiringCache } from "../../expiring-cache.ts";
@@ -55,7 +55,7 @@ export interface Observed {
   /** The desired state of the cluster's objects. */
   readonly desiredResources: readonly DesiredObject[];
   /** Returns the client to use for a change instead of one for this cluster's pods, if there is one. */
-  readonly preferredClient?: () => ReturnType<MemberClients["of"]> | undefined;
+  readonly preferredClient?: () => ReturnType<MemberClients["clientFor"]> | undefined;
 }
 
 /** What this operator process remembers from earlier reconciles, because no other source can provide it. */
@@ -79,30 +79,36 @@ export async function observeCluster(
   const recorded = recordedState(cluster, objects);
   const clients = clusterClients(dependencies, cluster);
   const probes = await probePods(dependencies, cluster, objects, clients);
-  const listed = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
-  const source = await observeTakeOver(dependencies, cluster, listed);
-  const members = source ? source.members : listed;
+  const ownMemberList = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
+  const observedTakeover = await observeTakeOver(dependencies, cluster, ownMemberList);
+  const members = observedTakeover ? observedTakeover.members : ownMemberList;
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
   const seedRestore = await observeSeedRestore(dependencies, cluster);
-  const replacement = observeReplacement(dependencies, cluster);
+  const inPlaceRestore = observeInPlaceRestore(dependencies, cluster);
   const recovery = observeRecovery(dependencies, cluster, objects);
   const changeFor = (desired: EtcdCluster): TemplateChange | undefined =>
     objects.statefulSet && observeTemplate(dependencies, withAuth(desired, auth), objects.statefulSet, objects);
   const change = changeFor(cluster);
   const problem = await podCreationProblem(dependencies, objects.statefulSet, probes.length);
-  const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
+  const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstOrdinalWithoutCertificate);
   const nowMs = dependencies.clock.unixMs();
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
   const minAvailable =
     members && readyPodsToKeep(pods, members, cluster.spec.replicas, recorded.operation?.type === "Renew");
-  const restricted = isRestricted(dependencies, cluster, objects.statefulSet, objects.claims);
-  const outside = observeExternalAddresses(dependencies, cluster, objects);
+  const restricted = hasDefaultNetworkPolicy(dependencies, cluster, objects.statefulSet, objects.claims);
+  const externalAddresses = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
-  const safe = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
-  const safeChange = safe === cluster ? change : changeFor(safe);
-  const inputs = { minAvailable, isRestricted: restricted, outside, tlsMode: tls.mode, change: safeChange };
-  const desiredResources = desiredObjects(dependencies, safe, objects, inputs);
+  const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
+  const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
+  const inputs = {
+    minAvailable,
+    isRestricted: restricted,
+    externalAddresses,
+    tlsMode: tls.mode,
+    templateChange: safeChange,
+  };
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, inputs);
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const observation: Observation = {
@@ -110,7 +116,7 @@ export async function observeCluster(
     cluster: {
       ...clusterSettings(cluster, objects),
       isRestricted: restricted,
-      outside,
+      outside: externalAddresses,
       tls,
       ...(auth && { auth }),
       ...(deletion && { deletion }),
@@ -126,17 +132,22 @@ export async function observeCluster(
     claims: await observeClaims(dependencies, cluster, objects),
     members,
     ...(seedRestore && { seedRestore }),
-    ...(replacement && { replacement }),
+    ...(inPlaceRestore && { inPlaceRestore }),
     ...(recovery && { recovery }),
-    ...(source && { takeOver: source.takeOver }),
+    ...(observedTakeover && { takeOver: observedTakeover.takeOver }),
     objects: objectStates,
     orphanedObjects: orphanedObjects(dependencies, cluster).map(({ label }) => label),
     refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),
     ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
-  const checked = await withDryRuns(dependencies.client, cluster, objects, observation);
-  const preferredClient = source && (() => sourceClient(source, pods));
-  return { observation: checked, objects, desiredResources, ...(preferredClient && { preferredClient }) };
+  const observationWithDryRuns = await withDryRuns(dependencies.client, cluster, objects, observation);
+  const preferredClient = observedTakeover && (() => sourceClient(observedTakeover, pods));
+  return {
+    observation: observationWithDryRuns,
+    objects,
+    desiredResources,
+    ...(preferredClient && { preferredClient }),
+  };
 }
 
 function probePods(
@@ -145,8 +156,14 @@ function probePods(
   { pods }: ClusterObjects,
   members: MemberClients,
 ): Promise<PodProbe[]> {
-  const ports = { requestPeer: clusterPeers(dependencies, cluster), podVersions: dependencies.podVersions, members };
-  return Promise.all(pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(ports, pod) })));
+  const probeDependencies = {
+    requestPeer: clusterPeers(dependencies, cluster),
+    podVersions: dependencies.podVersions,
+    members,
+  };
+  return Promise.all(
+    pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(probeDependencies, pod) })),
+  );
 }
 
 function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
@@ -188,21 +205,21 @@ function observedPods(
   const progressRecords = progress.update(cluster.metadata.uid, reports, nowMs);
   return probes.map(({ ordinal, pod, process }) => {
     const progressRecord = progressRecords.get(pod.metadata.uid);
-    const silentSinceMs = unresponsiveSince.get(pod.metadata.uid);
+    const unresponsiveSinceMs = unresponsiveSince.get(pod.metadata.uid);
     const podObject = observedPod(ordinal, pod, cluster, statefulSet);
     return {
       ...podObject,
-      ...(silentSinceMs !== undefined && { silentSinceMs }),
-      ...(progressRecord && { progressedMs: progressRecord.atMs }),
+      ...(unresponsiveSinceMs !== undefined && { unresponsiveSinceMs }),
+      ...(progressRecord && { lastProgressMs: progressRecord.atMs }),
       process,
     };
   });
 }
 
 /** Whether a refusal is obsolete because its object is in the desired state, as after the spec change is reverted. */
-function isRefusalObsolete(objects: readonly ClusterObject[], refused: Refusal["key"]): boolean {
+function isRefusalObsolete(objects: readonly ClusterObject[], refusedKey: Refusal["key"]): boolean {
   return objects.some(({ kind, name, state }) => {
-    return state === "AsWanted" && refusalKey({ kind: "ApplyObject", object: kind, name }) === refused;
+    return state === "AsWanted" && refusalKey({ kind: "ApplyObject", object: kind, name }) === refusedKey;
   });
 }
 

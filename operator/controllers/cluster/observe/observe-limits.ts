@@ -16,17 +16,17 @@ export function observeLimits(
   pods: readonly Pod[],
   change: TemplateChange | undefined,
 ): Pick<StatefulSet, keyof MemberLimits | "desiredLimits"> {
-  const running = objects.pods.filter(({ pod }) => {
+  const runningPods = objects.pods.filter(({ pod }) => {
     return pods.some(({ uid, process }) => uid === pod.metadata.uid && process.kind === "Running");
   });
-  const ifLower = (limit: Quantity): MemberLimits =>
-    running.some(({ pod }) => toBytes(limit) < toBytes(podLimits(pod).memory))
+  const memoryLimitIfLower = (limit: Quantity): MemberLimits =>
+    runningPods.some(({ pod }) => toBytes(limit) < toBytes(podLimits(pod).memory))
       ? { lowerMemoryBytes: toBytes(limit) }
       : {};
   const { quota, memory } = podLimits(objects.statefulSet?.spec?.template);
-  const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...ifLower(memory) };
+  const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...memoryLimitIfLower(memory) };
   if (!change || change.cause === "None") return applied;
-  const desiredMemory = ifLower(spec.resources?.limits?.["memory"]);
+  const desiredMemory = memoryLimitIfLower(spec.resources?.limits?.["memory"]);
   return { ...applied, desiredLimits: { quotaBytes: quotaBytes(spec, change.preserved.quota), ...desiredMemory } };
 }
 

@@ -40,9 +40,9 @@ export async function restoreJobOutcome(dependencies: ObserverDependencies, clus
   const pods = dependencies.informers.pods.byIndex(BY_CLUSTER, keyOf(cluster));
   const job = findRestoreJob(dependencies, cluster);
   const outcome = await observeJob(dependencies, job, pods);
-  const isEarlier =
+  const isFromEarlierRestore =
     cluster.status?.restoring && job?.spec && !belongsToIncarnation(job.spec.template, incarnationOf(cluster));
-  return isEarlier && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
+  return isFromEarlierRestore && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
 }
 
 /** Returns the cluster's restore Job, unless it belongs to an earlier cluster with the same name. */

@@ -15,7 +15,7 @@ import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { externalSecret } from "../../external-secret.ts";
 import { observedMembers } from "./probe-members.ts";
 
-const LOGIN_REMEDY = "spec.bootstrap.takeOver.userSecretRef needs the password of a user with the role root";
+const CREDENTIALS_ADVICE = "spec.bootstrap.takeOver.userSecretRef needs the password of a user with the role root";
 
 /** A takeover, the member list with the state of the source's members, and the clients that reach them. */
 export interface ObservedTakeOver {
@@ -35,33 +35,35 @@ export async function observeTakeOver(
 ): Promise<ObservedTakeOver | undefined> {
   const { metadata, spec, status } = cluster;
   const request = spec.bootstrap?.takeOver;
-  const isBegun = isTakingOver(status);
+  const hasBegun = isTakingOver(status);
   // An in-place restore removes the cluster ID temporarily.
   const hasOwnData =
     status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || status?.restoring !== undefined;
-  if (!request || (!isBegun && (hasOwnData || spec.bootstrap?.adopt !== undefined))) return undefined;
+  if (!request || (!hasBegun && (hasOwnData || spec.bootstrap?.adopt !== undefined))) return undefined;
   const settings = {
     goal: request.goal,
-    isBegun,
+    hasBegun,
     release: spec.server.compatibility ?? "v3.6",
     quotaBytes: quotaBytes(spec),
     hasTlsMode: spec.tls?.mode !== undefined,
   };
   const isIdle =
-    !isBegun && (request.goal === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
+    !hasBegun && (request.goal === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
   if (isIdle) return { takeOver: settings, members: undefined, clients: dependencies.members };
-  const { clients, problem: secretProblem } = await logIn(dependencies, metadata.namespace, request);
-  const listed = ownMemberList ?? (await listSource(clients, cluster, request));
+  const { clients, problem: secretProblem } = await clientsWithCredentials(dependencies, metadata.namespace, request);
+  const listed = ownMemberList ?? (await listSourceMembers(clients, cluster, request));
   const probed =
-    typeof listed === "string" ? undefined : await Promise.all(listed.map((member) => probe(clients, cluster, member)));
+    typeof listed === "string"
+      ? undefined
+      : await Promise.all(listed.map((member) => probeSourceMember(clients, cluster, member)));
   // The endpoints may lead to another cluster by now.
-  const isOtherCluster = isBegun && !ownMemberList && !probed?.some(({ source }) => source?.kind === "Running");
+  const isOtherCluster = hasBegun && !ownMemberList && !probed?.some(({ source }) => source?.kind === "Running");
   const listProblem =
     typeof listed === "string" ? listed : isOtherCluster ? "no member of the recorded cluster responds" : undefined;
-  const auth = isBegun || !probed ? {} : await checkSourceAuth(clients, probed);
+  const auth = hasBegun || !probed ? {} : await checkSourceAuth(clients, probed);
   const problem = secretProblem ?? listProblem;
   return {
-    takeOver: { ...settings, ...auth, ...(problem !== undefined && { trouble: problem }) },
+    takeOver: { ...settings, ...auth, ...(problem !== undefined && { accessProblem: problem }) },
     members: isOtherCluster ? undefined : probed,
     clients,
   };
@@ -74,20 +76,20 @@ export async function observeTakeOver(
 export function sourceClient(
   { members = [], clients }: ObservedTakeOver,
   pods: readonly Pod[],
-): ReturnType<MemberClients["of"]> | undefined {
+): ReturnType<MemberClients["clientFor"]> | undefined {
   const healthy = members.flatMap(({ source }) => (source?.kind === "Running" && source.healthy ? [source] : []));
   const hasHealthyOwnVoter = pods.some(
     ({ process }) => process.kind === "Running" && process.healthy && !process.isLearner,
   );
   const chosen = healthy.find(({ isLeader }) => isLeader) ?? (hasHealthyOwnVoter ? undefined : healthy[0]);
-  return chosen && clients.of(chosen.clientUrl);
+  return chosen && clients.clientFor(chosen.clientUrl);
 }
 
 /**
  * Returns clients with the source's credentials. If the Secret is missing, the operator continues without a login,
  * because uninstalling the source may have deleted it.
  */
-async function logIn(
+async function clientsWithCredentials(
   dependencies: ControllerDependencies,
   namespace: string,
   { userSecretRef, passwordKey }: TakeOverSpec,
@@ -104,7 +106,7 @@ async function logIn(
 }
 
 /** Returns the source's member list, or a message that explains why it is unavailable. */
-async function listSource(
+async function listSourceMembers(
   clients: MemberClients,
   { metadata, status }: EtcdCluster,
   { endpoints }: TakeOverSpec,
@@ -114,20 +116,20 @@ async function listSource(
     return `${invalidUrl} is not a plain URL of a Service in this namespace: use "kubectl kvorum import" instead`;
   const recorded = isTakingOver(status) ? (status?.takeOver?.members ?? []).map(({ clientURL }) => clientURL) : [];
   const urls = [...recorded, ...endpoints].flatMap((url) => namespaceUrl(url, metadata.namespace) ?? []);
-  const listed = await listMembers(clients.of(...urls));
+  const listed = await listMembers(clients.clientFor(...urls));
   if (listed.ok) return observedMembers(metadata, listed.value);
   const { message } = listed.failure;
-  return `cannot query ${urls.at(-1) ?? ""} (${message})${isLoginRefusal(message) ? `: ${LOGIN_REMEDY}` : ""}`;
+  return `cannot query ${urls.at(-1) ?? ""} (${message})${isLoginRefusal(message) ? `: ${CREDENTIALS_ADVICE}` : ""}`;
 }
 
-async function probe(
+async function probeSourceMember(
   clients: MemberClients,
   { metadata: { namespace }, status }: EtcdCluster,
   member: Member,
 ): Promise<Member> {
   if (member.ordinal !== undefined) return member;
   const { peerUrls = [], clientUrls = [], id } = member;
-  const isNeighbor = peerUrls.every((url) => namespaceUrl(url, namespace) !== undefined);
+  const hasNamespacePeerUrls = peerUrls.every((url) => namespaceUrl(url, namespace) !== undefined);
   const urls = clientUrls.flatMap((url) => namespaceUrl(url, namespace) ?? []);
   let source: SourceMember =
     urls.length === 0 && clientUrls.length > 0
@@ -138,31 +140,33 @@ async function probe(
       : { kind: "Silent", message: "does not respond" };
   // A member may also advertise a Service, through which another member responds.
   for (const [index, clientUrl] of urls.entries()) {
-    const health = await memberHealth({ client: clients.of(clientUrl), peerUrl: "", version: "" });
+    const health = await memberHealth({ client: clients.clientFor(clientUrl), peerUrl: "", version: "" });
     if (
       health.kind === "Running" &&
       health.memberId === id &&
       health.clusterId === (status?.clusterID ?? health.clusterId)
     )
-      return { ...member, isNeighbor, source: { ...health, clientUrl } };
+      return { ...member, hasNamespacePeerUrls, source: { ...health, clientUrl } };
     const isRefused =
       health.kind === "LoginRequired" || (health.kind === "Unreachable" && isLoginRefusal(health.message));
-    if (isRefused && index === 0) source = { kind: "Unusable", message: `refuses the login: ${LOGIN_REMEDY}` };
+    if (isRefused && index === 0) source = { kind: "Unusable", message: `refuses the login: ${CREDENTIALS_ADVICE}` };
   }
-  return { ...member, isNeighbor, source };
+  return { ...member, hasNamespacePeerUrls, source };
 }
 
 /** Checks whether the source has authentication enabled, and whether the login may change its members. */
 async function checkSourceAuth(
   clients: MemberClients,
   members: readonly Member[],
-): Promise<Pick<TakeOver, "hasAuth" | "trouble">> {
+): Promise<Pick<TakeOver, "hasAuth" | "accessProblem">> {
   const urls = members.flatMap(({ source }) => (source?.kind === "Running" ? [source.clientUrl] : []));
   if (urls.length === 0) return {};
-  const client = clients.of(...urls);
-  const asRoot = await toEtcdResult("listing the users", client.auth.userList({}));
-  const enabled = asRoot.ok ? await isAuthEnabled(client) : asRoot;
+  const client = clients.clientFor(...urls);
+  const rootAccessCheck = await toEtcdResult("listing the users", client.auth.userList({}));
+  const enabled = rootAccessCheck.ok ? await isAuthEnabled(client) : rootAccessCheck;
   if (enabled.ok) return { hasAuth: enabled.value };
   const { message } = enabled.failure;
-  return { trouble: isLoginRefusal(message) ? `the etcd refuses the login (${message}): ${LOGIN_REMEDY}` : message };
+  return {
+    accessProblem: isLoginRefusal(message) ? `the etcd refuses the login (${message}): ${CREDENTIALS_ADVICE}` : message,
+  };
 }

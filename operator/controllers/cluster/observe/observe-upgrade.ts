@@ -9,7 +9,7 @@ import { isFromTemplate } from "../../../resources/workload/template-hash.ts";
 import { findCondition, isTrue } from "../../../types/condition.ts";
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { grantedBytes } from "../cluster-objects.ts";
+import { smallestVolumeBytes } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
@@ -58,7 +58,7 @@ export function observeTemplate(
   set: ExistingStatefulSet,
   objects: ObjectsWithSecrets,
 ): TemplateChange {
-  const diskBytes = grantedBytes(cluster, objects);
+  const diskBytes = smallestVolumeBytes(cluster, objects);
   const { layout } = objects.secrets;
   return templateChange(cluster, dependencies.platform, set, {
     diskBytes,

@@ -10,9 +10,9 @@ import { objectEvents } from "./object-events.ts";
 export async function podCreationProblem(
   { client }: Pick<ControllerDependencies, "client">,
   set: StoredStatefulSet | undefined,
-  pods: number,
+  podCount: number,
 ): Promise<string | undefined> {
-  if (!set || pods >= (set.spec?.replicas ?? 0)) return undefined;
+  if (!set || podCount >= (set.spec?.replicas ?? 0)) return undefined;
   return creationFailure(client, "StatefulSet", set.metadata);
 }
 

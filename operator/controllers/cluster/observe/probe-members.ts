@@ -56,7 +56,7 @@ export async function probePod(
     case "Running": {
       const cachedVersion = podVersions.get(uid);
       const health = await memberHealth({
-        client: members.of(client),
+        client: members.clientFor(client),
         peerUrl: peer,
         version: cachedVersion,
         sendRequest: requestPeer,
@@ -102,7 +102,7 @@ export async function readMembers(
 ): Promise<readonly Member[] | undefined> {
   const endpoints = runningVoterEndpoints(probes, clusterId);
   if (endpoints.length === 0) return undefined;
-  const listed = await listMembers(clients.of(...endpoints));
+  const listed = await listMembers(clients.clientFor(...endpoints));
   return listed.ok ? observedMembers(address, listed.value) : undefined;
 }
 

@@ -19,27 +19,28 @@ export async function withDryRuns(
   observation: Observation,
 ): Promise<Observation> {
   if (!statefulSet || !mayRestart(observation)) return observation;
-  const isRenewed = ({ renewalCause, expansion }: Claim): boolean =>
+  const needsNewVolume = ({ renewalCause, expansion }: Claim): boolean =>
     renewalCause !== undefined || (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
-  const renewed = new Set(observation.claims.filter(isRenewed).map(({ ordinal }) => ordinal));
-  const isRestoreNext = observation.replacement?.isRequested === true && !observation.replacement.begun;
+  const ordinalsWithNewVolume = new Set(observation.claims.filter(needsNewVolume).map(({ ordinal }) => ordinal));
+  const isRestoreNext = observation.inPlaceRestore?.isRequested === true && !observation.inPlaceRestore.inProgress;
   const checkPod = async (observed: Pod): Promise<Pod> => {
     const { ordinal, upToDate } = observed;
-    const old = pods.find((entry) => entry.ordinal === ordinal)?.pod;
-    if (!old || (upToDate && !renewed.has(ordinal) && !(isRestoreNext && ordinal === 0))) return observed;
-    const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, observed), podUsage(old));
+    const oldPod = pods.find((entry) => entry.ordinal === ordinal)?.pod;
+    if (!oldPod || (upToDate && !ordinalsWithNewVolume.has(ordinal) && !(isRestoreNext && ordinal === 0)))
+      return observed;
+    const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, observed), podUsage(oldPod));
     return withRefusal(observed, `the new pod ${observed.name}`, refusal);
   };
   const checkClaim = async (observed: Claim): Promise<Claim> => {
-    const old = claims.find(({ ordinal }) => ordinal === observed.ordinal)?.claim;
-    if (!old || !renewed.has(observed.ordinal)) return observed;
+    const oldClaim = claims.find(({ ordinal }) => ordinal === observed.ordinal)?.claim;
+    if (!oldClaim || !ordinalsWithNewVolume.has(observed.ordinal)) return observed;
     const refusal = await replacementRefusal(
       client,
       claimKind,
       memberClaim(cluster, observed.ordinal),
-      claimUsage(old),
+      claimUsage(oldClaim),
     );
-    return withRefusal(observed, `the new PVC ${old.metadata.name}`, refusal);
+    return withRefusal(observed, `the new PVC ${oldClaim.metadata.name}`, refusal);
   };
   const [checkedPods, checkedClaims] = await Promise.all([
     Promise.all(observation.pods.map(checkPod)),
@@ -88,10 +89,13 @@ function nextPod(set: StoredStatefulSet, { name, ordinal }: Pod): { readonly met
 function podUsage({ spec }: StoredPod): QuotaUsage {
   return (resource) => {
     if (resource === "pods" || resource === "count/pods") return 1;
-    const side = resource.startsWith("limits.") ? "limits" : "requests";
+    const limitsOrRequests = resource.startsWith("limits.") ? "limits" : "requests";
     const name = resource.replace(/^(limits|requests)\./, "");
     const containers = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])];
-    const quantities = [...containers.map(({ resources }) => resources?.[side]?.[name]), spec?.overhead?.[name]];
+    const quantities = [
+      ...containers.map(({ resources }) => resources?.[limitsOrRequests]?.[name]),
+      spec?.overhead?.[name],
+    ];
     return quantities.reduce((sum, quantity) => sum + (quantityValue(quantity ?? 0) ?? 0), 0);
   };
 }

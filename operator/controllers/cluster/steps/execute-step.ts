@@ -51,13 +51,13 @@ export async function executeStep(
     case "GrantSeed":
       return bootstrapCluster(dependencies, cluster, step, observed);
     case "LatchSeedStarted":
-      await recordStatus(dependencies, cluster, startedSeed(cluster));
+      await recordStatus(dependencies, cluster, seedStartedStatus(cluster));
       await failpoint("after-latch-seed-started");
       return DONE;
     case "LatchCluster":
       await recordStatus(dependencies, cluster, {
         clusterID: step.clusterId,
-        ...(cluster.status?.seed && startedSeed(cluster)),
+        ...(cluster.status?.seed && seedStartedStatus(cluster)),
       });
       await failpoint("after-latch-cluster");
       return DONE;
@@ -133,7 +133,7 @@ async function permitJoin(
   return DONE;
 }
 
-function startedSeed({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
+function seedStartedStatus({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
   if (!status?.seed) throw new StepError("cannot mark the first member as started: status.seed is missing");
   return { seed: { ...status.seed, started: true } };
 }

@@ -42,7 +42,7 @@ export type MemberStep =
   | Defragment
   | DisarmNoSpace;
 
-type Client = ReturnType<MemberClients["of"]>;
+type Client = ReturnType<MemberClients["clientFor"]>;
 
 /** The result of a step: done, or not possible yet for a reason that resolves itself. */
 export type StepOutcome = { readonly kind: "Done" } | { readonly kind: "NotYet"; readonly cause: string };
@@ -58,8 +58,8 @@ export async function changeMembers(
   observed: Observed,
 ): Promise<StepOutcome> {
   const clients = clusterClients(dependencies, cluster);
-  const anyVoter = (): Client => observed.preferredClient?.() ?? clients.of(...voterEndpoints(observed));
-  const leader = (): Client => clients.of(leaderEndpoint(observed));
+  const anyVoter = (): Client => observed.preferredClient?.() ?? clients.clientFor(...voterEndpoints(observed));
+  const leader = (): Client => clients.clientFor(leaderEndpoint(observed));
   switch (step.kind) {
     case "AddLearner":
       return toOutcome(await addLearner(anyVoter(), peerUrl(cluster.metadata, step.ordinal)));
@@ -68,7 +68,7 @@ export async function changeMembers(
     case "MoveLeader":
       return toOutcome(
         await moveLeader(
-          observed.preferredClient?.() ?? clients.of(endpointAt(observed, step.from.ordinal)),
+          observed.preferredClient?.() ?? clients.clientFor(endpointAt(observed, step.from.ordinal)),
           step.to.memberId,
         ),
       );
@@ -85,7 +85,7 @@ export async function changeMembers(
     case "DisableAuth":
       return toOutcome(await disableAuth(anyVoter()));
     case "Defragment":
-      return toOutcome(await startDefragmentation(clients.of(endpointAt(observed, step.ordinal))));
+      return toOutcome(await startDefragmentation(clients.clientFor(endpointAt(observed, step.ordinal))));
     case "DisarmNoSpace":
       return toOutcome(await disarmNoSpace(anyVoter()));
   }

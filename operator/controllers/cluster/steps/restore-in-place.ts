@@ -10,7 +10,7 @@ import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-stat
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import { findSurvivorBackup } from "../observe/observe-recovery.ts";
-import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
+import { pendingInPlaceRestore } from "../observe/observe-in-place-restore.ts";
 import { StepError } from "./step-error.ts";
 
 /** A step that begins, rolls back or finishes an in-place restore. */
@@ -58,7 +58,7 @@ function startedStatus(
       : sourceFromSurvivor(dependencies, cluster, survivor);
   const { clusterID, seed: _seed, life, restoring, ...otherFields } = cluster.status ?? {};
   if (!source) throw new StepError("the restore or recovery is no longer requested");
-  const former = {
+  const rollbackTarget = {
     ...(clusterID !== undefined && { formerClusterID: clusterID }),
     ...(life !== undefined && { formerLife: life }),
   };
@@ -69,7 +69,7 @@ function startedStatus(
       ...source,
       ...(volumes && { volumes }),
       startedAt: timestamp(dependencies.clock.unixMs()),
-      ...(!restoring && former),
+      ...(!restoring && rollbackTarget),
     },
   };
 }

@@ -7,7 +7,7 @@ import { statefulSet } from "../../../resources/workload/stateful-set.ts";
 import { grownQuotaBytes, renewsVolumes } from "../../../resources/storage/volume-size.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { adoptedRecord } from "../claim-records.ts";
-import { grantedBytes } from "../cluster-objects.ts";
+import { smallestVolumeBytes } from "../cluster-objects.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { observeTemplate } from "../observe/observe-upgrade.ts";
@@ -60,10 +60,10 @@ function freshSettings(
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
 ): PreservedSettings {
-  const diskBytes = grantedBytes(cluster, objects);
+  const diskBytes = smallestVolumeBytes(cluster, objects);
   const preservedBytes = grownQuotaBytes(cluster, diskBytes);
   return {
-    account: objectNames(dependencies, cluster, undefined).account,
+    serviceAccountName: objectNames(dependencies, cluster, undefined).account,
     ...(renewsVolumes(cluster) && { quota: { diskBytes } }),
     ...(preservedBytes !== undefined && { quota: { preservedBytes } }),
     tlsMode: nextTls(dependencies, cluster, objects),

@@ -20,12 +20,12 @@ const QUORUM_WAIT_MS = 600_000;
  * to adopt them.
  */
 export function adopt(observation: Observation): Decision | undefined {
-  const { cluster, recorded, replacement, pods } = observation;
-  if (replacement?.begun) return undefined;
+  const { cluster, recorded, inPlaceRestore, pods } = observation;
+  if (inPlaceRestore?.inProgress) return undefined;
   // Removing `spec.bootstrap.adopt` midway does not affect the members of a cluster that is already running.
   if (cluster.adopt === undefined) return reportRetainedClaims(observation) ?? adoptVolume(observation);
   const hasClusterId =
-    recorded.clusterId !== undefined || pods.some((pod) => !pod.isFormer && "clusterId" in pod.process);
+    recorded.clusterId !== undefined || pods.some((pod) => !pod.isForFormerData && "clusterId" in pod.process);
   if (hasClusterId) return adoptClaim(observation) ?? adoptVolume(observation);
   if (cluster.desired === 0) return undefined;
   return adoptClaim(observation) ?? awaitAllPods(observation) ?? adoptVolume(observation) ?? waitForQuorum(observation);
@@ -60,13 +60,13 @@ function adoptClaim(observation: Observation): Decision | undefined {
  * the EtcdCluster has different data, the operator could then bootstrap a cluster beside the claim or delete it.
  */
 function hasResumed(pod: Pod | undefined): boolean {
-  if (!pod || pod.isFormer === true || pod.process.kind === "Unreachable") return false;
+  if (!pod || pod.isForFormerData === true || pod.process.kind === "Unreachable") return false;
   return pod.process.kind !== "Waiting" || pod.process.volume !== "Foreign";
 }
 
 function adoptVolume(observation: Observation): Decision | undefined {
-  const member = observation.pods.flatMap((pod) => adoptionPermitStep(observation, pod) ?? [])[0];
-  return member && adoptionDecision(observation, member, `${member.pod} is resuming with its existing member identity`);
+  const step = observation.pods.flatMap((pod) => adoptionPermitStep(observation, pod) ?? [])[0];
+  return step && adoptionDecision(observation, step, `${step.pod} is resuming with its existing member identity`);
 }
 
 /**
@@ -82,7 +82,7 @@ function adviseAdoption({ cluster, recorded, claims }: Observation): Decision | 
   if (retained.length === 0) return undefined;
   const names = retained.map(({ ordinal }) => claimName(cluster.name, ordinal)).join(", ");
   const message = `${names}: retained from an earlier EtcdCluster ${cluster.name}, and left unchanged. To reuse the data, set spec.bootstrap.adopt to ${formerUids(retained).join(" or ")}; to start empty, delete the PVCs`;
-  return wait("ForeignVolume", message, RETRY_MS.person, recorded.operation);
+  return wait("ForeignVolume", message, RETRY_MS.manualFix, recorded.operation);
 }
 
 function formerUids(claims: readonly Claim[]): readonly string[] {
@@ -120,7 +120,7 @@ function awaitAllPods(observation: Observation): Decision | undefined {
     const others = formerUids(claims);
     const hint = others.length === 0 ? "" : `; PVCs exist for ${others.join(" and ")}`;
     const message = `no PVC of the EtcdCluster ${cluster.adopt ?? ""} (label kvorum.io/cluster-uid) exists to adopt${hint}: correct spec.bootstrap.adopt, or remove it to start empty`;
-    return wait("AdoptionBlocked", message, RETRY_MS.person, recorded.operation);
+    return wait("AdoptionBlocked", message, RETRY_MS.manualFix, recorded.operation);
   }
   if ((statefulSet?.replicas ?? 0) < size) {
     const message = `scaling the StatefulSet to ${String(size)} replicas, one for each retained volume`;
@@ -133,7 +133,7 @@ function awaitAllPods(observation: Observation): Decision | undefined {
   return wait(
     "Adopting",
     `waiting for the pods of all retained volumes: ${describePods(observation)}`,
-    RETRY_MS.process,
+    RETRY_MS.memberProcess,
     adopting,
   );
 }
@@ -152,7 +152,7 @@ function blockOnMixedClusters(observation: Observation): Decision | undefined {
   if (new Set(clusterIds.map(({ id }) => id)).size < 2) return undefined;
   const volumes = clusterIds.map(({ name, id }) => `${name} has data from cluster ${id}`).join(", ");
   const message = `${volumes}: delete the PVCs, then the pods, of the members that you do not want to adopt`;
-  return wait("AdoptionBlocked", message, RETRY_MS.person, recorded.operation);
+  return wait("AdoptionBlocked", message, RETRY_MS.manualFix, recorded.operation);
 }
 
 /** Waits for the adopted members to form a quorum, which they do without the operator. */
@@ -163,7 +163,7 @@ function waitForQuorum(observation: Observation): Decision {
   const isWithinDeadline = observation.nowMs - adopting.startedMs < QUORUM_WAIT_MS;
   if (isWithinDeadline && (starting > size / 2 || !haveAllPodsResponded(observation))) {
     const message = `waiting for the adopted members to form a quorum: ${describePods(observation)}`;
-    return wait("Adopting", message, RETRY_MS.process, adopting);
+    return wait("Adopting", message, RETRY_MS.memberProcess, adopting);
   }
   const lacksOwnerInfo = observation.pods.some(({ process }) => {
     return process.kind === "Waiting" && process.volume === "Foreign" && process.former === undefined;
@@ -172,7 +172,7 @@ function waitForQuorum(observation: Observation): Decision {
     ? "the members' version is too old to adopt a volume: update spec.version"
     : "if they cannot start, restore a backup";
   const message = `a majority of the adopted members is not running; ${advice}: ${describePods(observation)}`;
-  return wait("AdoptionBlocked", message, RETRY_MS.person, adopting);
+  return wait("AdoptionBlocked", message, RETRY_MS.manualFix, adopting);
 }
 
 function adoptedSize(observation: Observation): number {

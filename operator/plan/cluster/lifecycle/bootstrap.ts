@@ -16,8 +16,8 @@ export function bootstrap(observation: Observation): Decision | undefined {
   const { recorded, pods, cluster, statefulSet } = observation;
   if (recorded.clusterId !== undefined) return undefined;
   const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
-  for (const { process, name, isFormer } of pods) {
-    if (isFormer === true || !("clusterId" in process)) continue;
+  for (const { process, name, isForFormerData } of pods) {
+    if (isForFormerData === true || !("clusterId" in process)) continue;
     const message = `${name} is running with cluster ID ${process.clusterId}`;
     return act({ kind: "LatchCluster", clusterId: process.clusterId }, "Bootstrapping", message, bootstrapping);
   }
@@ -46,7 +46,7 @@ function blockOnEarlierCluster(observation: Observation): Decision | undefined {
   });
   return (
     usedPod &&
-    interrupted(
+    reportInterruptedBootstrap(
       observation,
       `${unhealthyPodMessage(observation, usedPod.ordinal)}: the volume was used by an earlier cluster`,
     )
@@ -61,28 +61,35 @@ function startSeed(observation: Observation): Decision {
   const pod = podAt(observation, 0);
   const process = pod?.process;
   if (!pod || !process || pod.terminating || process.kind === "Unreachable") return waitForSeed(observation);
-  if (process.kind === "Waiting" && process.volume !== "Owned") return grant(observation, pod, process.volume);
+  if (process.kind === "Waiting" && process.volume !== "Owned")
+    return grantPermitIfSafe(observation, pod, process.volume);
   if (!seed || seed.started) return waitForSeed(observation);
   return act({ kind: "LatchSeedStarted" }, "Bootstrapping", `${pod.name} is bootstrapping the cluster`, bootstrapping);
 }
 
-function grant(observation: Observation, pod: Pod, volume: "Empty" | "Granted" | "Lost" | "Foreign"): Decision {
+function grantPermitIfSafe(
+  observation: Observation,
+  pod: Pod,
+  volume: "Empty" | "Granted" | "Lost" | "Foreign",
+): Decision {
   const { seed } = observation.recorded;
   switch (volume) {
     case "Foreign":
       return wait(
         "ForeignVolume",
         unhealthyPodMessage(observation, 0),
-        RETRY_MS.person,
+        RETRY_MS.manualFix,
         observation.recorded.operation,
       );
     case "Lost":
-      return interrupted(observation, unhealthyPodMessage(observation, 0));
+      return reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, 0));
     case "Granted":
       // This volume accepted the permit, possibly under an earlier pod, and its member never sent a Raft message.
-      return grantTo(observation, pod);
+      return grantPermit(observation, pod);
     case "Empty":
-      return seed?.started ? interrupted(observation, unhealthyPodMessage(observation, 0)) : grantTo(observation, pod);
+      return seed?.started
+        ? reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, 0))
+        : grantPermit(observation, pod);
   }
 }
 
@@ -90,7 +97,7 @@ function grant(observation: Observation, pod: Pod, volume: "Empty" | "Granted" |
  * Grants the bootstrap permit. If `status.seed` names a different pod UID, that pod is gone and was never observed to
  * start.
  */
-function grantTo(observation: Observation, pod: Pod): Decision {
+function grantPermit(observation: Observation, pod: Pod): Decision {
   const { recorded, cluster } = observation;
   const isRetry = recorded.seed !== undefined && recorded.seed.podUid !== pod.uid;
   const mode = cluster.restore ? "Restore" : "New";
@@ -107,10 +114,10 @@ function grantTo(observation: Observation, pod: Pod): Decision {
 
 function waitForSeed(observation: Observation): Decision {
   const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
-  return wait("Bootstrapping", unhealthyPodMessage(observation, 0), RETRY_MS.process, bootstrapping);
+  return wait("Bootstrapping", unhealthyPodMessage(observation, 0), RETRY_MS.memberProcess, bootstrapping);
 }
 
-function interrupted(observation: Observation, cause: string): Decision {
+function reportInterruptedBootstrap(observation: Observation, cause: string): Decision {
   const message = `${cause}; the cluster may already have been bootstrapped, so the operator does not bootstrap it again: delete this EtcdCluster and its PVCs and re-create it, or restore a backup`;
-  return wait("BootstrapInterrupted", message, RETRY_MS.person, observation.recorded.operation);
+  return wait("BootstrapInterrupted", message, RETRY_MS.manualFix, observation.recorded.operation);
 }

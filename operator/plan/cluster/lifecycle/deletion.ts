@@ -9,7 +9,7 @@ import { isRunningOrphan } from "../storage/replace-stateful-set.ts";
  * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy says so. A dead cluster never blocks
  * its deletion: if the final backup fails, the claims are kept and the finalizer is removed.
  */
-export function deletion(observation: Observation, noDataMessage: string | undefined): Decision | undefined {
+export function planDeletion(observation: Observation, noDataMessage: string | undefined): Decision | undefined {
   const { deletion: request } = observation.cluster;
   if (!request) return undefined;
   if (request.isOrphaning === true)
@@ -28,7 +28,7 @@ export function deletion(observation: Observation, noDataMessage: string | undef
     case "Delete":
       return deleteClaims(observation);
     case "SnapshotThenDelete":
-      return backUp(observation, request);
+      return backUpThenDeleteClaims(observation, request);
   }
 }
 
@@ -41,7 +41,7 @@ function stopOrphan(observation: Observation): Decision | undefined {
   return pod && act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "Deleting", "stopping the pods", deleting);
 }
 
-function backUp(observation: Observation, request: Deletion): Decision {
+function backUpThenDeleteClaims(observation: Observation, request: Deletion): Decision {
   const progress = finalBackup(observation, request);
   switch (progress.kind) {
     case "InProgress":

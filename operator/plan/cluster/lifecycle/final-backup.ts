@@ -19,7 +19,7 @@ const BACKUP_LIMIT_MS = SNAPSHOT_JOB_DEADLINE_SECONDS * 1000;
  * Part of the API server's error for a terminating namespace. Such a namespace accepts no new objects, and is not
  * removed before the cluster is.
  */
-const NAMESPACE_TERMINATING = "being terminated";
+const NAMESPACE_TERMINATING_TEXT = "being terminated";
 
 /** The progress of the final backup of a cluster that is being deleted. */
 export type FinalBackupProgress =
@@ -36,16 +36,16 @@ export type FinalBackupProgress =
  * thesis 3.6.1). A backup of each volume reveals that position.
  */
 export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
-  const { recorded, replacement, statefulSet } = observation;
-  if (deletion.finalBackup) return finish(observation, deletion, deletion.finalBackup);
-  if (replacement?.begun) return failed("a restore or recovery was in progress");
+  const { recorded, inPlaceRestore, statefulSet } = observation;
+  if (deletion.finalBackup) return finishFinalBackup(observation, deletion, deletion.finalBackup);
+  if (inPlaceRestore?.inProgress) return failed("a restore or recovery was in progress");
   if (recorded.clusterId === undefined) return failed("the cluster has never run");
   if ((statefulSet?.replicas ?? 0) > 0) {
     const message = "stopping the members, so that the final backup holds every write";
-    return attempt(observation, deletion, { kind: "ScaleStatefulSet", replicas: 0 }, message);
+    return attemptStep(observation, deletion, { kind: "ScaleStatefulSet", replicas: 0 }, message);
   }
   for (const backup of deletion.volumeBackups) {
-    if (backup.state === "Failed") return failed(describe(backup));
+    if (backup.state === "Failed") return failed(describeBackup(backup));
     if (backup.state === "Pending" || backup.state === "Blocked") return awaitBackup(observation, backup);
   }
   return chooseVolume(observation, deletion);
@@ -58,7 +58,7 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
     .filter(({ state }) => state === "Whole")
     .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];
   if (best && coversEveryWrite(observation, claims, volumeBackups)) {
-    if (best.ordinal === undefined) return failed(describe(best));
+    if (best.ordinal === undefined) return failed(describeBackup(best));
     return requestBackup(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });
   }
   const unread = claims.filter(({ ordinal }) => !volumeBackups.some((backup) => backup.ordinal === ordinal));
@@ -69,12 +69,12 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
     return requestBackup(observation, deletion, { kind: "FinalBackup", ordinal: next.ordinal, purpose });
   }
   const running = unread.flatMap(({ ordinal }) => podAt(observation, ordinal)?.name ?? []).join(", ");
-  if (running !== "" && !isLate(observation, deletion))
+  if (running !== "" && !hasStartLimitPassed(observation, deletion))
     return waiting(
       observation,
       `waiting for ${running} to stop; after 10 minutes, the deletion continues and keeps the PVCs`,
     );
-  const problems = volumeBackups.filter(({ state }) => state !== "Whole").map(describe);
+  const problems = volumeBackups.filter(({ state }) => state !== "Whole").map(describeBackup);
   const stuck = running === "" ? [] : [`${running} did not stop`];
   return failed(["too few volumes are readable to cover every write", ...stuck, ...problems].join("; "));
 }
@@ -88,26 +88,29 @@ function coversEveryWrite(
   const { voters = claims.length, learners = 0 } = recorded;
   const count = (expected: DeletionBackup["state"]): number => backups.filter(({ state }) => state === expected).length;
   // The status may not show the last removal of a voter yet.
-  const tolerated = majority(Math.max(1, voters - 1)) - 1;
+  const toleratedUnknownVoters = majority(Math.max(1, voters - 1)) - 1;
   const isAllRead = count("Whole") + count("Empty") >= claims.length;
   // A learner may have replaced a lost disk, and may lack the writes that this disk acknowledged.
-  const unknown = isAllRead ? voters - count("Whole") : Math.max(voters, claims.length) - count("Whole") + learners;
-  return unknown <= tolerated;
+  const unknownVoters = isAllRead
+    ? voters - count("Whole")
+    : Math.max(voters, claims.length) - count("Whole") + learners;
+  return unknownVoters <= toleratedUnknownVoters;
 }
 
-function finish(observation: Observation, deletion: Deletion, final: DeletionBackup): FinalBackupProgress {
+function finishFinalBackup(observation: Observation, deletion: Deletion, final: DeletionBackup): FinalBackupProgress {
   if (final.state === "Pending" || final.state === "Blocked") return awaitBackup(observation, final);
-  if (final.state !== "Whole") return failed(describe(final));
+  if (final.state !== "Whole") return failed(describeBackup(final));
   const name = deletion.volumeBackups.find(({ terminating }) => !terminating)?.name;
   if (name === undefined || isBackingOff(observation, { kind: "DeleteBackup", name })) return { kind: "Done" };
   const message = `deleting EtcdBackup ${name}, which was only needed to compare the volumes`;
-  return attempt(observation, deletion, { kind: "DeleteBackup", name }, message);
+  return attemptStep(observation, deletion, { kind: "DeleteBackup", name }, message);
 }
 
 function awaitBackup(observation: Observation, backup: DeletionBackup): FinalBackupProgress {
   const limitMs = backup.state === "Blocked" ? START_LIMIT_MS : BACKUP_LIMIT_MS;
-  const isOver = observation.nowMs - backup.createdMs >= limitMs || backup.message.includes(NAMESPACE_TERMINATING);
-  return isOver ? failed(describe(backup)) : waiting(observation, `waiting for ${describe(backup)}`);
+  const shouldGiveUp =
+    observation.nowMs - backup.createdMs >= limitMs || backup.message.includes(NAMESPACE_TERMINATING_TEXT);
+  return shouldGiveUp ? failed(describeBackup(backup)) : waiting(observation, `waiting for ${describeBackup(backup)}`);
 }
 
 function requestBackup(observation: Observation, deletion: Deletion, step: FinalBackup): FinalBackupProgress {
@@ -116,11 +119,11 @@ function requestBackup(observation: Observation, deletion: Deletion, step: Final
     step.purpose === "Final"
       ? `taking the final backup from ${claim}, which holds every acknowledged write`
       : `backing up ${claim} to find the volume with the newest writes`;
-  return attempt(observation, deletion, step, message);
+  return attemptStep(observation, deletion, step, message);
 }
 
 /** Takes the step, unless the API server has refused it for too long. */
-function attempt(
+function attemptStep(
   observation: Observation,
   deletion: Deletion,
   step: Parameters<typeof act>[0],
@@ -128,7 +131,8 @@ function attempt(
 ): FinalBackupProgress {
   const refusal = observation.refusals.find(({ key }) => key === step.kind)?.message;
   const isPermanent =
-    refusal !== undefined && (isLate(observation, deletion) || refusal.includes(NAMESPACE_TERMINATING));
+    refusal !== undefined &&
+    (hasStartLimitPassed(observation, deletion) || refusal.includes(NAMESPACE_TERMINATING_TEXT));
   if (isPermanent && step.kind !== "DeleteBackup") return failed(refusal);
   const deleting = operationFor(observation, "Delete", observation.cluster.name);
   return { kind: "InProgress", decision: act(step, "FinalBackup", message, deleting) };
@@ -139,7 +143,7 @@ function waiting(observation: Observation, message: string): FinalBackupProgress
   return { kind: "InProgress", decision: wait("FinalBackup", message, RETRY_MS.pod, deleting) };
 }
 
-function isLate({ nowMs }: Observation, { startedMs }: Deletion): boolean {
+function hasStartLimitPassed({ nowMs }: Observation, { startedMs }: Deletion): boolean {
   return nowMs - startedMs >= START_LIMIT_MS;
 }
 
@@ -147,6 +151,6 @@ function failed(cause: string): FinalBackupProgress {
   return { kind: "Failed", cause };
 }
 
-function describe({ name, message }: DeletionBackup): string {
+function describeBackup({ name, message }: DeletionBackup): string {
   return `EtcdBackup ${name}: ${message}`;
 }

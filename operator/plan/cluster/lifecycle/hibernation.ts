@@ -1,6 +1,6 @@
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { learner } from "../membership/learner.ts";
+import { planLearner } from "../membership/learner.ts";
 import { claimAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { type QuorateObservation, hasQuorum, healthyVoters, majority, voters } from "../quorum.ts";
@@ -11,11 +11,11 @@ import { grow } from "../membership/replicas.ts";
  * Plans hibernation (`spec.replicas: 0`): the pods stop, and the claims and the membership stay. A cluster without a
  * quorum is not hibernated. A learner is removed first, because what is known of its progress would be lost.
  */
-export function hibernation(observation: Observation): Decision | undefined {
+export function planHibernation(observation: Observation): Decision | undefined {
   const { cluster, statefulSet } = observation;
   if (cluster.desired > 0) return undefined;
   if (statefulSet === undefined || statefulSet.replicas === 0) return reportHibernation(observation);
-  return hasQuorum(observation) ? (learner(observation) ?? stopPods(observation)) : undefined;
+  return hasQuorum(observation) ? (planLearner(observation) ?? stopPods(observation)) : undefined;
 }
 
 /**
@@ -57,5 +57,5 @@ function stopPods(observation: QuorateObservation): Decision {
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Hibernating", message, hibernate);
   }
   const message = "cannot hibernate: too many PVCs are being deleted, and their data would be lost when the pods stop";
-  return grow(observation) ?? repair(observation) ?? wait("MembershipBlocked", message, RETRY_MS.person, hibernate);
+  return grow(observation) ?? repair(observation) ?? wait("MembershipBlocked", message, RETRY_MS.manualFix, hibernate);
 }

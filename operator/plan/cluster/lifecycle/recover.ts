@@ -30,7 +30,9 @@ export function recover(observation: Observation, decision: Decision): Decision 
     );
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
   if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
-  return backUp(observation, recovery) ?? awaitStarting(observation) ?? beginRecovery(observation, chosen);
+  return (
+    backUpRunningMembers(observation, recovery) ?? awaitStarting(observation) ?? beginRecovery(observation, chosen)
+  );
 }
 
 function notSurvivorMessage(observation: Observation, { member }: Recovery): string {
@@ -42,7 +44,7 @@ function notSurvivorMessage(observation: Observation, { member }: Recovery): str
  * Backs up every running member. This includes learners, which may have writes that no surviving voter has. The backups
  * run one at a time, because a store on a volume may support only one Job at once.
  */
-function backUp(observation: Observation, { backups }: Recovery): Decision | undefined {
+function backUpRunningMembers(observation: Observation, { backups }: Recovery): Decision | undefined {
   const inFlight = observation.recorded.operation;
   const retryAdvice = "increase spec.recovery.attempt to take new snapshots";
   for (const { name, ordinal, process } of runningMembers(observation)) {
@@ -68,12 +70,14 @@ function backUp(observation: Observation, { backups }: Recovery): Decision | und
 /** Waits for a member that has just restarted. It may have the newest data, or complete the quorum. */
 function awaitStarting({ pods, recorded, nowMs }: Observation): Decision | undefined {
   const starting = pods.find(({ name, process }) => {
-    const since = recorded.members?.find((row) => row.name === name && row.phase === "Waiting")?.lastTransitionTime;
+    const since = recorded.members?.find(
+      (memberStatus) => memberStatus.name === name && memberStatus.phase === "Waiting",
+    )?.lastTransitionTime;
     return process.kind === "Starting" && (since === undefined || nowMs - Date.parse(since) < STARTING_LIMIT_MS);
   });
   if (!starting) return undefined;
   const message = `${starting.name} is starting and may have data: the recovery waits up to two minutes for it`;
-  return wait("Recovering", message, RETRY_MS.process, recorded.operation);
+  return wait("Recovering", message, RETRY_MS.memberProcess, recorded.operation);
 }
 
 function beginRecovery(observation: Observation, { name, ordinal, process }: Survivor): Decision {

@@ -27,7 +27,7 @@ export function recoveryPossible(
   const type = "RecoveryPossible";
   const lostAt = quorumLostAt(observation, decision);
   if (lostAt === undefined) return { type, status: "False", reason: "QuorumHealthy", message: "no recovery is needed" };
-  if (observation.replacement?.begun)
+  if (observation.inPlaceRestore?.inProgress)
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
   const all = survivors(observation);
   const [best] = all;
@@ -61,7 +61,7 @@ function noSurvivorMessage(observation: Observation): string {
 function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;
   const known = [...members, ...runningMembers(observation).map((member) => member.process)];
-  const behind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
-  const contact = members.find((row) => row.name === name)?.lastContactTime ?? lostAt;
-  return `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${behind > 0 ? `at least ${String(behind)}` : "none observed"})`;
+  const revisionsBehind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
+  const contact = members.find((memberStatus) => memberStatus.name === name)?.lastContactTime ?? lostAt;
+  return `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})`;
 }

@@ -20,17 +20,17 @@ export function replaceData(
   observation: Observation,
   planLifecycle: (observation: Observation) => Decision,
 ): Decision | undefined {
-  const { replacement, recorded } = observation;
-  if (!replacement) return undefined;
+  const { inPlaceRestore, recorded } = observation;
+  if (!inPlaceRestore) return undefined;
   if (shouldBegin(observation)) {
     const message = "an EtcdRestore is replacing the cluster's data: stopping the pods first";
     return act({ kind: "BeginReplacement" }, "RestoringVolume", message, bootstrapOperation(observation));
   }
-  if (!replacement.begun) return undefined;
+  if (!inPlaceRestore.inProgress) return undefined;
   if (recorded.clusterId !== undefined) return deleteFormerClaims(observation, planLifecycle);
-  if (replacement.begun.isAbandoned && canRollBack(observation)) return rollBack(observation);
+  if (inPlaceRestore.inProgress.isAbandoned && canRollBack(observation)) return rollBack(observation);
   const isBootstrapped = observation.pods.some(
-    ({ isFormer, process }) => isFormer !== true && process.kind === "Running",
+    ({ isForFormerData, process }) => isForFormerData !== true && process.kind === "Running",
   );
   if (isBootstrapped) return planLifecycle(asSingleMember(observation));
   return restoreSeedVolume(observation) ?? stopFormerPods(observation) ?? planLifecycle(asSingleMember(observation));
@@ -41,11 +41,11 @@ export function replaceData(
  * replace it, and only after it has been abandoned.
  */
 function shouldBegin(observation: Observation): boolean {
-  const { replacement, recorded, cluster } = observation;
-  if (replacement?.isRequested !== true || cluster.desired === 0) return false;
-  if (!replacement.begun && replacement.isFromSurvivor && hasServingQuorum(observation)) return false;
-  if (!replacement.begun) return recorded.clusterId !== undefined;
-  if (!replacement.begun.isAbandoned) return false;
+  const { inPlaceRestore, recorded, cluster } = observation;
+  if (inPlaceRestore?.isRequested !== true || cluster.desired === 0) return false;
+  if (!inPlaceRestore.inProgress && inPlaceRestore.isFromSurvivor && hasServingQuorum(observation)) return false;
+  if (!inPlaceRestore.inProgress) return recorded.clusterId !== undefined;
+  if (!inPlaceRestore.inProgress.isAbandoned) return false;
   return recorded.clusterId === undefined ? !canRollBack(observation) : isRestoredDataLost(observation);
 }
 
@@ -53,8 +53,8 @@ function shouldBegin(observation: Observation): boolean {
  * Checks whether all of the former data is still in place, which holds until the seed is permitted to start with the
  * restored data.
  */
-function canRollBack({ replacement, recorded }: Observation): boolean {
-  return replacement?.begun?.canRollBack === true && !recorded.seed;
+function canRollBack({ inPlaceRestore, recorded }: Observation): boolean {
+  return inPlaceRestore?.inProgress?.canRollBack === true && !recorded.seed;
 }
 
 /** Checks whether the restored data was lost before any other member could join and copy it. */
@@ -82,7 +82,7 @@ function rollBack(observation: Observation): Decision {
 
 /** Stops the pods that were started for the former data, so that they do not serve it under this cluster's name. */
 function stopFormerPods(observation: Observation): Decision | undefined {
-  const former = observation.pods.filter(({ isFormer }) => isFormer === true).map(({ name }) => name);
+  const former = observation.pods.filter(({ isForFormerData }) => isForFormerData === true).map(({ name }) => name);
   if (former.length === 0) return undefined;
   const message = `stopping the pods that run with the previous data: ${former.join(", ")}`;
   return (observation.statefulSet?.replicas ?? 0) > 0

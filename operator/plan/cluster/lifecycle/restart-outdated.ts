@@ -22,7 +22,7 @@ export function restartOutdated(
       !candidate.terminating &&
       !candidate.ready &&
       !runsHealthyMember(observation, candidate) &&
-      survivesRestart(observation, candidate),
+      canRestartWithoutDataLoss(observation, candidate),
   );
   if (!pod) return undefined;
   const message = `restarting ${pod.name} first, because it is outdated and unhealthy`;
@@ -34,7 +34,7 @@ export function restartOutdated(
  * Checks whether the pod can restart without losing data. A claim that is being deleted disappears with its pod. Only a
  * cluster with a quorum and at least three voters can replace the lost member.
  */
-export function survivesRestart(observation: Observation, pod: Pod): boolean {
+export function canRestartWithoutDataLoss(observation: Observation, pod: Pod): boolean {
   if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return true;
   return hasQuorum(observation) && voters(observation).length >= 3;
 }

@@ -27,7 +27,7 @@ export function restoreSeedVolume(observation: Observation): Decision | undefine
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, bootstrapOperation(observation));
   }
   if (pods.length > 0)
-    return pending(
+    return waitForRestore(
       observation,
       `waiting for ${pods.map(({ name }) => name).join(", ")} to stop${fencingAdvice(observation)}`,
     );
@@ -40,10 +40,10 @@ function prepareRestore(observation: Observation, seedRestore: SeedRestore): Dec
   if (claim?.terminating === true && seedRestore.job.kind !== "Missing")
     return removeFinishedJob(observation, seedRestore);
   if (claim?.terminating === true)
-    return pending(observation, `waiting for ${seedClaimName(observation)} to be deleted before re-creating it`);
+    return waitForRestore(observation, `waiting for ${seedClaimName(observation)} to be deleted before re-creating it`);
   if (!seedRestore.hasStore) {
     const message = `EtcdBackupStore ${seedRestore.store} does not exist in this namespace: create it to start the restore`;
-    return wait("RestoreFailed", message, RETRY_MS.person, bootstrapOperation(observation));
+    return wait("RestoreFailed", message, RETRY_MS.manualFix, bootstrapOperation(observation));
   }
   if (claim) return runRestoreJob(observation, claim, seedRestore);
   // A Job's result for a deleted claim does not apply to the claim that replaces it.
@@ -65,13 +65,14 @@ function fencingAdvice({ pods }: Observation): string {
  * before an in-place restore are no evidence of that.
  */
 function hasSeedStarted(observation: Observation): boolean {
-  const { recorded, replacement } = observation;
+  const { recorded, inPlaceRestore } = observation;
   const pod = podAt(observation, 0);
   if (recorded.seed?.started === true) return true;
   const isRestored = claimAt(observation, 0)?.isRestored === true;
   // The cluster may have been bootstrapped while the pod was unreachable, and may be running in it.
-  if (recorded.seed && isRestored && pod?.silentSinceMs !== undefined && pod.isFormer !== true) return true;
-  if (replacement && !isRestored) return false;
+  if (recorded.seed && isRestored && pod?.unresponsiveSinceMs !== undefined && pod.isForFormerData !== true)
+    return true;
+  if (inPlaceRestore && !isRestored) return false;
   const process = pod?.process;
   return process?.kind === "Starting" || (process?.kind === "Waiting" && process.volume !== "Empty");
 }
@@ -84,10 +85,10 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job }: SeedRe
       return act({ kind: "CreateRestoreJob" }, "RestoringVolume", message, bootstrapOperation(observation));
     }
     case "Terminating":
-      return pending(observation, `waiting for the Job ${jobName} to be deleted before re-creating it`);
+      return waitForRestore(observation, `waiting for the Job ${jobName} to be deleted before re-creating it`);
     case "Running": {
-      const facts = [`the Job ${jobName} is running`, job.problem?.message, unboundClaimMessage(observation, 0)];
-      return pending(observation, facts.filter((fact) => fact !== undefined).join("; "));
+      const details = [`the Job ${jobName} is running`, job.problem?.message, unboundClaimMessage(observation, 0)];
+      return waitForRestore(observation, details.filter((detail) => detail !== undefined).join("; "));
     }
     case "Succeeded": {
       const { result } = job;
@@ -101,10 +102,10 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job }: SeedRe
     case "Failed": {
       const retryAtMs =
         job.endedMs + (needsManualIntervention(job.reason) ? JOB_RETRY_MS.needsUser : JOB_RETRY_MS.transient);
-      if (job.isOver && observation.nowMs >= retryAtMs)
+      if (job.isTerminal && observation.nowMs >= retryAtMs)
         return deleteJob(observation, `retrying the failed Job ${jobName}: ${job.message}`);
       const message = `cannot restore the volume: ${job.message}; retrying every few minutes`;
-      return wait("RestoreFailed", message, RETRY_MS.person, bootstrapOperation(observation));
+      return wait("RestoreFailed", message, RETRY_MS.manualFix, bootstrapOperation(observation));
     }
   }
 }
@@ -115,7 +116,7 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job }: SeedRe
  */
 function removeFinishedJob(observation: Observation, { job }: SeedRestore): Decision {
   const message = `removing the finished Job ${restoreJobName(observation.cluster.name)}`;
-  return job.kind === "Terminating" ? pending(observation, message) : deleteJob(observation, message);
+  return job.kind === "Terminating" ? waitForRestore(observation, message) : deleteJob(observation, message);
 }
 
 function createClaim(observation: Observation): Decision {
@@ -130,10 +131,10 @@ function deleteJob(observation: Observation, message: string): Decision {
 function blockOnForeignClaims(observation: Observation, foreignClaims: readonly Claim[]): Decision {
   const names = foreignClaims.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
   const message = `${names}: retained from an earlier cluster, which blocks the restore. Delete these PVCs if you do not need their data, or restore into a cluster with another name. To reuse their data instead, set spec.bootstrap.adopt to ${foreignClaims[0]?.formerUid ?? "their label kvorum.io/cluster-uid"}`;
-  return wait("ForeignVolume", message, RETRY_MS.person, observation.recorded.operation);
+  return wait("ForeignVolume", message, RETRY_MS.manualFix, observation.recorded.operation);
 }
 
-function pending(observation: Observation, message: string): Decision {
+function waitForRestore(observation: Observation, message: string): Decision {
   return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 

@@ -5,7 +5,7 @@ import { unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-
 import { moveLeader } from "../membership/move-leader.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
-import { survivesRestart } from "./restart-outdated.ts";
+import { canRestartWithoutDataLoss } from "./restart-outdated.ts";
 import { awaitTemplateFit, blockRestart } from "./template-fit.ts";
 
 /**
@@ -29,7 +29,7 @@ export function rollout(observation: QuorateObservation): Decision | undefined {
   const { statefulSet, recorded } = observation;
   if (!statefulSet?.templateObserved) {
     const message = "waiting for the StatefulSet controller to observe the current pod template";
-    return wait("RolloutInProgress", message, RETRY_MS.process, recorded.operation);
+    return wait("RolloutInProgress", message, RETRY_MS.memberProcess, recorded.operation);
   }
   const blocked = awaitTemplateFit(observation);
   if (blocked) return blocked;
@@ -42,7 +42,7 @@ export function rollout(observation: QuorateObservation): Decision | undefined {
   return awaitHealthyVoters(observation) ?? restartNext(observation, outdated);
 }
 
-interface Outdated {
+interface OutdatedVoter {
   readonly voter: Member;
   readonly pod: Pod;
 }
@@ -62,7 +62,7 @@ function awaitHealthyVoters(observation: QuorateObservation): Decision | undefin
     nowMs - unhealthySinceMs(observation, unhealthy.ordinal) >=
     (pod && isStarting(pod) ? SLOW_START_MS : STALLED_AFTER_MS);
   const message = `the rollout is ${isStalled ? "stalled" : "waiting"}: ${unhealthyPodMessage(observation, unhealthy.ordinal)}`;
-  return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.process, inFlight);
+  return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.memberProcess, inFlight);
 }
 
 /**
@@ -73,25 +73,26 @@ function unhealthySinceMs(observation: QuorateObservation, ordinal: number): num
   const { nowMs, recorded, cluster } = observation;
   const pod = podAt(observation, ordinal);
   if (pod && !pod.ready) return pod.sinceMs;
-  const row = recorded.members?.find(({ name }) => name === podName(cluster.name, ordinal));
-  const since = row?.healthy === false ? (row.lastContactTime ?? row.lastTransitionTime) : undefined;
+  const memberStatus = recorded.members?.find(({ name }) => name === podName(cluster.name, ordinal));
+  const since =
+    memberStatus?.healthy === false ? (memberStatus.lastContactTime ?? memberStatus.lastTransitionTime) : undefined;
   return since === undefined ? nowMs : Date.parse(since);
 }
 
-function isStarting({ process, problem, silentSinceMs, terminating, upToDate }: Pod): boolean {
+function isStarting({ process, problem, unresponsiveSinceMs, terminating, upToDate }: Pod): boolean {
   if (problem !== undefined || terminating || !upToDate) return false;
-  return process.kind === "Starting" || (process.kind === "Unreachable" && silentSinceMs === undefined);
+  return process.kind === "Starting" || (process.kind === "Unreachable" && unresponsiveSinceMs === undefined);
 }
 
-function restartNext(observation: QuorateObservation, outdated: readonly Outdated[]): Decision | undefined {
+function restartNext(observation: QuorateObservation, outdated: readonly OutdatedVoter[]): Decision | undefined {
   const leader = currentLeader(observation);
   const next = outdated.find(({ voter }) => voter.id !== leader?.id) ?? outdated[0];
   if (!next) return undefined;
   const { voter, pod } = next;
   const rolling = { ...operationFor(observation, "Rollout", pod.name), podUid: pod.uid };
-  if (!survivesRestart(observation, pod)) {
+  if (!canRestartWithoutDataLoss(observation, pod)) {
     const message = `${pod.name} is outdated, but its PVC is being deleted: a restart would lose a disk that the cluster cannot replace`;
-    return wait("RolloutBlocked", message, RETRY_MS.person, rolling);
+    return wait("RolloutBlocked", message, RETRY_MS.manualFix, rolling);
   }
   if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
   const transfer = moveLeader(observation, voter.id, "RolloutInProgress", rolling);

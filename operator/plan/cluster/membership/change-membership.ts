@@ -5,7 +5,7 @@ import { discardSuperseded } from "../storage/renew-volumes.ts";
 import { replaceStatefulSet } from "../storage/replace-stateful-set.ts";
 import { foreignChanges, foreignMembers } from "./foreign-members.ts";
 import { join } from "./join.ts";
-import { learner } from "./learner.ts";
+import { planLearner } from "./learner.ts";
 import { leave } from "./leave.ts";
 import { repair } from "./repair.ts";
 import { grow, shrink } from "./replicas.ts";
@@ -18,7 +18,7 @@ const MEMBERSHIP_RULES = {
   foreignChanges,
   replaceStatefulSet,
   grow: (observation) => unlessBackingOff(observation, grow(observation)),
-  learner,
+  learner: planLearner,
   repair,
   foreignMembers,
   shrink: (observation) => unlessBackingOff(observation, shrink(observation)),

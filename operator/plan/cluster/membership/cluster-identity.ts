@@ -6,7 +6,7 @@ import type { Observation } from "../observation.ts";
  * Checks that all pods report the same cluster ID, the one recorded in the status. If they do not, two clusters exist.
  * The operator then waits for a person, because any step might damage the one that holds the real data.
  */
-export function clusterIdentity({ pods, recorded }: Observation): Decision | undefined {
+export function blockOnClusterIdMismatch({ pods, recorded }: Observation): Decision | undefined {
   const running = pods.flatMap(({ name, process }) =>
     "clusterId" in process ? [{ name, id: process.clusterId }] : [],
   );
@@ -14,5 +14,5 @@ export function clusterIdentity({ pods, recorded }: Observation): Decision | und
   const mismatch = running.find(({ id }) => id !== expectedId);
   if (expectedId === undefined || !mismatch) return undefined;
   const message = `${mismatch.name} belongs to cluster ${mismatch.id}, but this is cluster ${expectedId}: the operator makes no changes until you determine which cluster holds the data`;
-  return wait("ClusterIDMismatch", message, RETRY_MS.person, recorded.operation);
+  return wait("ClusterIDMismatch", message, RETRY_MS.manualFix, recorded.operation);
 }

@@ -17,7 +17,7 @@ export function foreignChanges(observation: QuorateObservation): Decision | unde
   const shared = ordinals.find((ordinal, index) => ordinal !== undefined && ordinals.indexOf(ordinal) !== index);
   if (shared === undefined) return undefined;
   const message = `waiting for the cluster to leave the joint configuration that replaces ${podName(cluster.name, shared)}`;
-  return wait("ReplacingMember", message, RETRY_MS.process, recorded.operation);
+  return wait("ReplacingMember", message, RETRY_MS.memberProcess, recorded.operation);
 }
 
 /**
@@ -31,5 +31,5 @@ export function foreignMembers(observation: QuorateObservation): Decision | unde
 
 function blockOnForeignMember({ recorded, cluster }: QuorateObservation, { id, name }: Member): Decision {
   const message = `member ${id} (${name === "" ? "unnamed" : name}) was not added by the operator, and its peer URL matches no pod of StatefulSet ${cluster.name}: remove it with etcdctl member remove`;
-  return wait("ForeignMember", message, RETRY_MS.person, recorded.operation);
+  return wait("ForeignMember", message, RETRY_MS.manualFix, recorded.operation);
 }

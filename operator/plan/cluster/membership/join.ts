@@ -3,7 +3,7 @@ import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { leave } from "./leave.ts";
 import { unhealthyPodMessage, hasFreshVolume, podAt } from "../member-pod.ts";
-import { joinType, nextAttempt } from "./joining.ts";
+import { joinOperationType, nextAttempt } from "./joining.ts";
 import { type QuorateObservation, keepsQuorumWithOneMore } from "../quorum.ts";
 
 /** How long a renewal waits for a pod on its new volume before it reports that it is blocked. */
@@ -16,10 +16,10 @@ export function join(observation: QuorateObservation): Decision | undefined {
   const missing = missingOrdinals(observation);
   const [lowest] = missing;
   if (lowest === undefined) return undefined;
-  const ordinal = missing.find((candidate) => isWaiting(observation, candidate));
+  const ordinal = missing.find((candidate) => isPodWaitingToJoin(observation, candidate));
   if (ordinal === undefined) return waitForPod(observation, lowest);
   const name = podName(observation.cluster.name, ordinal);
-  const type = joinType(observation, name);
+  const type = joinOperationType(observation, name);
   if (!keepsQuorumWithOneMore(observation)) {
     const message = `${name} cannot join yet: with one more voter, the healthy voters would not be a majority`;
     // The obstacle may be a dead voter that is due to be removed anyway.
@@ -36,7 +36,7 @@ function missingOrdinals({ cluster, members }: QuorateObservation): readonly num
   return Array.from({ length: cluster.desired }, (_, ordinal) => ordinal).filter((ordinal) => !taken.has(ordinal));
 }
 
-function isWaiting(observation: QuorateObservation, ordinal: number): boolean {
+function isPodWaitingToJoin(observation: QuorateObservation, ordinal: number): boolean {
   const pod = podAt(observation, ordinal);
   return pod !== undefined && !pod.terminating && hasFreshVolume(pod);
 }
@@ -45,9 +45,9 @@ function waitForPod(observation: QuorateObservation, ordinal: number): Decision 
   const process = podAt(observation, ordinal)?.process;
   const isForeign = process?.kind === "Waiting" && process.volume === "Foreign";
   const name = podName(observation.cluster.name, ordinal);
-  const type = joinType(observation, name);
+  const type = joinOperationType(observation, name);
   const [joining, problem] = [operationFor(observation, type, name), unhealthyPodMessage(observation, ordinal)];
-  if (isForeign) return wait("ForeignVolume", problem, RETRY_MS.person, joining);
+  if (isForeign) return wait("ForeignVolume", problem, RETRY_MS.manualFix, joining);
   if (type === "Renew" && observation.nowMs - joining.startedMs >= NEW_VOLUME_LIMIT_MS) {
     const message = `the cluster is one member short, because ${problem}: fix the cause, or revert the spec`;
     return wait("RenewalBlocked", message, RETRY_MS.pod, joining);

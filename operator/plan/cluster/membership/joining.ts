@@ -6,7 +6,7 @@ import type { Operation } from "../operation.ts";
  * Returns the type of operation under which a pod without a member joins: the renewal of its volume, or else a
  * scale-up.
  */
-export function joinType({ recorded }: Observation, pod: string): "Renew" | "ScaleUp" {
+export function joinOperationType({ recorded }: Observation, pod: string): "Renew" | "ScaleUp" {
   return recorded.operation?.type === "Renew" && recorded.operation.target === pod ? "Renew" : "ScaleUp";
 }
 

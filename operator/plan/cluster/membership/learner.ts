@@ -5,7 +5,7 @@ import { claimAt, unhealthyPodMessage, volumeMemberId, hasFreshVolume, isHealthy
 import type { Member, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
-import { joinType } from "./joining.ts";
+import { joinOperationType } from "./joining.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
 
 /**
@@ -17,7 +17,7 @@ const LEARNER_LIMIT_MS = 600_000;
  * Plans the next step for the cluster's learner: permit it to join, promote it, or remove it if it cannot finish. No
  * other membership change begins while a learner exists.
  */
-export function learner(observation: QuorateObservation): Decision | undefined {
+export function planLearner(observation: QuorateObservation): Decision | undefined {
   const joining = observation.members.find((member) => member.isLearner);
   if (joining?.ordinal === undefined) return undefined;
   const context: LearnerContext = {
@@ -29,7 +29,7 @@ export function learner(observation: QuorateObservation): Decision | undefined {
     pod: podAt(observation, joining.ordinal),
   };
   const inFlight = learnerOperation(context);
-  return removeIfUnviable(context, inFlight) ?? advanceLearner(context, inFlight);
+  return removeIfUnableToJoin(context, inFlight) ?? advanceLearner(context, inFlight);
 }
 
 interface LearnerContext {
@@ -51,12 +51,12 @@ function learnerOperation({ observation, joining, name, replaced }: LearnerConte
   if (recorded.operation?.memberId === joining.id) return recorded.operation;
   // An abandoned in-place restore has overwritten the operation that tracked this learner.
   const isRecordLost = recorded.operation?.type === "Resume" || recorded.operation?.type === "Bootstrap";
-  const operationType = isRecordLost ? "Resume" : replaced ? "Replace" : joinType(observation, name);
+  const operationType = isRecordLost ? "Resume" : replaced ? "Replace" : joinOperationType(observation, name);
   const { type, phase, target, attempt } = operationFor(observation, operationType, name);
   return { type, phase, target, attempt, memberId: joining.id, startedMs: nowMs };
 }
 
-function removeIfUnviable(context: LearnerContext, inFlight: Operation): Decision | undefined {
+function removeIfUnableToJoin(context: LearnerContext, inFlight: Operation): Decision | undefined {
   const { observation, joining, ordinal, name, replaced, pod } = context;
   const remove = (reason: "ScalingDown" | "LearnerCatchingUp" | "LearnerStuck", cause: string): Decision =>
     act({ kind: "RemoveMember", memberId: joining.id, ordinal }, reason, `removing ${name}: ${cause}`, inFlight);
@@ -91,7 +91,7 @@ function hasLostDisk(joining: Member, { process, uid }: Pod, { podUid, type }: O
  * because it may have caught up while the operator was not observing it.
  */
 function isOverdue({ observation, joining, pod }: LearnerContext, { startedMs, phase }: Operation): boolean {
-  if (observation.nowMs - Math.max(startedMs, pod?.progressedMs ?? startedMs) < LEARNER_LIMIT_MS) return false;
+  if (observation.nowMs - Math.max(startedMs, pod?.lastProgressMs ?? startedMs) < LEARNER_LIMIT_MS) return false;
   return ["Promote", "FinishReplace"].includes(phase) || !isHealthy(observation, joining);
 }
 
@@ -112,7 +112,7 @@ function advanceLearner(context: LearnerContext, inFlight: Operation): Decision 
     const step = { kind: "GrantJoin", pod: name, podUid: pod.uid, memberId: joining.id } as const;
     return act(step, "LearnerCatchingUp", message, { ...inFlight, podUid: pod.uid });
   }
-  return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.process, inFlight);
+  return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.memberProcess, inFlight);
 }
 
 /** Requests the learner's promotion. The server refuses until the learner has caught up. */

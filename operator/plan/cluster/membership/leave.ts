@@ -14,33 +14,33 @@ const DRAIN_MS = 5000;
  */
 export function leave(observation: QuorateObservation): Decision | undefined {
   const { cluster } = observation;
-  const leavers = voters(observation)
+  const excessVoters = voters(observation)
     .flatMap(({ id, ordinal }) => (ordinal !== undefined && ordinal >= cluster.desired ? [{ id, ordinal }] : []))
     .toSorted((a, b) => b.ordinal - a.ordinal);
-  const [highest] = leavers;
+  const [highest] = excessVoters;
   if (!highest) return undefined;
-  const leaver = leavers.find(({ id }) => keepsQuorumWithout(observation, id));
-  const name = podName(observation.cluster.name, (leaver ?? highest).ordinal);
+  const voterToRemove = excessVoters.find(({ id }) => keepsQuorumWithout(observation, id));
+  const name = podName(observation.cluster.name, (voterToRemove ?? highest).ordinal);
   const leaving = operationFor(observation, "ScaleDown", name);
-  if (!leaver) {
+  if (!voterToRemove) {
     const message = `cannot remove ${name} yet: without it, the healthy voters would not be a majority`;
     return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
   }
-  const transfer = moveLeader(observation, leaver.id, "ScalingDown", leaving);
+  const transfer = moveLeader(observation, voterToRemove.id, "ScalingDown", leaving);
   if (transfer) return transfer;
-  if (isDraining(observation, leaver.ordinal))
+  if (isDraining(observation, voterToRemove.ordinal))
     return wait(
       "ScalingDown",
       `${name} has left the Service; waiting for its clients to move`,
-      RETRY_MS.process,
+      RETRY_MS.memberProcess,
       leaving,
     );
-  const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
-  return act(step, "ScalingDown", `removing ${name} from the cluster`, { ...leaving, memberId: leaver.id });
+  const step = { kind: "RemoveMember", memberId: voterToRemove.id, ordinal: voterToRemove.ordinal } as const;
+  return act(step, "ScalingDown", `removing ${name} from the cluster`, { ...leaving, memberId: voterToRemove.id });
 }
 
 /** Whether the pod has only just left the client Service. */
 export function isDraining(observation: QuorateObservation, ordinal: number): boolean {
-  const { withdrawnMs = -Infinity } = podAt(observation, ordinal) ?? {};
-  return Math.abs(observation.nowMs - withdrawnMs) < DRAIN_MS;
+  const { leftServiceMs = -Infinity } = podAt(observation, ordinal) ?? {};
+  return Math.abs(observation.nowMs - leftServiceMs) < DRAIN_MS;
 }

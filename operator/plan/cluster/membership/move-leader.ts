@@ -21,7 +21,7 @@ export function moveLeader(
   const outgoing = healthy.find((voter) => voter.id === from);
   if (!outgoing) return undefined;
   const leader = currentLeader(observation);
-  if (!leader) return wait(reason, "waiting for a leader to be elected", RETRY_MS.process, inFlight);
+  if (!leader) return wait(reason, "waiting for a leader to be elected", RETRY_MS.memberProcess, inFlight);
   if (leader.id !== from) return undefined;
   const transferee = chooseTransferee(observation, from);
   if (!transferee) return undefined;
@@ -39,10 +39,10 @@ export function moveLeader(
  * which is the last to be removed.
  */
 function chooseTransferee(observation: QuorateObservation, from: HexId): Member | undefined {
-  const isOutdated = (member: Member): number => (podAt(observation, member.ordinal)?.upToDate === true ? 0 : 1);
+  const outdatedRank = (member: Member): number => (podAt(observation, member.ordinal)?.upToDate === true ? 0 : 1);
   return healthyVoters(observation)
     .filter((voter) => voter.id !== from)
-    .toSorted((a, b) => isOutdated(a) - isOutdated(b) || (a.ordinal ?? 0) - (b.ordinal ?? 0))[0];
+    .toSorted((a, b) => outdatedRank(a) - outdatedRank(b) || (a.ordinal ?? 0) - (b.ordinal ?? 0))[0];
 }
 
 function toMemberAtOrdinal({ id, ordinal }: Member): MemberAtOrdinal {

@@ -19,7 +19,7 @@ const RESUMING_MS = 600_000;
  */
 export function quorumLost(observation: Observation): Decision {
   return (
-    growToMembers(observation) ??
+    scaleUpToMembers(observation) ??
     restartRolloutTarget(observation) ??
     restartCrashing(observation) ??
     restartForLogin(observation) ??
@@ -28,7 +28,7 @@ export function quorumLost(observation: Observation): Decision {
   );
 }
 
-function growToMembers(observation: Observation): Decision | undefined {
+function scaleUpToMembers(observation: Observation): Decision | undefined {
   const { statefulSet, cluster, recorded } = observation;
   const existing = existingReplicas(observation);
   if ((statefulSet?.replicas ?? 0) >= existing) return undefined;
@@ -64,7 +64,7 @@ function waitForQuorum(observation: Observation): Decision {
   const { nowMs, recorded } = observation;
   const inFlight = recorded.operation;
   const isResuming = inFlight?.type === "Resume" && nowMs - inFlight.startedMs < RESUMING_MS;
-  return wait(isResuming ? "Resuming" : "QuorumLost", describe(observation), RETRY_MS.process, inFlight);
+  return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
 }
 
 /**
@@ -82,7 +82,7 @@ function existingReplicas({ members = [], claims, cluster }: Observation): numbe
   return Math.max(isAdopting ? cluster.desired : 0, ...ordinals.map((ordinal) => ordinal + 1));
 }
 
-function describe(observation: Observation): string {
+function quorumLostMessage(observation: Observation): string {
   const size = voters(observation).length;
   const count =
     size === 0

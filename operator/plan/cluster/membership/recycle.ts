@@ -19,7 +19,7 @@ export function recycle(observation: QuorateObservation, pod: Pod, inFlight: Ope
   const claim = claimAt(observation, pod.ordinal);
   if (claim && !claim.isOwned) {
     const message = `the PVC of ${pod.name} does not belong to this cluster: the operator leaves it unchanged`;
-    return wait("ForeignVolume", message, RETRY_MS.person, inFlight);
+    return wait("ForeignVolume", message, RETRY_MS.manualFix, inFlight);
   }
   const [reason, message] =
     inFlight.type === "Renew"

@@ -59,7 +59,7 @@ function isDisposable(observation: QuorateObservation, pod: Pod): boolean {
   const hasNoMember = !members.some((member) => member.ordinal === pod.ordinal);
   const isClaimTerminating = claimAt(observation, pod.ordinal)?.terminating === true;
   if (isClaimTerminating) return hasNoMember || hasFreshVolume(pod);
-  return hasNoMember && nowMs - (pod.silentSinceMs ?? nowMs) >= UNREACHABLE_LIMIT_MS;
+  return hasNoMember && nowMs - (pod.unresponsiveSinceMs ?? nowMs) >= UNREACHABLE_LIMIT_MS;
 }
 
 function operationForPod(observation: QuorateObservation, pod: Pod): Operation {

@@ -22,7 +22,7 @@ function memberReplicas({ members }: QuorateObservation): number {
  */
 function maxReplicas(observation: QuorateObservation): number {
   const { statefulSet } = observation;
-  if (statefulSet) return statefulSet.firstUncertified ?? Infinity;
+  if (statefulSet) return statefulSet.firstOrdinalWithoutCertificate ?? Infinity;
   return Math.max(memberReplicas(observation), maxCreatablePods(observation));
 }
 

@@ -13,8 +13,8 @@ const bytesOf = (size: string | undefined): number => quantityValue(size ?? 0) ?
 export function autoGrowSize(observation: Observation): string | undefined {
   const { cluster, recorded } = observation;
   const smallest = smallestClaimSize(observation.claims, grantedRequest);
-  const isUsed = cluster.autoGrowLimit !== undefined || recorded.autoGrowSize !== undefined;
-  if (!isUsed || smallest === undefined) return recorded.autoGrowSize;
+  const wasAutoGrowSet = cluster.autoGrowLimit !== undefined || recorded.autoGrowSize !== undefined;
+  if (!wasAutoGrowSet || smallest === undefined) return recorded.autoGrowSize;
   const current = largest([smallest, retainedSize(observation)]);
   return cluster.paused ? current : largest([current, nextSize(observation, bytesOf(current))]);
 }
@@ -58,12 +58,12 @@ export function growthNote(observation: Observation, size: string | undefined): 
  * below the size that the members' quota needs.
  */
 function retainedSize(observation: Observation): string | undefined {
-  const { autoGrowSize: before } = observation.recorded;
+  const { autoGrowSize: previousSize } = observation.recorded;
   const { autoGrowLimit: limit } = observation.cluster;
   const quotas = sizedVoters(observation).map(({ dbSizeQuota }) => dbSizeQuota);
-  if (quotas.length === 0) return before;
+  if (quotas.length === 0) return previousSize;
   const floor = largest([limit, sizeText(2 * Math.max(...quotas))]);
-  return bytesOf(before) <= bytesOf(floor) ? before : floor;
+  return bytesOf(previousSize) <= bytesOf(floor) ? previousSize : floor;
 }
 
 function nextSize(observation: Observation, currentBytes: number): string | undefined {

@@ -3,7 +3,7 @@ import type { QuorateObservation } from "../quorum.ts";
 import { hasNoSpaceAlarm, LOW_SPACE_SHARE, shareInUse, sizedVoters, type SizedVoter } from "./member-space.ts";
 
 /** A routine defragmentation must free this share of the database. */
-const WORTHWHILE_SHARE = 0.2;
+const MIN_RECLAIMABLE_SHARE = 0.2;
 /** The operator disarms NOSPACE only if every member is below this share of its quota. */
 const DISARM_SHARE = 0.9;
 
@@ -16,22 +16,26 @@ export function freeSpace(observation: QuorateObservation, decision: Decision): 
   // An older member reports neither a running defragmentation nor the cause of its alarm.
   const isBusyOrUnknown = members.some(({ space }) => space?.isDefragmenting !== false);
   if (observation.cluster.defragment !== "Automatic" || isBusyOrUnknown) return decision;
-  const isBlocked = members.some(hasNoSpaceAlarm);
+  const areWritesBlocked = members.some(hasNoSpaceAlarm);
   // Another change may wait indefinitely, and must not keep writes blocked meanwhile.
-  if (decision.step.kind !== "None" && !(isBlocked && decision.step.kind === "Wait")) return decision;
+  if (decision.step.kind !== "None" && !(areWritesBlocked && decision.step.kind === "Wait")) return decision;
 
-  const due = members.filter((member) => member.healthy && isWorthDefragmenting(member, isBlocked));
+  const due = members.filter((member) => member.healthy && isWorthDefragmenting(member, areWritesBlocked));
   const next = due.find(({ isLeader }) => !isLeader) ?? due[0];
   if (next) return { ...decision, step: { kind: "Defragment", pod: next.pod.name, ordinal: next.pod.ordinal } };
 
   const hasFreeSpace = members.every((member) => member.dbSize < DISARM_SHARE * member.dbSizeQuota);
   const isMemoryFull = members.some(({ space }) => space?.isMemoryFull === true);
-  return isBlocked && hasFreeSpace && !isMemoryFull ? { ...decision, step: { kind: "DisarmNoSpace" } } : decision;
+  return areWritesBlocked && hasFreeSpace && !isMemoryFull
+    ? { ...decision, step: { kind: "DisarmNoSpace" } }
+    : decision;
 }
 
-function isWorthDefragmenting(member: SizedVoter, isBlocked: boolean): boolean {
+function isWorthDefragmenting(member: SizedVoter, areWritesBlocked: boolean): boolean {
   const { dbSize, dbSizeInUse, dbSizeQuota, space } = member;
   if (space?.hasDefragmentationFailed === true) return false;
-  const unblocks = isBlocked && dbSize >= DISARM_SHARE * dbSizeQuota && shareInUse(member) < DISARM_SHARE;
-  return unblocks || (dbSize >= LOW_SPACE_SHARE * dbSizeQuota && dbSize - dbSizeInUse >= WORTHWHILE_SHARE * dbSize);
+  const unblocks = areWritesBlocked && dbSize >= DISARM_SHARE * dbSizeQuota && shareInUse(member) < DISARM_SHARE;
+  return (
+    unblocks || (dbSize >= LOW_SPACE_SHARE * dbSizeQuota && dbSize - dbSizeInUse >= MIN_RECLAIMABLE_SHARE * dbSize)
+  );
 }

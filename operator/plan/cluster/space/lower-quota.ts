@@ -39,7 +39,7 @@ export function defragmentToFit(
   }
   const message = `defragmenting the members, so that they fit the new quota of ${sizeText(quotaBytes)}`;
   return sizedVoters(observation).some(({ space }) => space?.isDefragmenting === true)
-    ? wait(working, message, RETRY_MS.process, inFlight)
+    ? wait(working, message, RETRY_MS.memberProcess, inFlight)
     : act({ kind: "Defragment", pod: name, ordinal }, working, message, inFlight);
 }
 

@@ -5,7 +5,7 @@ import { canStillGrow } from "./auto-grow.ts";
 import { LOW_SPACE_SHARE, percentText, shareInUse, sizedVoters, sizeText, type SizedVoter } from "./member-space.ts";
 
 /** Once True, the condition stays True until the usage drops below this share, so that it does not flap. */
-const RELIEF_SHARE = 0.75;
+const CLEAR_SHARE = 0.75;
 /** An expansion that has not finished when the usage reaches this share needs attention. */
 const OVERDUE_SHARE = 0.9;
 /** History counts as a cause if old revisions exceed this share of the stored revisions. */
@@ -14,12 +14,15 @@ const HISTORY_SHARE = 0.2;
 type Update = ConditionUpdate<"SpaceLow"> & { readonly reason: ClusterReason };
 
 /** Computes the SpaceLow condition. Returns nothing while no member reports its size, which keeps the last one. */
-export function spaceCondition(observation: Observation, before: readonly Condition[] | undefined): readonly Update[] {
+export function spaceCondition(
+  observation: Observation,
+  previousConditions: readonly Condition[] | undefined,
+): readonly Update[] {
   const type = "SpaceLow";
   const [fullest] = sizedVoters(observation).toSorted((a, b) => shareInUse(b) - shareInUse(a));
   if (!fullest) return [];
   const quota = `its quota of ${sizeText(fullest.dbSizeQuota)}`;
-  if (shareInUse(fullest) < (isTrue(before, type) ? RELIEF_SHARE : LOW_SPACE_SHARE))
+  if (shareInUse(fullest) < (isTrue(previousConditions, type) ? CLEAR_SHARE : LOW_SPACE_SHARE))
     return [{ type, status: "False", reason: "EnoughSpace", message: `the database uses less than 80% of ${quota}` }];
   const state = `the database uses ${percentText(shareInUse(fullest))} of ${quota}`;
   const history = historyAdvice(observation, fullest);
@@ -49,8 +52,8 @@ function growthAdvice({ cluster }: Observation, canGrow: boolean): string {
  */
 function historyAdvice({ cluster }: Observation, { space }: SizedVoter): string | undefined {
   const compacts = cluster.hasAutoCompaction === true;
-  const isHistory = space ? space.oldRevisions > HISTORY_SHARE * (space.keys + space.oldRevisions) : !compacts;
-  if (!isHistory) return undefined;
+  const isCausedByHistory = space ? space.oldRevisions > HISTORY_SHARE * (space.keys + space.oldRevisions) : !compacts;
+  if (!isCausedByHistory) return undefined;
   return compacts
     ? "To keep fewer old revisions, shorten spec.server.autoCompaction.retention"
     : "To discard old revisions, set spec.server.autoCompaction, such as {retention: 1h}";

@@ -86,18 +86,18 @@ function ready(observation: Observation, decision: Decision): Update {
 
 function available(observation: Observation): Update {
   const type = "Available";
-  const readers = observation.pods.filter(
+  const servingPods = observation.pods.filter(
     ({ process }) => "healthy" in process && process.healthy && !isLearner(process),
   );
   if (isHibernated(observation)) return { type, status: "False", reason: "Hibernated", message: HIBERNATED_MESSAGE };
-  if (observation.recorded.clusterId === undefined && readers.length === 0)
+  if (observation.recorded.clusterId === undefined && servingPods.length === 0)
     return { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" };
-  const full = readers.find(({ process }) => process.kind === "Running" && hasNoSpaceAlarm(process));
-  if (full) {
-    return { type, status: "False", reason: "NoSpace", message: noSpaceText(observation, full) };
+  const alarmedPod = servingPods.find(({ process }) => process.kind === "Running" && hasNoSpaceAlarm(process));
+  if (alarmedPod) {
+    return { type, status: "False", reason: "NoSpace", message: noSpaceText(observation, alarmedPod) };
   }
-  if (readers.length > 0) {
-    const message = `linearizable reads succeed on ${readers.map(({ name }) => name).join(", ")}`;
+  if (servingPods.length > 0) {
+    const message = `linearizable reads succeed on ${servingPods.map(({ name }) => name).join(", ")}`;
     return { type, status: "True", reason: "ClusterAvailable", message };
   }
   const quorum = quorumHealthy(observation);
@@ -122,11 +122,14 @@ function progressing(observation: Observation, { step, reason, message }: Decisi
     return { type: "Progressing", status: "False", reason: refusal.reason, message: fullMessage };
   }
   // Applying an object along the way does not mean that the cluster is making progress.
-  const isWaiting = ["Wait", "ApplyObject", "Defragment", "DisarmNoSpace"].includes(step.kind);
+  const isPassiveStep = ["Wait", "ApplyObject", "Defragment", "DisarmNoSpace"].includes(step.kind);
   const isIdle = step.kind === "None" && reason !== "ExpandingVolumes";
-  const isAtRest =
-    isIdle || IDLE_REASONS.has(reason) || (STALLED_REASONS.has(reason) && isWaiting) || reason === "MemberUnhealthy";
-  return { type: "Progressing", status: isAtRest ? "False" : "True", reason, message };
+  const isNotProgressing =
+    isIdle ||
+    IDLE_REASONS.has(reason) ||
+    (STALLED_REASONS.has(reason) && isPassiveStep) ||
+    reason === "MemberUnhealthy";
+  return { type: "Progressing", status: isNotProgressing ? "False" : "True", reason, message };
 }
 
 function degraded(observation: Observation, { reason, message }: Decision): Update {

@@ -22,34 +22,34 @@ export interface ClusterEvent {
 export function clusterEvents(
   observation: Observation,
   decision: Decision,
-  { status: before = {} }: EtcdCluster,
-  now: EtcdClusterStatus,
+  { status: previousStatus = {} }: EtcdCluster,
+  newStatus: EtcdClusterStatus,
 ): readonly ClusterEvent[] {
   const action = decision.step.kind;
   const events = [
-    ...sizeEvents(observation, before),
+    ...sizeEvents(observation, previousStatus),
     // Without a member list, it is unknown which members have joined or left.
-    ...(observation.members ? memberEvents(before, now.members ?? []) : []),
-    ...conditionEvents(before, now),
-    ...tlsEvents(before, now),
-    ...growthEvents(observation, now),
-    ...decisionEvents(observation, decision, before, now),
+    ...(observation.members ? memberEvents(previousStatus, newStatus.members ?? []) : []),
+    ...conditionEvents(previousStatus, newStatus),
+    ...tlsEvents(previousStatus, newStatus),
+    ...growthEvents(observation, newStatus),
+    ...decisionEvents(observation, decision, previousStatus, newStatus),
   ];
   return events.map(([reason, note]) => ({ reason, action, note }));
 }
 
 type EventEntry = readonly [reason: EventReason, note: string];
 
-function sizeEvents({ cluster, takeOver }: Observation, before: EtcdClusterStatus): readonly EventEntry[] {
+function sizeEvents({ cluster, takeOver }: Observation, previousStatus: EtcdClusterStatus): readonly EventEntry[] {
   const { desired, generation } = cluster;
   const warning = evenSizeWarning(desired);
-  if (takeOver || warning === undefined || before.observedGeneration === generation) return [];
+  if (takeOver || warning === undefined || previousStatus.observedGeneration === generation) return [];
   const note = `${warning}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
 }
 
-function tlsEvents(before: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly EventEntry[] {
-  return tls?.notice === undefined || tls.notice === before.tls?.notice ? [] : [["TlsChanged", tls.notice]];
+function tlsEvents(previousStatus: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly EventEntry[] {
+  return tls?.notice === undefined || tls.notice === previousStatus.tls?.notice ? [] : [["TlsChanged", tls.notice]];
 }
 
 function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterStatus): readonly EventEntry[] {
@@ -57,26 +57,27 @@ function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterSta
   return note === undefined ? [] : [["VolumesGrowing", note]];
 }
 
-function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): readonly EventEntry[] {
-  const { members: before = [], operation } = status;
-  const joined = now.flatMap((row): readonly EventEntry[] => {
-    const earlier = before.find(({ name }) => name === row.name);
-    if (!isVoter(row) || !isNewVoter(status, row, earlier)) return [];
-    const promotionNote = `${row.name}: member ${row.id ?? ""} became a voter`;
-    if (earlier?.id !== undefined && earlier.id !== row.id && isVoter(earlier))
-      return [["MemberReplaced", `${promotionNote}, replacing ${earlier.id}`]];
+function memberEvents(status: EtcdClusterStatus, currentMembers: readonly MemberStatus[]): readonly EventEntry[] {
+  const { members: previousMembers = [], operation } = status;
+  const joined = currentMembers.flatMap((member): readonly EventEntry[] => {
+    const previousMember = previousMembers.find(({ name }) => name === member.name);
+    if (!isVoter(member) || !isNewVoter(status, member, previousMember)) return [];
+    const promotionNote = `${member.name}: member ${member.id ?? ""} became a voter`;
+    if (previousMember?.id !== undefined && previousMember.id !== member.id && isVoter(previousMember))
+      return [["MemberReplaced", `${promotionNote}, replacing ${previousMember.id}`]];
     // While the successor is a learner, the row already shows it instead of the member that it replaces.
-    const isSuccessor = operation?.type === "Replace" && operation.target === row.name;
+    const isSuccessor = operation?.type === "Replace" && operation.target === member.name;
     return isSuccessor
       ? [["MemberReplaced", `${promotionNote}, replacing the member that lost its disk`]]
       : [["MemberAdded", promotionNote]];
   });
-  const left = before.flatMap((row): readonly EventEntry[] => {
-    if (row.id === undefined || now.some(({ id }) => id === row.id)) return [];
+  const left = previousMembers.flatMap((member): readonly EventEntry[] => {
+    if (member.id === undefined || currentMembers.some(({ id }) => id === member.id)) return [];
     // Without a quorum, a row may show the ID on the volume of a member that was removed long ago.
-    if (row.role === undefined && (operation?.phase !== "RemoveMember" || operation.target !== row.name)) return [];
-    const successor = now.find(({ name }) => name === row.name);
-    return successor?.id === undefined ? [["MemberRemoved", `${row.name}: member ${row.id} was removed`]] : [];
+    if (member.role === undefined && (operation?.phase !== "RemoveMember" || operation.target !== member.name))
+      return [];
+    const successor = currentMembers.find(({ name }) => name === member.name);
+    return successor?.id === undefined ? [["MemberRemoved", `${member.name}: member ${member.id} was removed`]] : [];
   });
   return [...joined, ...left];
 }
@@ -85,9 +86,13 @@ function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): 
  * Checks whether the previous status shows that this member was not yet a voter. Rows have no role while there is no
  * quorum, and hibernation removes them, so a missing role proves nothing.
  */
-function isNewVoter(before: EtcdClusterStatus, { id }: MemberStatus, earlier: MemberStatus | undefined): boolean {
-  const { operation, seed, voters, members = [] } = before;
-  if (earlier?.role !== undefined) return earlier.id !== id || !isVoter(earlier);
+function isNewVoter(
+  previousStatus: EtcdClusterStatus,
+  { id }: MemberStatus,
+  previousMember: MemberStatus | undefined,
+): boolean {
+  const { operation, seed, voters, members = [] } = previousStatus;
+  if (previousMember?.role !== undefined) return previousMember.id !== id || !isVoter(previousMember);
   const hadMemberList = members.some(({ role }) => role !== undefined);
   const isPromoted = operation?.memberID === id && ["Promote", "FinishReplace"].includes(operation?.phase ?? "");
   return hadMemberList || isPromoted || (seed !== undefined && voters === undefined);
@@ -104,10 +109,10 @@ const CONDITION_EVENTS = [
   ["Paused", "Paused", "Unpaused"],
 ] as const;
 
-function conditionEvents(before: EtcdClusterStatus, now: EtcdClusterStatus): readonly EventEntry[] {
+function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): readonly EventEntry[] {
   return CONDITION_EVENTS.flatMap(([type, whenTrue, whenFalse]): readonly EventEntry[] => {
-    const previous = before.conditions?.find((condition) => condition.type === type);
-    const current = now.conditions?.find((condition) => condition.type === type);
+    const previous = previousStatus.conditions?.find((condition) => condition.type === type);
+    const current = newStatus.conditions?.find((condition) => condition.type === type);
     if (!current || current.status === previous?.status) return [];
     if (current.status === "True") {
       // Report QuorumRestored only if the quorum was lost, not when it first forms.
@@ -146,21 +151,22 @@ const PROBLEM_REASONS = [
 ] as const satisfies readonly EventReason[];
 
 /** The reasons that a cluster can have when a rollout has ended with healthy members. */
-const AFTER_ROLLOUT: readonly Decision["reason"][] = ["AsWanted", "ExpandingVolumes", "ExpansionStalled"];
+const REASONS_AFTER_ROLLOUT: readonly Decision["reason"][] = ["AsWanted", "ExpandingVolumes", "ExpansionStalled"];
 
 function decisionEvents(
   { pods }: Observation,
   { reason, message, operation }: Decision,
-  before: EtcdClusterStatus,
-  now: EtcdClusterStatus,
+  previousStatus: EtcdClusterStatus,
+  newStatus: EtcdClusterStatus,
 ): readonly EventEntry[] {
   const events: EventEntry[] = [];
-  const startEvent = operation && before.operation?.type !== operation.type ? START_EVENTS[operation.type] : undefined;
+  const startEvent =
+    operation && previousStatus.operation?.type !== operation.type ? START_EVENTS[operation.type] : undefined;
   if (startEvent) events.push([startEvent, message]);
   const problem = PROBLEM_REASONS.find((candidate) => candidate === reason);
-  if (problem && isNewReason(problem, before, now)) events.push([problem, message]);
-  const isRolledOut = AFTER_ROLLOUT.includes(reason) && pods.every(({ upToDate }) => upToDate);
-  if (before.operation?.type === "Rollout" && operation === undefined && isRolledOut)
+  if (problem && isNewReason(problem, previousStatus, newStatus)) events.push([problem, message]);
+  const isRolledOut = REASONS_AFTER_ROLLOUT.includes(reason) && pods.every(({ upToDate }) => upToDate);
+  if (previousStatus.operation?.type === "Rollout" && operation === undefined && isRolledOut)
     events.push(["RolloutCompleted", "all pods run the current pod template"]);
   return events;
 }
@@ -169,9 +175,9 @@ function decisionEvents(
  * Checks whether a condition has just changed to this reason. While a step is refused, `Progressing` reports the
  * refusal, and the problem appears in `Degraded` instead.
  */
-function isNewReason(reason: EventReason, before: EtcdClusterStatus, now: EtcdClusterStatus): boolean {
+function isNewReason(reason: EventReason, previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): boolean {
   const conditionType = ["Progressing", "Degraded"].find(
-    (type) => findCondition(now.conditions, type)?.reason === reason,
+    (type) => findCondition(newStatus.conditions, type)?.reason === reason,
   );
-  return conditionType !== undefined && findCondition(before.conditions, conditionType)?.reason !== reason;
+  return conditionType !== undefined && findCondition(previousStatus.conditions, conditionType)?.reason !== reason;
 }

@@ -20,7 +20,7 @@ import { quorumLostAt } from "../lifecycle/recovery-possible.ts";
 /** The inputs of `clusterStatus` that are not part of the observation. */
 export interface StatusOptions {
   /** Whether to refresh database sizes and Raft indexes. They change constantly, and each refresh costs a write. */
-  readonly refreshesNumbers: boolean;
+  readonly shouldRefreshStats: boolean;
   readonly backups: BackupReadiness;
 }
 
@@ -33,19 +33,27 @@ export function clusterStatus(
   observation: Observation,
   decision: Decision,
   cluster: EtcdCluster,
-  { refreshesNumbers, backups }: StatusOptions,
+  { shouldRefreshStats, backups }: StatusOptions,
 ): EtcdClusterStatus {
   const { pods, members, cluster: desired } = observation;
-  const { status: before = {}, metadata } = cluster;
-  const { operation: _before, quorumLostAt: _lost, volumeSize: _size, auth: authBefore, ...preserved } = before;
-  const isAuthOn = desired.auth && (desired.auth.isOn ?? authBefore?.enabled);
+  const { status: previousStatus = {}, metadata } = cluster;
+  const {
+    operation: _operation,
+    quorumLostAt: _lost,
+    volumeSize: _size,
+    auth: previousAuth,
+    ...preserved
+  } = previousStatus;
+  const isAuthOn = desired.auth && (desired.auth.isEnabled ?? previousAuth?.enabled);
   const leader = currentLeader(observation);
-  const fresh = memberTable(observation, before.members);
-  const table = refreshesNumbers ? fresh : withPreviousStats(fresh, before.members);
+  const currentMemberStatuses = memberTable(observation, previousStatus.members);
+  const memberStatuses = shouldRefreshStats
+    ? currentMemberStatuses
+    : withPreviousStats(currentMemberStatuses, previousStatus.members);
   const runningMembers = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
-  const [version] = ascending(runningMembers.map((item) => item.version).filter((item) => item !== ""));
-  const [etcdVersion] = ascending(runningMembers.map((member) => member.etcdVersion));
-  const storageVersion = ascending(runningMembers.flatMap((member) => member.storageVersion ?? [])).at(-1);
+  const [version] = sortVersions(runningMembers.map((item) => item.version).filter((item) => item !== ""));
+  const [etcdVersion] = sortVersions(runningMembers.map((member) => member.etcdVersion));
+  const storageVersion = sortVersions(runningMembers.flatMap((member) => member.storageVersion ?? [])).at(-1);
   const volumeSize = smallestClaimSize(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
   const lostAt = quorumLostAt(observation, decision);
@@ -60,11 +68,11 @@ export function clusterStatus(
       voters: voters(observation).length,
       learners: members.filter(({ isLearner }) => isLearner).length,
     }),
-    ...((members !== undefined || before.leader !== undefined) && {
+    ...((members !== undefined || previousStatus.leader !== undefined) && {
       leader: leader?.ordinal === undefined ? "" : podName(metadata.name, leader.ordinal),
     }),
-    ...(before.takeOver &&
-      decision.takeOverPhase && { takeOver: { ...before.takeOver, phase: decision.takeOverPhase } }),
+    ...(previousStatus.takeOver &&
+      decision.takeOverPhase && { takeOver: { ...previousStatus.takeOver, phase: decision.takeOverPhase } }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
@@ -76,22 +84,22 @@ export function clusterStatus(
     endpoints: endpointsStatus(cluster, desired),
     tls: {
       ...tlsStatus(desired.tls),
-      ...plaintextConnections(observation, refreshesNumbers ? undefined : before.tls?.plainConnections),
+      ...plaintextConnections(observation, shouldRefreshStats ? undefined : previousStatus.tls?.plainConnections),
     },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
-    members: table,
-    ...highestRevision(before, table),
+    members: memberStatuses,
+    ...highestRevision(previousStatus, memberStatuses),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: operationStatus(decision.operation) }),
     conditions: [
       ...clusterConditions(observation, decision),
       backups.condition,
-      ...spaceCondition(observation, before.conditions),
+      ...spaceCondition(observation, previousStatus.conditions),
     ]
       .map(withRunbook)
       .reduce(
         (conditions, update) => setCondition(conditions, update, desired.generation, observation.nowMs),
-        before.conditions ?? [],
+        previousStatus.conditions ?? [],
       ),
   };
 }
@@ -101,11 +109,11 @@ export function clusterStatus(
  * only when a row does, so it causes no extra status write.
  */
 function highestRevision(
-  before: EtcdClusterStatus,
-  table: readonly MemberStatus[],
+  previousStatus: EtcdClusterStatus,
+  memberStatuses: readonly MemberStatus[],
 ): Pick<EtcdClusterStatus, "highestRevision"> {
-  const revisions = [...(before.members ?? []), ...table].map(({ revision = 0 }) => revision);
-  const highest = Math.max(before.highestRevision ?? 0, ...revisions);
+  const revisions = [...(previousStatus.members ?? []), ...memberStatuses].map(({ revision = 0 }) => revision);
+  const highest = Math.max(previousStatus.highestRevision ?? 0, ...revisions);
   return highest > 0 ? { highestRevision: highest } : {};
 }
 
@@ -171,7 +179,7 @@ function operationStatus({ type, phase, target, memberId, podUid, startedMs, att
 }
 
 /** Sorts versions numerically, so that 0.10.0 comes after 0.9.0. */
-function ascending(versions: readonly string[]): readonly string[] {
+function sortVersions(versions: readonly string[]): readonly string[] {
   return versions.toSorted((a, b) => {
     const [left, right] = [a, b].map((version) => version.split(/[.-]/).map(Number));
     const index = left?.findIndex((part, position) => part !== right?.[position]) ?? -1;

@@ -1,7 +1,7 @@
 import { findCondition, type Condition } from "../../../types/condition.ts";
 
 /** Reasons that last until a person acts, and that have no Warning event of their own. */
-const NEEDS_ACTION: ReadonlySet<string> = new Set([
+const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "TlsNeeded",
   "RolloutBlocked",
   "QuotaAlmostReached",
@@ -28,14 +28,14 @@ export interface ConditionEvent {
  * the changes first, because long notes are truncated.
  */
 export function conditionEvent(
-  before: readonly Condition[] = [],
-  now: readonly Condition[] = [],
+  previousConditions: readonly Condition[] = [],
+  currentConditions: readonly Condition[] = [],
 ): ConditionEvent | undefined {
-  const changed = now.filter(({ type, status, reason }) => {
-    const earlier = findCondition(before, type);
+  const changed = currentConditions.filter(({ type, status, reason }) => {
+    const earlier = findCondition(previousConditions, type);
     return earlier?.status !== status || earlier.reason !== reason;
   });
-  const urgent = changed.find(({ reason }) => NEEDS_ACTION.has(reason));
+  const urgent = changed.find(({ reason }) => ACTION_NEEDED_REASONS.has(reason));
   const main = urgent ?? changed[0];
   if (!main) return undefined;
   const changes = changed.map(({ type, status, reason }) => `${type}=${status} (${reason})`).join(", ");

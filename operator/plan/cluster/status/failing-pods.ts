@@ -11,7 +11,7 @@ export function failingPods(observation: Observation): readonly number[] {
 }
 
 function isFailing(observation: Observation, pod: Pod): boolean {
-  if (pod.terminating || pod.ready || pod.isFormer === true || pod.process.kind !== "Unreachable") return false;
+  if (pod.terminating || pod.ready || pod.isForFormerData === true || pod.process.kind !== "Unreachable") return false;
   if (pod.isUnscheduled === true || claimAt(observation, pod.ordinal)?.unbound)
     return observation.nowMs - pod.sinceMs >= PLACEMENT_LIMIT_MS;
   // Between two crashes the container runs, and the kubelet reports no problem.

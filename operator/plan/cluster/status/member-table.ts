@@ -25,27 +25,33 @@ export function memberTable(observation: Observation, previous: readonly MemberS
     .toSorted((a, b) => a - b)
     .map((ordinal) => {
       const name = podName(cluster.name, ordinal);
-      const before = previous.find((earlier) => earlier.name === name);
-      return row(observation, ordinal, name, before);
+      const previousRow = previous.find((earlier) => earlier.name === name);
+      return buildRow(observation, ordinal, name, previousRow);
     });
 }
 
-function row(observation: Observation, ordinal: number, name: string, before: MemberStatus | undefined): MemberStatus {
+function buildRow(
+  observation: Observation,
+  ordinal: number,
+  name: string,
+  previousRow: MemberStatus | undefined,
+): MemberStatus {
   const pod = podAt(observation, ordinal);
   const member = memberAt(observation, ordinal);
   const phase = phaseOf(pod);
   const healthy = member ? isHealthy(observation, member) : isHealthyButRequiresLogin(pod);
   const role = member && roleOf(observation, member);
   // Without a quorum the member list is unknown, so the last known ID is kept.
-  const id = member?.id ?? (observation.members ? undefined : (before?.id ?? (pod && volumeMemberId(pod))));
-  const lastTransitionTime = before?.phase === phase ? before.lastTransitionTime : timestamp(observation.nowMs);
+  const id = member?.id ?? (observation.members ? undefined : (previousRow?.id ?? (pod && volumeMemberId(pod))));
+  const lastTransitionTime =
+    previousRow?.phase === phase ? previousRow.lastTransitionTime : timestamp(observation.nowMs);
   return {
     name,
     ...(id !== undefined && { id }),
     ...(role && { role }),
     phase,
     healthy,
-    ...(!healthy && before && lastKnown(observation, before)),
+    ...(!healthy && previousRow && lastKnownFields(observation, previousRow)),
     ...runningFields(pod),
     ...(!healthy && { message: unhealthyPodMessage(observation, ordinal) }),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
@@ -53,11 +59,11 @@ function row(observation: Observation, ordinal: number, name: string, before: Me
 }
 
 /** Returns the last known facts that a recovery needs about an unreachable member. */
-function lastKnown({ members, nowMs }: Observation, before: MemberStatus): Partial<MemberStatus> {
-  const lastContactTime = before.healthy ? timestamp(nowMs) : before.lastContactTime;
+function lastKnownFields({ members, nowMs }: Observation, previousRow: MemberStatus): Partial<MemberStatus> {
+  const lastContactTime = previousRow.healthy ? timestamp(nowMs) : previousRow.lastContactTime;
   return {
     ...(lastContactTime !== undefined && { lastContactTime }),
-    ...(!members && before.revision !== undefined && { revision: before.revision }),
+    ...(!members && previousRow.revision !== undefined && { revision: previousRow.revision }),
   };
 }
 
@@ -123,9 +129,9 @@ export function withPreviousStats(
   previous: readonly MemberStatus[] = [],
 ): readonly MemberStatus[] {
   return rows.map((current) => {
-    const before = previous.find(({ name }) => name === current.name);
-    if (before?.phase !== "Running" || current.phase !== "Running") return current;
-    const { dbSizeBytes, dbSizeInUseBytes, volumeFreeBytes, revision, raftIndex } = before;
+    const previousRow = previous.find(({ name }) => name === current.name);
+    if (previousRow?.phase !== "Running" || current.phase !== "Running") return current;
+    const { dbSizeBytes, dbSizeInUseBytes, volumeFreeBytes, revision, raftIndex } = previousRow;
     return {
       ...current,
       ...(dbSizeBytes !== undefined && { dbSizeBytes }),

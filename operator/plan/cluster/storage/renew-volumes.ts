@@ -42,14 +42,14 @@ export function renewVolumes(observation: QuorateObservation): Decision | undefi
     return wait(
       "RenewingVolume",
       `waiting to replace the volume of ${name}: ${precondition}`,
-      RETRY_MS.process,
+      RETRY_MS.memberProcess,
       renewing,
     );
   const message = `replacing the volume of ${name}, because ${next.cause}; ${String(others.length)} more to replace`;
   return (
     defragmentToFit(observation, renewing, observation.cluster.newQuotaBytes) ??
     moveLeader(observation, next.voter.id, "RenewingVolume", renewing) ??
-    remove(observation, next, renewing, message)
+    removeVoter(observation, next, renewing, message)
   );
 }
 
@@ -57,7 +57,7 @@ export function renewVolumes(observation: QuorateObservation): Decision | undefi
  * Removes the voter. Recording the phase RemoveMember first takes the pod out of the client Service, and starts the
  * time limit for the new volume.
  */
-function remove(
+function removeVoter(
   observation: QuorateObservation,
   { voter, ordinal }: Candidate,
   renewing: Operation,
@@ -68,7 +68,7 @@ function remove(
   const startedMs = hasBegun ? renewing.startedMs : observation.nowMs;
   const removing = { ...renewing, phase: "RemoveMember", memberId: voter.id, startedMs } as const;
   return !hasBegun || isDraining(observation, ordinal)
-    ? wait("RenewingVolume", message, RETRY_MS.process, removing)
+    ? wait("RenewingVolume", message, RETRY_MS.memberProcess, removing)
     : act({ kind: "RemoveMember", memberId: voter.id, ordinal }, "RenewingVolume", message, removing);
 }
 

@@ -23,7 +23,7 @@ export function replaceStatefulSet(observation: QuorateObservation): Decision | 
   if (sizeProblem !== undefined) return undefined;
   // If a StatefulSet adopts a pod while the StatefulSet is being deleted, Kubernetes deletes that pod too.
   if (!statefulSet.templateObserved || observation.pods.some(isRunningOrphan))
-    return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));
+    return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.memberProcess));
   return keepingOperation(observation, act({ kind: "DeleteStatefulSet" }, "ApplyingObjects", MESSAGE));
 }
 
@@ -34,15 +34,15 @@ export function replaceStatefulSet(observation: QuorateObservation): Decision | 
 export function adoptPods(observation: Observation): Decision | undefined {
   const { statefulSet, pods } = observation;
   if (statefulSet?.isOrphaning === true)
-    return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));
+    return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.memberProcess));
   if (statefulSet || !pods.some(isRunningOrphan)) return undefined;
   const replicas = Math.max(...pods.map(({ ordinal }) => ordinal)) + 1;
   return keepingOperation(observation, act({ kind: "ScaleStatefulSet", replicas }, "ApplyingObjects", MESSAGE));
 }
 
 /** Whether a pod of this cluster would outlive it, because no StatefulSet owns the pod. */
-export function isRunningOrphan({ isOrphan, isFormer, terminating }: Pod): boolean {
-  return isOrphan === true && isFormer !== true && !terminating;
+export function isRunningOrphan({ isOrphan, isForFormerData, terminating }: Pod): boolean {
+  return isOrphan === true && isForFormerData !== true && !terminating;
 }
 
 function keepingOperation(observation: Observation, decision: Decision): Decision | undefined {

@@ -1,6 +1,6 @@
 import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import { ordinalOfPod } from "../../../types/names.ts";
-import { isAtLeast } from "../../../types/version-order.ts";
+import { isVersionAtLeast } from "../../../types/version-order.ts";
 import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Member, Observation } from "../observation.ts";
@@ -8,12 +8,12 @@ import type { SourceMember, TakeOver } from "./observed-takeover.ts";
 import { sourceMemberProblem, sourceMembers } from "./source-members.ts";
 
 /** Earlier releases can have wrong member rows in their store (etcd issues 19557 and 20793), which a new member would load. */
-const OLDEST_ETCD = "3.5.26";
+const MIN_ETCD_VERSION = "3.5.26";
 /** A learner whose quota is too small raises NOSPACE in the source too. */
-const QUOTA_PER_DATABASE = 1.5;
+const MIN_QUOTA_TO_DB_SIZE_RATIO = 1.5;
 const IMPORT_ADVICE = 'use "kubectl kvorum import" instead';
 
-type Running = Extract<SourceMember, { readonly kind: "Running" }>;
+type RunningSourceMember = Extract<SourceMember, { readonly kind: "Running" }>;
 
 /** Begins the takeover if the source and the spec allow it. If they do not, the source is left unchanged. */
 export function beginTakeOver(observation: Observation, takeOver: TakeOver): Decision {
@@ -23,7 +23,7 @@ export function beginTakeOver(observation: Observation, takeOver: TakeOver): Dec
   );
   const refusal =
     members.map((member) => memberRefusal(observation, member)).find((problem) => problem !== undefined) ??
-    takeOver.trouble ??
+    takeOver.accessProblem ??
     versionRefusal(takeOver, running) ??
     specRefusal(observation, takeOver, running);
   const [first] = running;
@@ -35,8 +35,8 @@ export function beginTakeOver(observation: Observation, takeOver: TakeOver): Dec
 }
 
 function memberRefusal({ cluster }: Observation, member: Member): string | undefined {
-  const { name, isLearner, peerUrls = [], isNeighbor } = member;
-  if (isNeighbor !== true)
+  const { name, isLearner, peerUrls = [], hasNamespacePeerUrls } = member;
+  if (hasNamespacePeerUrls !== true)
     return `${name} has the peer URL ${peerUrls.join(",")}, which is not a plain URL of a Service in this namespace: ${IMPORT_ADVICE}`;
   if (peerUrls.some((url) => ordinalOfPod(cluster.name, new URL(url).hostname.split(".")[0] ?? "") !== undefined))
     return `${name} has the name of one of this cluster's pods and volumes: give the EtcdCluster another name`;
@@ -44,24 +44,29 @@ function memberRefusal({ cluster }: Observation, member: Member): string | undef
   return sourceMemberProblem(member);
 }
 
-function versionRefusal({ release }: TakeOver, running: readonly Running[]): string | undefined {
+function versionRefusal({ release }: TakeOver, running: readonly RunningSourceMember[]): string | undefined {
   for (const { etcdVersion } of running) {
-    if (!isAtLeast(etcdVersion, OLDEST_ETCD))
-      return isAtLeast(etcdVersion, "3.5")
-        ? `it runs etcd ${etcdVersion}, and a takeover needs ${OLDEST_ETCD} or newer: ${IMPORT_ADVICE}`
+    if (!isVersionAtLeast(etcdVersion, MIN_ETCD_VERSION))
+      return isVersionAtLeast(etcdVersion, "3.5")
+        ? `it runs etcd ${etcdVersion}, and a takeover needs ${MIN_ETCD_VERSION} or newer: ${IMPORT_ADVICE}`
         : `it runs etcd ${etcdVersion}: upgrade it to 3.5, and then ${IMPORT_ADVICE}`;
-    if (isAtLeast(etcdVersion, "3.8")) return `it runs etcd ${etcdVersion}, which is newer than the members can be`;
+    if (isVersionAtLeast(etcdVersion, "3.8"))
+      return `it runs etcd ${etcdVersion}, which is newer than the members can be`;
   }
-  const needed = running.every(({ etcdVersion }) => isAtLeast(etcdVersion, "3.7")) ? "v3.7" : "v3.6";
+  const needed = running.every(({ etcdVersion }) => isVersionAtLeast(etcdVersion, "3.7")) ? "v3.7" : "v3.6";
   return release === needed ? undefined : `set spec.server.compatibility to ${needed}, to match the etcd`;
 }
 
-function specRefusal({ cluster }: Observation, takeOver: TakeOver, running: readonly Running[]): string | undefined {
+function specRefusal(
+  { cluster }: Observation,
+  takeOver: TakeOver,
+  running: readonly RunningSourceMember[],
+): string | undefined {
   if (!takeOver.hasTlsMode || cluster.tls.mode === "Required")
     return "set spec.tls.mode to Optional, because the etcd's members have no certificates";
   if (takeOver.hasAuth === true && cluster.tls.mode === "Disabled")
     return "set spec.tls.mode to Optional: the etcd has authentication enabled, and the operator logs in with a certificate";
-  const bytes = Math.ceil(QUOTA_PER_DATABASE * Math.max(0, ...running.map(({ dbSize }) => dbSize)));
+  const bytes = Math.ceil(MIN_QUOTA_TO_DB_SIZE_RATIO * Math.max(0, ...running.map(({ dbSize }) => dbSize)));
   if (takeOver.quotaBytes < bytes)
     return `the quota must be at least ${String(Math.ceil(bytes / 2 ** 20))}Mi, which is 1.5 times the etcd's database: raise spec.storage.size or spec.server.quotaBackendBytes`;
   return sizeRefusal(cluster.desired, running.length);

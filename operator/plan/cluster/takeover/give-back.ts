@@ -11,14 +11,14 @@ import { UNRESPONSIVE_LIMIT_MS, sourceMemberProblem, sourceMembers } from "./sou
  * claims.
  */
 export function giveBack(observation: QuorateObservation): Decision {
-  const stopping = (): Decision | undefined => {
+  const awaitCleanup = (): Decision | undefined => {
     const hasLeftovers = observation.pods.length > 0 || observation.claims.some(({ isOwned }) => isOwned);
     return hasLeftovers ? wait("GivingBack", "waiting for the pods and PVCs to be deleted", RETRY_MS.pod) : undefined;
   };
   return (
     leaveSource(observation, "start them again") ??
     discardVolumes(observation) ??
-    stopping() ??
+    awaitCleanup() ??
     endTakeOver("GivenBack")
   );
 }
@@ -36,12 +36,12 @@ function discardVolumes(observation: QuorateObservation): Decision | undefined {
  */
 export function giveBackBeforeDeletion(observation: Observation): Decision | undefined {
   const { takeOver, cluster, members, pods, nowMs } = observation;
-  if (takeOver?.isBegun !== true || !cluster.deletion) return undefined;
+  if (takeOver?.hasBegun !== true || !cluster.deletion) return undefined;
   if (!members && pods.length === 0) return endTakeOver("GivenBack");
-  if (takeOver.goal === "Finish" && !hasMajority(observation, ({ source }) => source?.kind !== "Silent")) {
+  if (takeOver.goal === "Finish" && !hasSourceMajority(observation, ({ source }) => source?.kind !== "Silent")) {
     const waiting = operationFor(observation, "Delete", "the source");
     if (nowMs - waiting.startedMs >= UNRESPONSIVE_LIMIT_MS) return endTakeOver("Finished");
-    return wait("TakingOver", "making sure that the etcd's members have stopped", RETRY_MS.process, waiting);
+    return wait("TakingOver", "making sure that the etcd's members have stopped", RETRY_MS.memberProcess, waiting);
   }
   const remedy =
     "repair them, or stop them and set spec.bootstrap.takeOver.goal to Finish to delete the cluster without giving back";
@@ -67,7 +67,7 @@ export function endTakeOver(phase: "Finished" | "GivenBack"): Decision {
   return act({ kind: "EndTakeOver", phase }, "GivingBack", "the etcd has only its own members again");
 }
 
-function hasMajority(observation: Observation, predicate: (voter: Member) => boolean): boolean {
+function hasSourceMajority(observation: Observation, predicate: (voter: Member) => boolean): boolean {
   const voters = sourceMembers(observation).filter(({ isLearner }) => !isLearner);
   return voters.filter(predicate).length >= majority(voters.length);
 }
@@ -78,13 +78,13 @@ function hasMajority(observation: Observation, predicate: (voter: Member) => boo
  */
 function leaveSource(observation: QuorateObservation, remedy: string): Decision | undefined {
   const rank = (member: Member): number => Number(!member.isLearner) + Number(isHealthy(observation, member));
-  const [leaver] = observation.members
+  const [memberToRemove] = observation.members
     .flatMap((member) => (member.ordinal === undefined ? [] : [{ ...member, ordinal: member.ordinal }]))
     .toSorted((a, b) => rank(a) - rank(b) || b.ordinal - a.ordinal);
-  if (!leaver) return undefined;
+  if (!memberToRemove) return undefined;
   const source = sourceMembers(observation);
   const transferee = source.find((member) => !member.isLearner && isHealthy(observation, member));
-  if (!transferee || !hasMajority(observation, (voter) => isHealthy(observation, voter))) {
+  if (!transferee || !hasSourceMajority(observation, (voter) => isHealthy(observation, voter))) {
     const problems = source.flatMap((member) => sourceMemberProblem(member) ?? []).join("; ");
     const cause =
       source.length === 0
@@ -101,6 +101,6 @@ function leaveSource(observation: QuorateObservation, remedy: string): Decision 
     } as const;
     return act(step, "GivingBack", `transferring leadership to ${transferee.name}`);
   }
-  const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
-  return act(step, "GivingBack", `removing ${memberName(observation, leaver)} from the etcd`);
+  const step = { kind: "RemoveMember", memberId: memberToRemove.id, ordinal: memberToRemove.ordinal } as const;
+  return act(step, "GivingBack", `removing ${memberName(observation, memberToRemove)} from the etcd`);
 }

@@ -8,9 +8,9 @@ import type { TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.t
 export interface TakeOver {
   readonly goal: TakeOverSpec["goal"];
   /** Whether the status records the takeover. Until it does, nothing in the source has been changed. */
-  readonly isBegun: boolean;
+  readonly hasBegun: boolean;
   /** Why the operator cannot list the source's members, or cannot log in there. */
-  readonly trouble?: string;
+  readonly accessProblem?: string;
   /** Whether the source has authentication enabled. Set only before the takeover begins. */
   readonly hasAuth?: boolean;
   /** The settings that this cluster's members get. */

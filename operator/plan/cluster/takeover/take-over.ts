@@ -4,7 +4,7 @@ import { adopt } from "../lifecycle/adopt.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt, hasFreshVolume, currentLeader, memberName, podAt } from "../member-pod.ts";
 import { changeMembership, type RuleOverrides } from "../membership/change-membership.ts";
-import { clusterIdentity } from "../membership/cluster-identity.ts";
+import { blockOnClusterIdMismatch } from "../membership/cluster-identity.ts";
 import { holdsRemovedData } from "../membership/recycle.ts";
 import { repair } from "../membership/repair.ts";
 import { grow, shrink } from "../membership/replicas.ts";
@@ -25,7 +25,7 @@ export function takeOver(observation: Observation): Decision | undefined {
   const { takeOver: request, cluster, members } = observation;
   if (!request) return undefined;
   const shouldGiveBack = request.goal === "GiveBack" || cluster.desired === 0;
-  if (!request.isBegun) {
+  if (!request.hasBegun) {
     if (cluster.desired === 0) return undefined;
     const message =
       "the etcd has only its own members: delete this EtcdCluster, or set spec.bootstrap.takeOver.goal to Hold";
@@ -33,10 +33,10 @@ export function takeOver(observation: Observation): Decision | undefined {
       ? { step: { kind: "None" }, reason: "GivenBack", message }
       : (adopt(observation) ?? beginTakeOver(observation, request));
   }
-  const mismatch = clusterIdentity(observation);
+  const mismatch = blockOnClusterIdMismatch(observation);
   if (mismatch) return mismatch;
   if (!members) {
-    const message = `no member has a quorum${request.trouble === undefined ? "" : ` (${request.trouble})`}: start the members that are down`;
+    const message = `no member has a quorum${request.accessProblem === undefined ? "" : ` (${request.accessProblem})`}: start the members that are down`;
     return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.recorded.operation);
   }
   const quorate = { ...observation, members };
@@ -58,7 +58,12 @@ function removeStopped(observation: QuorateObservation, { goal }: TakeOver): Dec
   const name = stopped.name === "" ? leaving.target : stopped.name;
   const decision =
     observation.nowMs - leaving.startedMs < UNRESPONSIVE_LIMIT_MS
-      ? wait("TakingOver", `${name} does not respond, and is removed if that lasts for 15 s`, RETRY_MS.process, leaving)
+      ? wait(
+          "TakingOver",
+          `${name} does not respond, and is removed if that lasts for 15 s`,
+          RETRY_MS.memberProcess,
+          leaving,
+        )
       : act(
           { kind: "RemoveMember", memberId: stopped.id, ordinal: undefined },
           "TakingOver",
@@ -135,7 +140,7 @@ function takeLeadership(observation: QuorateObservation): Decision | undefined {
   const leader = currentLeader(observation);
   // The lowest ordinal leaves last when the cluster is scaled down afterwards.
   const [transferee] = ownHealthyVoters(observation).toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
-  if (!leader) return wait("TakingOver", "waiting for a leader to be elected", RETRY_MS.process);
+  if (!leader) return wait("TakingOver", "waiting for a leader to be elected", RETRY_MS.memberProcess);
   if (leader.ordinal !== undefined || transferee?.ordinal === undefined) return undefined;
   const step = {
     kind: "MoveLeader",

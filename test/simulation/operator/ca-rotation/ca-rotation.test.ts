@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import * as rotation from "../../../../operator/plan/tls/ca-rotation.ts";
 import {
   CERTIFICATE_LIFETIME_MS,
-  INTRODUCTION_MS,
+  CA_INTRODUCTION_MS,
   MIN_REMAINING_VALIDITY_MS,
 } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import { exploreTrust } from "./explore-trust.ts";
@@ -49,7 +49,7 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     SIGNED_TOO_EARLY,
     {
       activeSigner: (cas, nowMs) =>
-        nowMs >= cas.current.trustedSinceMs + INTRODUCTION_MS / 2 ? cas.current : rotation.activeSigner(cas, nowMs),
+        nowMs >= cas.current.trustedSinceMs + CA_INTRODUCTION_MS / 2 ? cas.current : rotation.activeSigner(cas, nowMs),
     },
   ],
   [
@@ -104,7 +104,7 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     {
       renewalMs: (cas, leaf, nowMs) =>
         cas && !leaf.issuers.includes(cas.current.id)
-          ? Math.min(leaf.endMs, cas.current.trustedSinceMs + INTRODUCTION_MS)
+          ? Math.min(leaf.endMs, cas.current.trustedSinceMs + CA_INTRODUCTION_MS)
           : rotation.renewalMs(cas, leaf, nowMs),
     },
   ],

@@ -1,4 +1,4 @@
-import { CERTIFICATE_LIFETIME_MS, DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
+import { CERTIFICATE_LIFETIME_MS, SECRET_DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import {
   accepts,
   possibleEvents,
@@ -52,7 +52,7 @@ export function exploreTrust(rules: Rules, maxEvents: number): { readonly states
  * rotation completes within three years. Returns the violation, if any.
  */
 function checkLiveness(rules: Rules, from: TrustWorld): string | undefined {
-  let world = applyDueWrites(rules, advanceTime(applyDueWrites(rules, from), DELIVERY_MS));
+  let world = applyDueWrites(rules, advanceTime(applyDueWrites(rules, from), SECRET_DELIVERY_MS));
   if (world.needsHost) return "a host name is never added to the certificate";
   while (world.cas && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_LIFETIME_MS) {
     const { cas, nowMs } = world;

@@ -4,7 +4,7 @@ import {
   CA_LIFETIME_MS,
   CERTIFICATE_LIFETIME_MS,
   DAY_MS,
-  DELIVERY_MS,
+  SECRET_DELIVERY_MS,
   MIN_REMAINING_VALIDITY_MS,
 } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 
@@ -67,7 +67,7 @@ export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transi
     ["the members get a new host name", { ...world, needsHost: true }],
     // The last Secret is never deleted, because deleting all of them is how a user deliberately revokes all trust.
     ...(existingSecrets(world).length > 1 ? deletions : []),
-    ["ten minutes pass", advanceTime(world, DELIVERY_MS)],
+    ["ten minutes pass", advanceTime(world, SECRET_DELIVERY_MS)],
     ...[80, 100, 290, 350, 4000].map((days): Transition => [
       `${String(days)} days pass`,
       advanceTime(world, days * DAY_MS),
@@ -170,9 +170,9 @@ function checkEarlySigning(world: TrustWorld, leaf: Leaf, former: Leaf | undefin
   const { nowMs, cas, urgentCAs } = world;
   if (leaf.issuers.some((id) => former?.issuers.includes(id))) return undefined;
   const isUrgent = isExpiring(cas?.predecessor, nowMs) || leaf.issuers.some((id) => urgentCAs.includes(id));
-  if (isUrgent && (!former || former.endMs <= nowMs + DELIVERY_MS)) return undefined;
+  if (isUrgent && (!former || former.endMs <= nowMs + SECRET_DELIVERY_MS)) return undefined;
   const inUse = validVersions(world).filter(
-    ({ replacedMs }) => replacedMs > nowMs - (isUrgent ? DELIVERY_MS : MAX_STALE_MS),
+    ({ replacedMs }) => replacedMs > nowMs - (isUrgent ? SECRET_DELIVERY_MS : MAX_STALE_MS),
   );
   return inUse.every((secret) => accepts(secret, leaf)) ? undefined : "an authority signs before it is trusted";
 }

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/template-fit.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
+import { MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator-objects.ts";
 import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
@@ -75,7 +75,7 @@ describe("limits that do not fit the data or the volumes", () => {
     "the operator computes the same index limit as the server for %i MiB",
     (mebibytes) => {
       const bytes = mebibytes * MEBIBYTE;
-      expect(indexLimitBytes(bytes)).toBe(storeLimits(bytes, true).dataMemoryBytes * INDEX_SHARE);
+      expect(indexLimitBytes(bytes)).toBe(storeLimits(bytes, true).dataMemoryBytes * MAX_INDEX_SHARE);
     },
   );
 });

@@ -90,7 +90,7 @@ test("a cluster from an earlier release keeps its object names and its pods", as
   const { metadata } = simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
   const cluster = { ...etcdCluster({ replicas: 3, ...PLAIN }), metadata: { ...metadata, namespace: NAMESPACE } };
   // Create the objects as an earlier operator release did.
-  const set = statefulSet(cluster, PLATFORM, { replicas: 3, preserved: { account: "x" } });
+  const set = statefulSet(cluster, PLATFORM, { replicas: 3, preserved: { serviceAccountName: "x" } });
   simulation.objects.create("statefulSets", set);
   simulation.objects.create("serviceAccounts", serviceAccount(cluster, "x"));
   simulation.objects.create("disruptionBudgets", podDisruptionBudget(cluster, "x", 3) ?? {});

@@ -86,9 +86,14 @@ export class SimulatedMembers {
 
   /** The clients through which the operator calls the members. */
   get clients(): EndpointClients {
-    const of = (...endpoints: readonly string[]): object => this.#client(endpoints);
+    const clientFor = (...endpoints: readonly string[]): object => this.#client(endpoints);
     const secured = (...endpoints: readonly string[]): object => this.#client(endpoints, true);
-    const clients = { of, withTls: () => ({ of: secured }), withLogin: () => ({ of }), close: () => {} };
+    const clients = {
+      clientFor,
+      withTls: () => ({ clientFor: secured }),
+      withLogin: () => ({ clientFor }),
+      close: () => {},
+    };
     return clients as unknown as EndpointClients;
   }
 

@@ -89,7 +89,7 @@ export class SimulatedOperator {
       clock,
       isLeader: () => true,
     };
-    dependencies.clusterMetrics.setExternal(() => externalSamples(dependencies));
+    dependencies.clusterMetrics.setExternalSampleSource(() => externalSamples(dependencies));
     return new SimulatedOperator(kube, connection, dependencies);
   }
 

@@ -32,7 +32,7 @@ function filledMachine(): TestMachine {
 function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins): Node {
   const holdReads = () => ({
     release: pins.pin(),
-    isBlockingOthers: () => pins.isAwaited,
+    isBlockingOthers: () => pins.hasWaiters,
     run: async <T>(work: Fetching<T>) => member.run(work),
   });
   const components = {

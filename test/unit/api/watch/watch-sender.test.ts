@@ -21,8 +21,8 @@ test("events that wait for memory budget are counted, shared ones once, and thei
     expect(sender.hasMemoryBudget).toBe(false);
     await sending;
   });
-  expect(memory.ledger.heldBytes).toBe(101_200);
+  expect(memory.ledger.chargedBytes).toBe(101_200);
   account.setBuffered(0, 0);
   await Promise.all(sent);
-  expect(memory.ledger.heldBytes).toBe(0);
+  expect(memory.ledger.chargedBytes).toBe(0);
 });

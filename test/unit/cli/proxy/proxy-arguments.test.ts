@@ -21,7 +21,7 @@ test("accepts flags before and after start, as --flag value or --flag=value", ()
   );
   expect(flags.list("endpoints")).toEqual(["a:1", "b:2", "c:3"]);
   expect(flags.number("retry-delay")).toBe(3000);
-  expect(flags.isSet("insecure-discovery")).toBe(true);
+  expect(flags.isEnabled("insecure-discovery")).toBe(true);
   expect(flags.text("listen-addr")).toBe("127.0.0.1:23790");
 });
 

@@ -33,7 +33,7 @@ const CASE_BY_DIFFERENCE: Readonly<Record<FlagRow, Case>> = {
     RUNS,
     { ...USAGE_ERROR, ...refusedWith("removed with --compatibility=3.7") },
   ],
-  refusesBothNames: [
+  rejectsFlagWithAlias: [
     "--watch-progress-notify-interval=7s --experimental-watch-progress-notify-interval=5s",
     refusedWith("at the same time"),
     { config: { watchProgressNotifyIntervalMs: 7000 }, warnings: warningWith("is ignored, because") },
@@ -43,12 +43,12 @@ const CASE_BY_DIFFERENCE: Readonly<Record<FlagRow, Case>> = {
     refusedWith('Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'),
     refusedWith('Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"'),
   ],
-  unknownGates: [
+  unsupportedFeatureGates: [
     "--feature-gates=PriorityRequest=true",
     USAGE_ERROR,
     { config: { featureGates: { PriorityRequest: true } } },
   ],
-  advertisesSockets: ["--advertise-client-urls=unix:///run/etcd.sock", { kind: "refused" }, RUNS],
+  canAdvertiseUnixSockets: ["--advertise-client-urls=unix:///run/etcd.sock", { kind: "refused" }, RUNS],
 };
 
 test.each<Case>([

@@ -40,7 +40,7 @@ class AutoAdvancingClock extends ManualClock {
 /** Joins a cluster that lists these members, either as `joinsAs` or as the member that has this member's peer URLs. */
 function join(
   members: readonly RemoteMember[],
-  joinsAs?: InitialCluster["joinsAs"],
+  expectedIdentity?: InitialCluster["expectedIdentity"],
   sameUrls?: SameUrls,
   readable: readonly RemoteMember[] = [],
   initialMembers: InitialCluster["members"] = [
@@ -63,7 +63,7 @@ function join(
     selfName: "x-1",
     token: "t",
     members: initialMembers,
-    joinsAs,
+    expectedIdentity,
   };
   return bootstrapExisting(cluster, { calls, logger, sameUrls, clock: new AutoAdvancingClock() });
 }

@@ -4,7 +4,11 @@ import { expect, test } from "vitest";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { discardReplaced, finishReplacement, replaceData } from "../../../../server/data-dir/restore/replacement.ts";
+import {
+  discardReplacedData,
+  finishReplacement,
+  replaceData,
+} from "../../../../server/data-dir/restore/replacement.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 function write(folder: string, names: readonly string[], content: string): void {
@@ -39,9 +43,9 @@ test("new data replaces the old data, which is kept aside until a member serves"
   expect(await finishReplacement(nodeDisk, folder)).toBe(false);
   await replaceData(nodeDisk, folder, { keepsFormer: true });
   expectReplaced(root);
-  expect(await discardReplaced(nodeDisk, folder)).toBe(true);
+  expect(await discardReplacedData(nodeDisk, folder)).toBe(true);
   expect(namesIn(root)).toEqual(["lock", "lost+found", "member", "restored.json"]);
-  expect(await discardReplaced(nodeDisk, folder)).toBe(false);
+  expect(await discardReplacedData(nodeDisk, folder)).toBe(false);
 });
 
 test.each([true, false])(

@@ -13,7 +13,7 @@ const contents: FoundLog["contents"] = {
   selfId: 1n,
   clusterId: 2n,
   markers: [{ index: 0, term: 0, confState: undefined }],
-  hasBegun: true,
+  hasTerm: true,
   firstIndex: 0,
   lastIndex: 20,
   termAt: (index) => (index > 20 ? undefined : 5),
@@ -27,7 +27,7 @@ const survey: DataSurvey = {
   walFolder: "/wal",
   log,
   store,
-  logElsewhere: undefined,
+  alternateWalFolder: undefined,
 };
 const snapshotMarker = { index: 10, term: 5, confState: undefined };
 
@@ -37,7 +37,7 @@ describe("the check of the data directory at startup", () => {
     ["a WAL and a store of the same member", {}, "resume"],
     [
       "an empty WAL without a store",
-      { store: undefined, log: { identity, contents: { ...contents, hasBegun: false } } },
+      { store: undefined, log: { identity, contents: { ...contents, hasTerm: false } } },
       "begin",
     ],
     [
@@ -53,7 +53,7 @@ describe("the check of the data directory at startup", () => {
     ],
     [
       "a store whose WAL is in another directory",
-      { log: undefined, logElsewhere: "/logs/a" },
+      { log: undefined, alternateWalFolder: "/logs/a" },
       /start with --wal-dir=\/logs\/a$/,
     ],
     [

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { MAX_WAITING, WorkerPasswordHasher } from "../../../../server/host/credentials/password-hasher.ts";
+import { MAX_WAITERS, WorkerPasswordHasher } from "../../../../server/host/credentials/password-hasher.ts";
 import { goldenFile } from "../../../support/golden.ts";
 import { text } from "../../../support/test-machine.ts";
 
@@ -59,7 +59,7 @@ test("hashing does not block the event loop", async () => {
 test("skips abandoned requests, and rejects new ones while the queue is full", async () => {
   const hasher = createHasher(10);
   const hash = await hasher.hash("password");
-  const comparisons = Array.from({ length: MAX_WAITING }, (_, index) =>
+  const comparisons = Array.from({ length: MAX_WAITERS }, (_, index) =>
     hasher.matches("password", hash, () => index === 0),
   );
   // Attach the handlers immediately. If hashing takes a second, these requests are rejected before the first one

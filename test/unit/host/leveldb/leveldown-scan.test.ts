@@ -106,7 +106,7 @@ test("aborts a scan that would have to retain more than 128 MiB", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
   const value = new Uint8Array(1024 * 1024);
-  for (let index = 0; index < 128; index++) scan.history.keep(String(index), value);
+  for (let index = 0; index < 128; index++) scan.history.savePreviousValue(String(index), value);
   await store.write([{ key: Buffer.from("a"), value }], UNSYNCED);
   await expect(scan.next(1)).rejects.toThrow(ScanAbortedError);
   expect(scan.history.bytes).toBe(0);

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import {
   CHAIN_CHECKS,
   verifyChain,
-  CLIENT,
-  SERVER,
+  CLIENT_AUTH,
+  SERVER_AUTH,
   type ChainChecks,
 } from "../../../../server/host/x509/certificate-chain.ts";
 import { readCertificate, type Certificate } from "../../../../server/host/x509/certificate.ts";
@@ -26,8 +26,8 @@ async function verifyCase(testCase: CertificateCase, checks?: ChainChecks) {
   const presented = [chain.own, ...chain.sent].map(read);
   const rules = { trusted: chain.trusted.map(read), nowMs: Date.now(), ...(checks && { checks }) };
   return {
-    asClient: verifyChain(presented, { ...rules, purpose: CLIENT }),
-    asServer: verifyChain(presented, { ...rules, purpose: SERVER }),
+    asClient: verifyChain(presented, { ...rules, purpose: CLIENT_AUTH }),
+    asServer: verifyChain(presented, { ...rules, purpose: SERVER_AUTH }),
   };
 }
 

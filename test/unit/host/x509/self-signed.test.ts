@@ -3,7 +3,7 @@ import { readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeClock } from "../../../../server/host/node-clock.ts";
-import { selfSigned } from "../../../../server/host/x509/self-signed.ts";
+import { ensureSelfSignedCertificate } from "../../../../server/host/x509/self-signed.ts";
 import { peerCalls } from "../../../../server/transport/peer-calls.ts";
 import { PeerClient } from "../../../../server/transport/peer-client.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
@@ -12,7 +12,7 @@ import { connectedPair, heartbeat, silentLogger } from "../../../support/peer-me
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 function createCertificate(folder: string, validityYears = 1) {
-  return selfSigned({
+  return ensureSelfSignedCertificate({
     folder,
     hosts: ["127.0.0.1", "localhost", "::1", ""],
     validityYears,

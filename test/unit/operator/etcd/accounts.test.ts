@@ -27,14 +27,14 @@ test("creates, changes and deletes a user and its role, and every change is idem
   const change = (...changes: readonly AccountChange[]) => changeAccount(client, NAMES, [...changes, ...changes]);
   expect(await readAccount(client, NAMES)).toEqual(NO_ACCOUNT);
   const grants = PERMISSIONS.map((permission) => ({ kind: "Grant", permission }) as const);
-  const grantRole = { kind: "GiveRole", role: NAMES.role } as const;
+  const grantRole = { kind: "GrantRole", role: NAMES.role } as const;
   expect(await change({ kind: "AddRole" }, ...grants, { kind: "AddUser" }, grantRole)).toEqual(SUCCESS);
   const account = { permissions: PERMISSIONS.toReversed(), roles: [NAMES.role] };
   expect(await readAccount(client, NAMES)).toEqual({ ok: true, value: account });
 
-  expect(await change({ kind: "GiveRole", role: "nobody's" })).toMatchObject({ failure: { kind: "NotFound" } });
+  expect(await change({ kind: "GrantRole", role: "nobody's" })).toMatchObject({ failure: { kind: "NotFound" } });
   const revocations = keyPermissions([SHOP_KEYS]).map((permission) => ({ kind: "Revoke", permission }) as const);
-  expect(await change(...revocations, { kind: "TakeRole", role: NAMES.role })).toEqual(SUCCESS);
+  expect(await change(...revocations, { kind: "RevokeRole", role: NAMES.role })).toEqual(SUCCESS);
   expect(await readAccount(client, NAMES)).toEqual({
     ok: true,
     value: { permissions: keyPermissions([{ access: "Read", key: "/motd" }]), roles: [] },

@@ -226,23 +226,23 @@ test.each(["", "xyz", "0x12", "12345678901234567"])(
 test("reuses the client for the same endpoints, and creates a new one for a different certificate", () => {
   const clients = new EndpointClients();
   onTestFinished(() => clients.close());
-  const singleEndpoint = clients.of("10.0.0.1:2379");
-  const twoEndpoints = clients.of("10.0.0.1:2379", "10.0.0.2:2379");
-  expect(clients.of("10.0.0.1:2379")).toBe(singleEndpoint);
+  const singleEndpoint = clients.clientFor("10.0.0.1:2379");
+  const twoEndpoints = clients.clientFor("10.0.0.1:2379", "10.0.0.2:2379");
+  expect(clients.clientFor("10.0.0.1:2379")).toBe(singleEndpoint);
   expect(twoEndpoints).not.toBe(singleEndpoint);
-  const secured = clients.withTls({ version: "1" }).of("10.0.0.1:2379");
+  const secured = clients.withTls({ version: "1" }).clientFor("10.0.0.1:2379");
   expect(secured).not.toBe(singleEndpoint);
-  expect(clients.withTls({ version: "1" }).of("10.0.0.1:2379")).toBe(secured);
-  expect(clients.withTls({ version: "2" }).of("10.0.0.1:2379")).not.toBe(secured);
+  expect(clients.withTls({ version: "1" }).clientFor("10.0.0.1:2379")).toBe(secured);
+  expect(clients.withTls({ version: "2" }).clientFor("10.0.0.1:2379")).not.toBe(secured);
 });
 
 test("evicts the least recently used client when there are more than 512", () => {
   const clients = new EndpointClients();
   onTestFinished(() => clients.close());
-  const first = clients.of("10.0.0.1:1");
-  const second = clients.of("10.0.0.1:2");
-  expect(clients.of("10.0.0.1:1")).toBe(first);
-  for (let port = 3; port <= 513; port++) clients.of(`10.0.0.1:${String(port)}`);
-  expect(clients.of("10.0.0.1:1")).toBe(first);
-  expect(clients.of("10.0.0.1:2")).not.toBe(second);
+  const first = clients.clientFor("10.0.0.1:1");
+  const second = clients.clientFor("10.0.0.1:2");
+  expect(clients.clientFor("10.0.0.1:1")).toBe(first);
+  for (let port = 3; port <= 513; port++) clients.clientFor(`10.0.0.1:${String(port)}`);
+  expect(clients.clientFor("10.0.0.1:1")).toBe(first);
+  expect(clients.clientFor("10.0.0.1:2")).not.toBe(second);
 });

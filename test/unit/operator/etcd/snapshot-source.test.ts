@@ -58,8 +58,8 @@ test("falls back to the leader, and excludes learners and unhealthy members", as
 });
 
 test("the Alone preference accepts a member without a quorum, and a learner", async () => {
-  expect(ids(await find([{ id: 2n, leader: 0n, isUnhealthy: true }], "Alone"))).toEqual(["2"]);
-  expect(ids(await find([{ id: 3n, isLearner: true }], "Alone"))).toEqual(["3"]);
+  expect(ids(await find([{ id: 2n, leader: 0n, isUnhealthy: true }], "AllowWithoutQuorum"))).toEqual(["2"]);
+  expect(ids(await find([{ id: 3n, isLearner: true }], "AllowWithoutQuorum"))).toEqual(["3"]);
 });
 
 test("if no member can provide a snapshot, the error gives the reason for each one", async () => {

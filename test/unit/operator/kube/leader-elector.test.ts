@@ -66,7 +66,7 @@ async function advanceTime(ms: number, stepMs = 500): Promise<void> {
   }
 }
 
-const holders = () => candidates.filter(({ elector }) => elector.isHolding());
+const holders = () => candidates.filter(({ elector }) => elector.isLeader());
 const holderInLease = () =>
   (harness.kube.store.find(leaseTarget)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
 
@@ -74,7 +74,7 @@ describe("an election", () => {
   test("with one candidate elects it at once, and it renews the Lease with one call every two seconds", async () => {
     const a = startCandidate("a");
     await advanceTime(0);
-    await harness.until("the lease", () => a.elector.isHolding());
+    await harness.until("the lease", () => a.elector.isLeader());
     expect(harness.kube.store.get(leaseTarget)["spec"]).toMatchObject({
       holderIdentity: "a",
       leaseDurationSeconds: 15,
@@ -97,27 +97,27 @@ describe("an election", () => {
 
   test("elects the next candidate as soon as the leader shuts down gracefully", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isHolding());
+    await harness.until("a leads", () => a.elector.isLeader());
     const b = startCandidate("b");
     await advanceTime(4000);
     await a.elector.stop();
     expect(holderInLease()).toBe("");
-    expect(a.elector.isHolding()).toBe(false);
+    expect(a.elector.isLeader()).toBe(false);
     await advanceTime(2500);
-    expect(b.elector.isHolding()).toBe(true);
+    expect(b.elector.isLeader()).toBe(true);
     expect(harness.kube.store.get(leaseTarget)["spec"]).toMatchObject({ holderIdentity: "b", leaseTransitions: 1 });
     expect(a.events).toEqual(["acquired"]);
   });
 
   test("elects the next candidate after the leader crashes, but only once the Lease has expired", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isHolding());
+    await harness.until("a leads", () => a.elector.isLeader());
     const b = startCandidate("b");
     await advanceTime(2000);
     a.isPaused = true;
     a.client.close();
     await advanceTime(14_500);
-    expect(b.elector.isHolding()).toBe(false);
+    expect(b.elector.isLeader()).toBe(false);
     await advanceTime(4000);
     expect(b.events).toEqual(["acquired"]);
   });
@@ -126,14 +126,14 @@ describe("an election", () => {
 describe("a leader", () => {
   test("that resumes after a long pause detects from its clock that it has lost leadership", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isHolding());
+    await harness.until("a leads", () => a.elector.isLeader());
     const b = startCandidate("b");
     a.isPaused = true;
     await advanceTime(20_000);
-    expect(b.elector.isHolding()).toBe(true);
+    expect(b.elector.isLeader()).toBe(true);
     // No timer has run and no response has arrived since the pause, but the old leader must already refuse to act.
     expect(a.events).toEqual(["acquired"]);
-    expect(a.elector.isHolding()).toBe(false);
+    expect(a.elector.isLeader()).toBe(false);
     a.isPaused = false;
     await advanceTime(500);
     expect(a.events.at(-1)).toMatch(/^lost: /);
@@ -154,15 +154,15 @@ describe("a leader", () => {
     // `advanceTime` checks after each step that there are never two leaders.
     await advanceTime(30_000);
     expect(leader!.events.at(-1)).toBe("lost: the Lease could not be renewed for 10 s");
-    expect(leader!.elector.isHolding()).toBe(false);
-    expect(other.elector.isHolding()).toBe(true);
+    expect(leader!.elector.isLeader()).toBe(false);
+    expect(other.elector.isLeader()).toBe(true);
   });
 
   test.each(["down", "500", "429", "conflict on every write"])(
     "survives a short API server fault (%s), but not a long one",
     async (fault) => {
       const a = startCandidate("a");
-      await harness.until("a leads", () => a.elector.isHolding());
+      await harness.until("a leads", () => a.elector.isLeader());
       const injectFault = async () => {
         if (fault === "down") return harness.kube.down();
         const code = fault === "conflict on every write" ? 409 : Number(fault);
@@ -176,31 +176,31 @@ describe("a leader", () => {
       };
       await injectFault();
       await advanceTime(7000);
-      expect(a.elector.isHolding()).toBe(true);
+      expect(a.elector.isLeader()).toBe(true);
       await clearFault();
       await advanceTime(12_000);
-      expect(a.elector.isHolding()).toBe(true);
+      expect(a.elector.isLeader()).toBe(true);
       await injectFault();
       await advanceTime(11_000);
       await clearFault();
       expect(a.events.at(-1)).toBe("lost: the Lease could not be renewed for 10 s");
       await advanceTime(5000);
-      expect(a.elector.isHolding()).toBe(false);
+      expect(a.elector.isLeader()).toBe(false);
     },
   );
 
   test("keeps leadership if the response to a successful renewal is lost", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isHolding());
+    await harness.until("a leads", () => a.elector.isLeader());
     harness.kube.fail(({ verb }) => (verb === "update" ? { kind: "lost-answer" } : undefined), 1);
     await advanceTime(12_000);
-    expect(a.elector.isHolding()).toBe(true);
+    expect(a.elector.isLeader()).toBe(true);
     expect(a.events).toEqual(["acquired", "Unavailable"]);
   });
 
   test("that finds another holder in the Lease steps down at once", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isHolding());
+    await harness.until("a leads", () => a.elector.isLeader());
     harness.kube.store.mergePatch(leaseTarget, { spec: { holderIdentity: "b" } }, { manager: "b", isStatus: false });
     await advanceTime(2500);
     expect(a.events).toEqual(["acquired", "lost: b has acquired the Lease"]);
@@ -208,7 +208,7 @@ describe("a leader", () => {
 
   test("whose Lease was deleted re-creates it", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isHolding());
+    await harness.until("a leads", () => a.elector.isLeader());
     harness.kube.store.delete(leaseTarget, {});
     await advanceTime(5000);
     expect(holderInLease()).toBe("a");
@@ -226,9 +226,9 @@ test("a candidate measures the Lease's expiry by its own clock, not by timestamp
   );
   const a = startCandidate("a");
   await advanceTime(14_000);
-  expect(a.elector.isHolding()).toBe(false);
+  expect(a.elector.isLeader()).toBe(false);
   await advanceTime(4000);
-  expect(a.elector.isHolding()).toBe(true);
+  expect(a.elector.isLeader()).toBe(true);
 });
 
 /** Returns a deterministic generator of pseudorandom numbers from 0 up to, but excluding, 1. */

@@ -125,7 +125,7 @@ test("each scrape computes the external samples once", async () => {
   const external = vi.fn(() => [
     { labels: { namespace: "a", cluster: "db" }, sample: { ...sample, voters: ++voters } },
   ]);
-  new ClusterMetrics(registry).setExternal(external);
+  new ClusterMetrics(registry).setExternalSampleSource(external);
   for (const scrape of [1, 2]) {
     const lines = await series(registry, "kvorum_cluster_voters");
     expect(external).toHaveBeenCalledTimes(scrape);

@@ -294,7 +294,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "does not apply if all members serve but require a login, so one is restarted to use certificates",
         observed(3, {
-          cluster: { tls: { mode: "Disabled", isAhead: true } },
+          cluster: { tls: { mode: "Disabled", newPodsUseTls: true } },
           members: undefined,
           pods: [loginRequiredPod(0), loginRequiredPod(1), { ...loginRequiredPod(2), upToDate: false }],
         }),
@@ -303,7 +303,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "is avoided by not restarting a member that requires a login while another is unreachable",
         observed(3, {
-          cluster: { tls: { mode: "Disabled", isAhead: true } },
+          cluster: { tls: { mode: "Disabled", newPodsUseTls: true } },
           members: undefined,
           pods: [loginRequiredPod(0), unreachable(1), { ...loginRequiredPod(2), upToDate: false }],
         }),
@@ -358,7 +358,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         withLearner({
           pods: [
             pod(0),
-            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 9 * MINUTE_MS }),
+            pod(1, { process: { kind: "Starting", memberId: "m1" }, lastProgressMs: NOW_MS - 9 * MINUTE_MS }),
           ],
           recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
         }),
@@ -369,7 +369,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         withLearner({
           pods: [
             pod(0),
-            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 10 * MINUTE_MS }),
+            pod(1, { process: { kind: "Starting", memberId: "m1" }, lastProgressMs: NOW_MS - 10 * MINUTE_MS }),
           ],
           recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
         }),
@@ -508,7 +508,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "replaces the volume of a running pod that is not a member and has not responded for 10 minutes",
         observed(3, {
           members: [voter(0), voter(1)],
-          pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 10 * MINUTE_MS })],
+          pods: [pod(0), pod(1), unreachable(2, { unresponsiveSinceMs: NOW_MS - 10 * MINUTE_MS })],
         }),
         "DeleteClaim 2",
       ],
@@ -522,7 +522,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "keeps the volume of a voter that has been unreachable for a day",
-        observed(3, { pods: [pod(0), pod(1), unreachable(2, { silentSinceMs: NOW_MS - 1440 * MINUTE_MS })] }),
+        observed(3, { pods: [pod(0), pod(1), unreachable(2, { unresponsiveSinceMs: NOW_MS - 1440 * MINUTE_MS })] }),
         "Wait MemberUnhealthy",
       ],
     ],

@@ -17,7 +17,7 @@ test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(
   (reason) => {
     const backups = backupReadiness({ clusterUid: "u", backups: [], schedules: [], lastBackup: undefined });
     const decision = wait(reason, "word ".repeat(1000), 1000);
-    const { conditions } = clusterStatus(observed(3), decision, etcdCluster(), { refreshesNumbers: true, backups });
+    const { conditions } = clusterStatus(observed(3), decision, etcdCluster(), { shouldRefreshStats: true, backups });
     const { message = "" } = findCondition(conditions, "Ready") ?? {};
     expect(RUNBOOK_PAGES.get(message.split("; see docs/runbooks/")[1] ?? "")).toContain(`# ${reason}: `);
     expect(message.length).toBeLessThanOrEqual(CONDITIONS.items.properties.message.maxLength);

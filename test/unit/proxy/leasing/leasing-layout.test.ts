@@ -8,7 +8,7 @@ test("a leasing key is the prefix followed by the key", () => {
   expect(text(layout.leasingKey(bytes("a")))).toBe("l/a");
   expect(text(layout.keyOf(bytes("l/a")))).toBe("a");
   expect(layout.keyOf(bytes("m/a"))).toBe(undefined);
-  expect([text(layout.all.key), text(layout.all.rangeEnd)]).toEqual(["l/", "l0"]);
+  expect([text(layout.allLeasingKeys.key), text(layout.allLeasingKeys.rangeEnd)]).toEqual(["l/", "l0"]);
 });
 
 test.each([

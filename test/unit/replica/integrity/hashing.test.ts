@@ -44,7 +44,7 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
     throw error;
   });
   const workQueue = new WorkQueue(clock, SLICED_WORK);
-  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), workQueue });
+  const hashing = new Hashing({ replica, flusher, pins: new Pins(), scanPins: new Pins(), workQueue });
   const point = { revision: 9, compactRevision: 0 };
   const expected = [await hashing.hashAt(point), await hashing.hash()];
   const scan = store.scan.bind(store);
@@ -77,10 +77,10 @@ test("HashKV uses the new state's index, not the old one's, if a snapshot is ins
     replica,
     flusher,
     pins: new Pins(),
-    views: new Pins(),
+    scanPins: new Pins(),
     workQueue: new WorkQueue(clock, SLICED_WORK),
   });
-  const installed = flusher.whileStopped(async () => {
+  const installed = flusher.runWithoutFlushing(async () => {
     await nextIteration();
     Object.assign(replica, { machine: after.machine, store: new MemoryStore() });
   });

@@ -41,7 +41,7 @@ function setUp(specs: readonly MemberSpec[], leader = SELF) {
     leadership,
     log: {
       transferLeader: (id) => void transfers.push(id),
-      clusterProgress: async () => ({ isCurrent: true, members: progress }),
+      clusterProgress: async () => ({ isLeaderConfirmed: true, members: progress }),
     },
     members: () => members,
     electionTimeoutMs: 100,

@@ -51,7 +51,7 @@ function createMemberChanges(
   });
   const fakeLog: ChangesLog = {
     clusterProgress: async () => ({
-      isCurrent: true,
+      isLeaderConfirmed: true,
       members: new Map(kinds.map((_, position) => [BigInt(position + 1), memberProgress(BigInt(position + 1))])),
     }),
     proposeConfChange: () => Promise.reject(new Error("proposed")),
@@ -153,7 +153,7 @@ describe("the strict reconfiguration check matches etcd's", () => {
     let isSeenSincePause = false;
     const clusterProgress = async (): Promise<ClusterProgress> => {
       const progress = { match: 0, activeSinceMs: clock.nowMs - 60_000, isSeenSincePause };
-      return { isCurrent: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, progress])) };
+      return { isLeaderConfirmed: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, progress])) };
     };
     const changes = createMemberChanges(["healthy", "healthy"], [], { clock, log: { clusterProgress } });
     let outcome = "waiting";

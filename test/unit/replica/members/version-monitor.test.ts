@@ -74,14 +74,14 @@ describe("the cluster version", () => {
   });
 
   test("is decided as soon as a new leader is confirmed, even while it is polling its peers", async () => {
-    const pauseDetector = { isCurrent: false, check: () => undefined };
+    const pauseDetector = { isLeaderConfirmed: false, check: () => undefined };
     const { monitor, leadership, proposed } = monitorWith(
       [peerVersion("3.6.1"), peerVersion("3.6.1")],
       undefined,
       pauseDetector,
     );
     leadership.update(1n, true, 0);
-    pauseDetector.isCurrent = true;
+    pauseDetector.isLeaderConfirmed = true;
     monitor.onLeadershipConfirmed();
     expect(proposed).toEqual([]);
     await nextIteration();
@@ -130,9 +130,9 @@ describe("the storage version", () => {
     leadership.update(2n, false, 0);
     machine.membership.setClusterVersion("3.6.0");
     clock.advance(3999);
-    expect(machine.storageVersion.row).toBeUndefined();
+    expect(machine.storageVersion.storedVersion).toBeUndefined();
     clock.advance(1);
-    expect(machine.storageVersion.row).toBe("3.6.0");
+    expect(machine.storageVersion.storedVersion).toBe("3.6.0");
   });
 
   test("follows the cluster to 3.5", async () => {
@@ -140,7 +140,7 @@ describe("the storage version", () => {
     machine.storageVersion.load("3.6.0");
     machine.membership.setClusterVersion("3.5.0");
     await monitor.updateStorage();
-    expect([machine.storageVersion.row, machine.storageVersion.detected]).toEqual([undefined, "3.5.0"]);
+    expect([machine.storageVersion.storedVersion, machine.storageVersion.detected]).toEqual([undefined, "3.5.0"]);
   });
 
   test("is not lowered while the log holds an entry that 3.5 does not support, until a snapshot covers it", async () => {
@@ -156,10 +156,10 @@ describe("the storage version", () => {
     machine.storageVersion.load("3.6.0");
     machine.membership.setClusterVersion("3.5.0");
     await monitor.updateStorage();
-    expect(machine.storageVersion.row).toBe("3.6.0");
+    expect(machine.storageVersion.storedVersion).toBe("3.6.0");
     log.createSnapshot(2, confState, undefined);
     await monitor.updateStorage();
-    expect(machine.storageVersion.row).toBeUndefined();
+    expect(machine.storageVersion.storedVersion).toBeUndefined();
   });
 });
 

@@ -45,7 +45,7 @@ describe("the local snapshotter", () => {
     const replica = { machine: source.machine, store, storeFolder: "", confState };
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-    const retention = { needs: () => false, retainUpTo: () => Promise.resolve(true) };
+    const retention = { needsEntriesUpTo: () => false, retainUpTo: () => Promise.resolve(true) };
     compactor = new LogCompactor({ wal, log, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,

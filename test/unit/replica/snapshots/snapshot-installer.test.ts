@@ -71,7 +71,7 @@ describe("a received snapshot", () => {
     const options = {
       replica: source,
       flusher,
-      views: new Pins(),
+      scanPins: new Pins(),
       workQueue: new WorkQueue(clock, SLICED_WORK),
       clock,
       logger,
@@ -133,10 +133,10 @@ describe("a received snapshot", () => {
     async (hasAlarm) => {
       if (hasAlarm) leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
       await takeSnapshot();
-      replica.machine.indexMemory.setCausedAlarm(true);
+      replica.machine.indexMemory.setCausedNoSpaceAlarm(true);
       installer.accept(index, await installer.receive(metadata(), body()));
       await install();
-      expect(replica.machine.indexMemory.hasCausedAlarm).toBe(hasAlarm);
+      expect(replica.machine.indexMemory.hasCausedNoSpaceAlarm).toBe(hasAlarm);
     },
   );
 

@@ -37,7 +37,7 @@ describe("an outgoing snapshot", () => {
   let clock: ManualClock;
   let member: TestMachine;
   let store: MemoryStore;
-  let views: Pins;
+  let scanPins: Pins;
   let source: SnapshotSource;
   let flusher: StoreFlusher;
 
@@ -51,11 +51,11 @@ describe("an outgoing snapshot", () => {
     flusher = new StoreFlusher(replica, clock, (error) => {
       throw error;
     });
-    views = new Pins();
+    scanPins = new Pins();
     source = new SnapshotSource({
       replica,
       flusher,
-      views,
+      scanPins,
       workQueue: new WorkQueue(clock, SLICED_WORK),
       logger,
     });
@@ -78,7 +78,7 @@ describe("an outgoing snapshot", () => {
     expect([snapshotBytes.length, await countKeys(snapshotBytes)]).toEqual([snapshot.sizeBytes, 100]);
     expect((await readAll(snapshot)).equals(snapshotBytes)).toBe(true);
     await snapshot.release();
-    expect(views.count).toBe(0);
+    expect(scanPins.count).toBe(0);
   });
 
   test("is canceled and released if its client disconnects before it starts, during layout, or during sending", async () => {
@@ -92,7 +92,7 @@ describe("an outgoing snapshot", () => {
         (error: unknown) => error,
       );
       expect([checks, failure]).toEqual([checks, new DomainError("canceled")]);
-      expect(views.count).toBe(0);
+      expect(scanPins.count).toBe(0);
     }
   });
 
@@ -106,12 +106,12 @@ describe("an outgoing snapshot", () => {
       return snapshot;
     });
     await (await source.take()).release();
-    expect([isTaken, views.count]).toEqual([false, MAX_CLIENT_SNAPSHOTS]);
+    expect([isTaken, scanPins.count]).toEqual([false, MAX_CLIENT_SNAPSHOTS]);
     await running[0]?.release();
     await (await next).release();
     for (const snapshot of running.slice(1)) await snapshot.release();
     await (await source.takeForClient(newReader(), alwaysWanted)).release();
-    expect(views.count).toBe(0);
+    expect(scanPins.count).toBe(0);
   });
 
   test("has no deadline while it is being read", async () => {

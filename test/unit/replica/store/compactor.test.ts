@@ -22,16 +22,16 @@ function setUp() {
   const failures: unknown[] = [];
   const onFailure = (error: unknown): void => void failures.push(error);
   const replica = { machine: machineAt(100).machine, store: new MemoryStore(), storeFolder: "", confState: CONF_STATE };
-  const [pins, views, workQueue] = [new Pins(), new Pins(), new WorkQueue(clock, SLICED_WORK)];
+  const [pins, scanPins, workQueue] = [new Pins(), new Pins(), new WorkQueue(clock, SLICED_WORK)];
   const flusher = new StoreFlusher(replica, clock, onFailure);
-  const hashing = new Hashing({ replica, flusher, pins, views, workQueue });
+  const hashing = new Hashing({ replica, flusher, pins, scanPins, workQueue });
   const logger = { info: () => undefined } as never;
   const limits = { batchLimit: 1000, pauseMs: 1 };
   const compactor = new Compactor({
     replica,
     flusher,
     pins,
-    views,
+    scanPins,
     hashing,
     workQueue,
     clock,
@@ -45,7 +45,7 @@ function setUp() {
       await new Promise(setImmediate);
     }
   };
-  return { replica, pins, views, hashing, compactor, failures, runIterations };
+  return { replica, pins, views: scanPins, hashing, compactor, failures, runIterations };
 }
 
 test("a compaction waits for the response to the preceding entry, which takes its pin a moment later", async () => {
@@ -81,7 +81,7 @@ test("a caller that waits for one compaction does not wait for later ones", asyn
   const { mvcc } = replica.machine;
   for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
   compactor.start();
-  const remainingJobs = compactor.finished(30).then(() => {
+  const remainingJobs = compactor.waitUntilFinished(30).then(() => {
     pins.pin();
     return mvcc.compactionJobs.map(({ revision }) => revision);
   });

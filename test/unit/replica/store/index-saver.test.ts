@@ -9,9 +9,9 @@ import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { loadStore } from "../../../../server/data-dir/store/load-store.ts";
 import {
-  readSavedIndexHead,
+  readSavedIndexHeader,
   usableSavedIndex,
-  type SavedIndexHead,
+  type SavedIndexHeader,
 } from "../../../../server/data-dir/store/saved-index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
@@ -101,13 +101,13 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
 type Fixture = ReturnType<typeof setUp>;
 
 /** Gives the saver time to finish its work, and returns the head of the saved index. */
-async function runSaver({ store, clock, saver }: Fixture): Promise<SavedIndexHead | undefined> {
+async function runSaver({ store, clock, saver }: Fixture): Promise<SavedIndexHeader | undefined> {
   saver.onApplied();
   for (let iteration = 0; iteration < 5; iteration++) {
     clock.advance(3000);
     await new Promise(setImmediate);
   }
-  return readSavedIndexHead(store);
+  return readSavedIndexHeader(store);
 }
 
 function putKeys({ member }: Fixture, count: number, lease = 0n): void {
@@ -171,7 +171,7 @@ test("the saver waits before it rewrites the index after a compaction, but not b
       fixture.clock.advance(100);
       await new Promise(setImmediate);
     }
-    return (await readSavedIndexHead(fixture.store))?.revision;
+    return (await readSavedIndexHeader(fixture.store))?.revision;
   };
   putKeys(fixture, 100);
   expect(await savedRevisionWithoutDelay()).toBe(101);

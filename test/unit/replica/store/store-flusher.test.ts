@@ -125,7 +125,7 @@ describe("the store flusher", () => {
 
   test("starts no flush while the store is being replaced", async () => {
     const exchange = Promise.withResolvers<undefined>();
-    const exchanged = flusher.whileStopped(() => exchange.promise);
+    const exchanged = flusher.runWithoutFlushing(() => exchange.promise);
     source.put("a", "1");
     const flushed = flusher.flush();
     await nextIteration();

@@ -47,10 +47,10 @@ test("a read stops and releases its pin when its request is canceled", async () 
 });
 
 /** Creates a response consumer that finishes when it is aborted. */
-function createConsumer(isBehind: boolean) {
+function createConsumer(hasSendBacklog: boolean) {
   const finished = Promise.withResolvers<void>();
   const onFinished = (run: () => void): void => void finished.promise.then(run);
-  return { host: "a", connection: {}, copies: 1, isBehind, onFinished, abort: finished.resolve };
+  return { host: "a", connection: {}, copies: 1, hasSendBacklog, onFinished, abort: finished.resolve };
 }
 
 test("a read for a slow client waits for memory and survives a compaction, but a request that has taken effect does not wait", async () => {
@@ -68,7 +68,9 @@ test("a read for a slow client waits for memory and survives a compaction, but a
   const sliceNumbers: number[] = [];
   const read = (): Fetching<string> => slices(1, (at) => sliceNumbers.push(at));
   const waiting = reader.run(read(), { isCancelled: false, consumer: createConsumer(true) });
-  expect(await reader.run(read(), { isCancelled: false, consumer: createConsumer(true), isDone: true })).toBe("done");
+  expect(await reader.run(read(), { isCancelled: false, consumer: createConsumer(true), isWriteApplied: true })).toBe(
+    "done",
+  );
   expect(sliceNumbers).toEqual([1]);
   replica.machine.mvcc.compactRevision = 7;
   holder.abort();

@@ -44,7 +44,7 @@ class ArchiveSimulation {
       this.#advanceOneSecond(writes);
       while (this.open.last < this.revision)
         this.open.add([{ isDeletion: true, key: Buffer.from("k"), modRevision: this.open.last + 1 }], true);
-      const span = this.open.mark([this.nowMs, this.revision]);
+      const span = this.open.addMark([this.nowMs, this.revision]);
       if (span) this.untimed.push(span);
       if ((this.nowMs / 1000) % this.period === 0) this.seal();
     }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { archiveState } from "../../../../../operator/backup/archive/archive-state.ts";
-import { findBaseBackup, lastGap, windowsOf } from "../../../../../operator/backup/archive/coverage.ts";
+import { findBaseBackup, lastGap, restorableWindows } from "../../../../../operator/backup/archive/coverage.ts";
 import { expiredKeys } from "../../../../../operator/backup/archive/expiry.ts";
 import { OpenSegment } from "../../../../../operator/backup/archive/open-segment.ts";
 import { pointAtTime, resolveTarget } from "../../../../../operator/backup/archive/resolve-target.ts";
@@ -45,8 +45,8 @@ test("an open segment stores only complete, consecutive revisions and the time m
     [3, 5],
     [4, 6],
   ])
-    open.mark(mark);
-  open.dropPartial();
+    open.addMark(mark);
+  open.dropPartialResponse();
   expect(open.seal()).toMatchObject({
     first: 5,
     last: 5,
@@ -68,7 +68,7 @@ test("an open segment stores only complete, consecutive revisions and the time m
 
 test("the time marks of a segment without rows carry over to the next segment", () => {
   const open = new OpenSegment(6, [[1000, 5]]);
-  const sealedAt = (timeMs) => (open.mark([timeMs, 6]), open.seal().marks.map(([ms]) => ms));
+  const sealedAt = (timeMs) => (open.addMark([timeMs, 6]), open.seal().marks.map(([ms]) => ms));
   expect([2000, 9000, 60_000].map(sealedAt).at(-1)).toEqual([1000, 2000, 60_000]);
 });
 
@@ -90,7 +90,7 @@ const catalog = (overrides) => ({
 });
 
 test("a window runs from a backup to the next gap", () => {
-  const windows = windowsOf(catalog({ bases: [base(5, 0), base(30, 4), base(35, 6), base(40, 6)] }));
+  const windows = restorableWindows(catalog({ bases: [base(5, 0), base(30, 4), base(35, 6), base(40, 6)] }));
   expect(windows.map(({ first, last }) => [first, last])).toEqual([
     [5, 30],
     [35, 35],
@@ -166,7 +166,7 @@ test("a gap in one cluster's archive does not select the same revision of anothe
 });
 
 const timesAfter = (hour) =>
-  windowsOf(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, hour)] }))[0].times;
+  restorableWindows(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, hour)] }))[0].times;
 
 test("a window includes only times at which the archiver was running", () => {
   expect([timesAfter(1), timesAfter(4)]).toEqual([{ fromMs: 3 * HOUR, toMs: 3 * HOUR }, undefined]);

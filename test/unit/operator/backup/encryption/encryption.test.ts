@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
-import { encryptionKeys } from "../../../../../operator/backup/encryption/encryption-keys.ts";
+import { readEncryptionKeys } from "../../../../../operator/backup/encryption/encryption-keys.ts";
 import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
 import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
@@ -76,7 +76,7 @@ test("after a key rotation, the old key still decrypts its backups and new backu
   const [oldIdentity, newIdentity] = [await generateX25519Identity(), await generateHybridIdentity()];
   await take(writeKeyFile(oldIdentity));
   const keyFileWithBoth = writeKeyFile(newIdentity, oldIdentity);
-  expect(await verify(keyFileWithBoth)).toMatchObject({ facts: { revision: 14 } });
+  expect(await verify(keyFileWithBoth)).toMatchObject({ summary: { revision: 14 } });
   expect(await restore(keyFileWithBoth)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
   const { encryptedFor } = await fixture().take(keyFileWithBoth);
   expect(encryptedFor).toBe(await identityToRecipient(newIdentity));
@@ -84,7 +84,7 @@ test("after a key rotation, the old key still decrypts its backups and new backu
 
 test("ignores whitespace and comments around a key", async () => {
   const identity = await generateX25519Identity();
-  const keys = await encryptionKeys(testJobDependencies(), writeKeyFile("  # indented", `  ${identity} \t\r`, " "));
+  const keys = await readEncryptionKeys(testJobDependencies(), writeKeyFile("  # indented", `  ${identity} \t\r`, " "));
   const recipient = await identityToRecipient(identity);
   expect(keys).toEqual({ recipient, recipients: [recipient], identities: [identity] });
 });
@@ -144,7 +144,7 @@ test("unencrypted backups stay readable while the store's key file is missing, b
   const { take, verify, restore } = fixture();
   expect((await take()).encryptedFor).toBeUndefined();
   const missing = join(tempFolder(), "key.txt");
-  expect(await verify(missing)).toMatchObject({ facts: { revision: 14 } });
+  expect(await verify(missing)).toMatchObject({ summary: { revision: 14 } });
   expect(await restore(missing)).toMatchObject({ kind: "Restored" });
   await expect(fixture().take(missing)).rejects.toMatchObject({ code: "ReferenceNotFound" });
 });
@@ -181,7 +181,7 @@ test.each([
   "AGE-SECRET-KEY-1QQQ",
   "age1uw4wjd6mmgrnpv6zln6p2mkppz9q0qx7x0g2ay3kdwqy9rz9cp2s3zx74g",
 ])("rejects a key file that contains %o without revealing its content", async (line) => {
-  const reading = encryptionKeys(testJobDependencies(), writeKeyFile(line));
+  const reading = readEncryptionKeys(testJobDependencies(), writeKeyFile(line));
   await expect(reading).rejects.toMatchObject({
     code: "StoreInvalid",
     message: "key.txt in the store's encryption Secret is not a list of age keys: set it to the output of age-keygen",

@@ -208,10 +208,10 @@ test("verifies an intact backup, with or without its manifest", async () => {
   const { root, workFolder, store, dependencies, manifest } = await storedBackup();
   const { sha256, revision } = manifest;
   const options = { store, key, workFolder, dependencies };
-  expect(await verifyBackup(options)).toMatchObject({ sha256, facts: { revision }, manifest });
+  expect(await verifyBackup(options)).toMatchObject({ sha256, summary: { revision }, manifest });
   expect(await verifyBackup({ ...options, sha256 })).toMatchObject({ sha256, manifest });
   await nodeDisk.remove(join(root, manifestKey(key)));
-  expect(await verifyBackup(options)).toMatchObject({ sha256, facts: { revision }, manifest: undefined });
+  expect(await verifyBackup(options)).toMatchObject({ sha256, summary: { revision }, manifest: undefined });
   expect(listFiles(workFolder)).toEqual([]);
 });
 

@@ -111,8 +111,8 @@ test("discards data that was prepared for another restore", async () => {
   expect(await prepare(data, testJobDependencies(), "uid.second")).toMatchObject({
     marker: { clusterUid: "uid.second" },
   });
-  const { prepared } = await readVolume(nodeDisk, dataFolder(data, undefined));
-  expect(prepared).toMatchObject({ clusterUid: "uid.second" });
+  const { preparedRestore } = await readVolume(nodeDisk, dataFolder(data, undefined));
+  expect(preparedRestore).toMatchObject({ clusterUid: "uid.second" });
 });
 
 test("also prepares an empty volume, because the member's disk may have been lost", async () => {
@@ -131,6 +131,6 @@ describe("a failure leaves the volume usable by its current member", () => {
     await expect(prepare(data, dependencies, INCARNATION, key)).rejects.toMatchObject({ code });
     const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
     expect(decideVolumeAction(podIdentity("uid"), contents)).toMatchObject({ kind: "serve" });
-    expect(contents.prepared).toBeUndefined();
+    expect(contents.preparedRestore).toBeUndefined();
   });
 });

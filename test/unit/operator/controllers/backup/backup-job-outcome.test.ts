@@ -82,7 +82,7 @@ describe("a Job whose pods have an injected sidecar", () => {
   test("fails when its own container does, because Kubernetes would never retry it", () => {
     expect(jobOutcome(job(), [pod("p", withSidecar(unreachable))], NOW)).toMatchObject({
       kind: "Failed",
-      isOver: true,
+      isTerminal: true,
       reason: "StoreUnreachable",
       message: "no answer (Kubernetes cannot retry the Job because the sidecar istio-proxy keeps its pod running)",
     });
@@ -155,7 +155,7 @@ describe("the outcome of a Job", () => {
       {
         kind: "Failed",
         endedMs: NOW,
-        isOver: false,
+        isTerminal: false,
         reason: "CreateContainerConfigError",
         message:
           'no pod of the Job b-upload started within 30 minutes: the pod p cannot start: secret "keys" not found',
@@ -177,7 +177,7 @@ describe("the outcome of a Job", () => {
       "is Failed after a permanent failure",
       job(),
       [pod("p", failedWith("StoreRefused", "wrong key"))],
-      { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "wrong key" },
+      { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
       "is Failed without a retry if the image does not support the command",
@@ -197,7 +197,7 @@ describe("the outcome of a Job", () => {
       {
         kind: "Failed",
         endedMs: NOW,
-        isOver: false,
+        isTerminal: false,
         reason: "InvalidArguments",
         message: "the pod p terminated with Error (exit code 2): Error: unknown option '--new'",
       },
@@ -211,7 +211,7 @@ describe("the outcome of a Job", () => {
           ...state({ waiting: { reason: "PodInitializing" } }),
         }),
       ],
-      { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "wrong key" },
+      { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
       "is Running if the init container is running, even after two hours",
@@ -223,7 +223,7 @@ describe("the outcome of a Job", () => {
       "is Failed if the init container succeeds and the main container fails",
       job(),
       [pod("p", { ...asFetchContainer(deleteSucceeded), ...failedWith("StoreRefused", "no room") })],
-      { kind: "Failed", endedMs: NOW, isOver: false, reason: "StoreRefused", message: "no room" },
+      { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "no room" },
     ],
     [
       "reports the error of the last attempt",
@@ -232,7 +232,7 @@ describe("the outcome of a Job", () => {
       {
         kind: "Failed",
         endedMs: NOW - 1000,
-        isOver: true,
+        isTerminal: true,
         reason: "StoreUnreachable",
         message: "second (tried 2 times)",
       },
@@ -244,7 +244,7 @@ describe("the outcome of a Job", () => {
       {
         kind: "Failed",
         endedMs: NOW - 1000,
-        isOver: true,
+        isTerminal: true,
         reason: "OOMKilled",
         message: "the pod p terminated with OOMKilled (exit code 137): reading on",
       },
@@ -262,7 +262,7 @@ describe("the outcome of a Job", () => {
       {
         kind: "Failed",
         endedMs: NOW - 10_000,
-        isOver: true,
+        isTerminal: true,
         reason: "JobFailed",
         message: "the Job b-upload failed: too often",
       },
@@ -274,7 +274,7 @@ describe("the outcome of a Job", () => {
       {
         kind: "Failed",
         endedMs: NOW - 1000,
-        isOver: true,
+        isTerminal: true,
         reason: "DeadlineExceeded",
         message: "the Job b-upload did not finish within 21600 seconds: no answer",
       },

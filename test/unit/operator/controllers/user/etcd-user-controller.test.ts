@@ -49,7 +49,7 @@ async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void
   const withTls = (tls: MemberTls) => {
     const client = new Client({ endpoints: [endpoint], tls: { ca: tls.ca, cert: tls.cert, key: tls.key } as never });
     atEnd(() => client.close());
-    return { of: () => client };
+    return { clientFor: () => client };
   };
   Object.assign(fixture.dependencies, { members: { withTls } as unknown as EndpointClients });
   controller = new EtcdUserController(fixture.dependencies);
@@ -163,7 +163,7 @@ test("a user waits for its cluster, and can be deleted while the cluster does no
 async function createExistingUser(secrets: object): Promise<void> {
   await createCluster({ endpoint: "https://127.0.0.1:1", secrets: secrets as never });
   const auth = { userGet: () => ({ roles: [ROLE] }), roleGet: () => ({ perm: [] }) };
-  Object.assign(fixture.dependencies, { members: { of: () => ({ auth }) } as unknown as EndpointClients });
+  Object.assign(fixture.dependencies, { members: { clientFor: () => ({ auth }) } as unknown as EndpointClients });
   await fixture.put("users", etcdUser());
 }
 

@@ -12,18 +12,18 @@ describe("a schedule's cursor", () => {
   const state: ScheduleCursorState = {
     nowMs: at("10:30:00"),
     createdMs: at("09:00:00"),
-    seen: "Current",
+    statusWritten: "Current",
     nextMs: at("11:00:00"),
   };
   test.each<readonly [what: string, change: Partial<ScheduleCursorState>, expectedMs: number]>([
-    ["is the creation time for a new schedule", { seen: "Never", nextMs: undefined }, at("09:00:00")],
+    ["is the creation time for a new schedule", { statusWritten: "Never", nextMs: undefined }, at("09:00:00")],
     ["is just before the next scheduled time while that is in the future", {}, at("11:00:00") - 1],
     ["is just before a scheduled time that passed between reconciles", { nextMs: at("10:00:00") }, at("10:00:00") - 1],
     ["is the current time after a suspension", { nextMs: undefined }, at("10:30:00")],
-    ["is the current time after a spec change", { seen: "Before" }, at("10:30:00")],
+    ["is the current time after a spec change", { statusWritten: "Before" }, at("10:30:00")],
     [
       "is just before a scheduled time that was already due when the spec changed",
-      { seen: "Before", nextMs: at("10:00:00") },
+      { statusWritten: "Before", nextMs: at("10:00:00") },
       at("10:00:00") - 1,
     ],
   ])("%s", (_name, change, expectedMs) => {
@@ -35,7 +35,7 @@ describe("a schedule", () => {
   const observation: ScheduleObservation = {
     nowMs: at("12:00:10"),
     dueMs: [at("12:00:00")],
-    begunMs: [],
+    timesWithBackupMs: [],
     startingDeadlineMs: undefined,
     active: [],
     obstacle: undefined,
@@ -53,16 +53,16 @@ describe("a schedule", () => {
         "2: skipped 2 backups due from 2026-11-01T10:00:00Z to 2026-11-01T11:00:00Z: the scheduled time was missed, and a later backup replaces it",
       ],
     ],
-    ["does not repeat a backup that it started before a crash", { begunMs: [at("12:00:00")] }, undefined, []],
+    ["does not repeat a backup that it started before a crash", { timesWithBackupMs: [at("12:00:00")] }, undefined, []],
     [
       "starts a backup that became due after the one it started before a crash",
-      { dueMs: [at("11:00:00"), at("12:00:00")], begunMs: [at("11:00:00")] },
+      { dueMs: [at("11:00:00"), at("12:00:00")], timesWithBackupMs: [at("11:00:00")] },
       "12:00:00",
       [],
     ],
     [
       "skips a due backup if a later one already exists",
-      { dueMs: [at("11:00:00"), at("12:00:00")], begunMs: [at("12:00:00")] },
+      { dueMs: [at("11:00:00"), at("12:00:00")], timesWithBackupMs: [at("12:00:00")] },
       undefined,
       [
         "1: skipped the backup due at 2026-11-01T11:00:00Z: the scheduled time was missed, and a later backup replaces it",
@@ -91,7 +91,7 @@ describe("a schedule", () => {
     ],
   ])("%s", (_name, change, expectedStart, skips) => {
     const decision = scheduleDecision({ ...observation, ...change });
-    expect(decision.beginMs).toBe(expectedStart === undefined ? undefined : at(expectedStart));
+    expect(decision.backupTimeMs).toBe(expectedStart === undefined ? undefined : at(expectedStart));
     expect(decision.skips.map(({ count, note }) => `${String(count)}: ${note}`)).toEqual(skips);
   });
 });

@@ -33,7 +33,7 @@ test("a named member can be backed up without a quorum", () => {
     kind: "Ready",
     member: "x-2",
     endpoints: ["http://x-2.x-peers.ns.svc:2379"],
-    isAlone: true,
+    allowWithoutQuorum: true,
   });
 });
 

@@ -11,7 +11,7 @@ const backup = {
   spec: { clusterRef: { name: "x" }, storeRef: { name: "s" }, member: "x-1", fromVolume: true },
   status: { phase: "Running" },
 } as EtcdBackup;
-const failed = (reason: string): JobOutcome => ({ kind: "Failed", reason, message: "", endedMs: 0, isOver: false });
+const failed = (reason: string): JobOutcome => ({ kind: "Failed", reason, message: "", endedMs: 0, isTerminal: false });
 
 function step(upload: JobOutcome, volume: Partial<MemberVolume> = {}, overrides: Partial<BackupObservation> = {}) {
   const source = volumeSource(cluster, { member: "x-1", claim: "data-x-1", hasPod: false, ...volume });

@@ -20,6 +20,7 @@ test.each([
   const cluster = { ...etcdCluster(), status: { tls: { mode, plainConnections: before } } };
   const backups = backupReadiness({ clusterUid: "", backups: [], schedules: [], lastBackup: undefined });
   expect(
-    clusterStatus(observation, plan(observation), cluster, { refreshesNumbers: false, backups }).tls?.plainConnections,
+    clusterStatus(observation, plan(observation), cluster, { shouldRefreshStats: false, backups }).tls
+      ?.plainConnections,
   ).toBe(expected);
 });

@@ -23,8 +23,8 @@ function observation(hasQuorum: boolean): RestoreObservation {
     cluster,
     source: { kind: "Wait", reason: "", message: "" },
     retainedClaims: [],
-    recorded: [],
-    check: { kind: "Missing" },
+    completedRestores: [],
+    verifyJob: { kind: "Missing" },
     fetch: { kind: "NotBegun" },
     archives: [],
   };
@@ -64,7 +64,7 @@ test.each([
     ...rest,
     restore: { ...restore, status: { snapshot: restore.status.snapshot } },
     cluster: { ...cluster, status: { ...cluster.status, members } },
-    check: { kind: "Succeeded", result: { ok: true, command: "backup-verify", sizeBytes: 100 * 2 ** 20 } },
+    verifyJob: { kind: "Succeeded", result: { ok: true, command: "backup-verify", sizeBytes: 100 * 2 ** 20 } },
   });
   expect(actual).toMatchObject(step);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { accountChanges } from "../../../../../operator/plan/user/account-changes.ts";
-import { firstUser } from "../../../../../operator/plan/user/first-user.ts";
+import { chooseUserOwner } from "../../../../../operator/plan/user/choose-user-owner.ts";
 import { userDeletionStep } from "../../../../../operator/plan/user/user-deletion.ts";
 import { userStatus } from "../../../../../operator/plan/user/user-status.ts";
 import { userStep, type UserObservation } from "../../../../../operator/plan/user/user-step.ts";
@@ -55,7 +55,7 @@ describe("an EtcdUser", () => {
       observe({ user: etcdUser(), account: NO_ACCOUNT }),
       "RecordTarget",
     ],
-    ["creates its role and user", observe({ account: NO_ACCOUNT }), "Change AddRole Grant Grant AddUser GiveRole"],
+    ["creates its role and user", observe({ account: NO_ACCOUNT }), "Change AddRole Grant Grant AddUser GrantRole"],
     [
       "resumes after a crash between two calls",
       observe({ account: { permissions: [SHOP], roles: [ROLE] } }),
@@ -64,7 +64,7 @@ describe("an EtcdUser", () => {
     [
       "re-creates its role before granting permissions, because a restored snapshot may have given the role to another user",
       observe({ account: { permissions: [SHOP], roles: [] } }),
-      "Change DeleteRole AddRole Grant Grant GiveRole",
+      "Change DeleteRole AddRole Grant Grant GrantRole",
     ],
     [
       "gets its Secret even while another role is still missing",
@@ -74,7 +74,7 @@ describe("an EtcdUser", () => {
     [
       "keeps trying to grant a missing role after it has its Secret",
       observe({ desired: { ...DESIRED, roles: [ROLE, "readers"] } }),
-      "Change GiveRole",
+      "Change GrantRole",
     ],
     ["gets its Secret once the account is complete", observe({ hasSecret: false }), "WriteSecret"],
     ["needs no step once the account and the Secret exist", observe(), "None"],
@@ -174,13 +174,13 @@ describe("the changes to an account", () => {
       "the role of another EtcdUser is removed",
       DESIRED,
       { ...NO_ACCOUNT, roles: ["kvorum.io/etcduser/former"] },
-      "AddRole Grant Grant TakeRole GiveRole",
+      "AddRole Grant Grant RevokeRole GrantRole",
     ],
     [
       "the user gets the roles of the spec, and no others",
       { ...DESIRED, roles: [ROLE, "a"] },
       { ...COMPLETE_ACCOUNT, roles: ["b", ROLE] },
-      "TakeRole GiveRole",
+      "RevokeRole GrantRole",
     ],
   ])("%s", (_situation, desired, account, changes) => {
     expect(changeKinds(accountChanges(desired, account))).toBe(changes);
@@ -221,9 +221,9 @@ function competingUser(name: string, creationTimestamp: string, status?: EtcdUse
 
 test("if several EtcdUsers name the same user, the one that created it wins, or else the oldest", () => {
   const [newer, older] = [competingUser("a", "2026-02-01T00:00:00Z"), competingUser("b", "2026-01-01T00:00:00Z")];
-  expect(firstUser([newer, older])).toBe(older);
+  expect(chooseUserOwner([newer, older])).toBe(older);
   const owner = competingUser("c", "2026-03-01T00:00:00Z", { user: "u" });
-  expect(firstUser([newer, older, owner])).toBe(owner);
+  expect(chooseUserOwner([newer, older, owner])).toBe(owner);
 });
 
 test("with drift set to Report, drift stays until the spec changes, and certificates are still renewed", () => {

@@ -29,7 +29,7 @@ test("a larger volume does not change the template, whether or not it has been e
     expect(change).toEqual({
       cause: "None",
       lastCause: "Spec",
-      preserved: { quota: { preservedBytes: GiB }, account: "x-kvorum", release: "v3.6" },
+      preserved: { quota: { preservedBytes: GiB }, serviceAccountName: "x-kvorum", release: "v3.6" },
     });
   }
 });
@@ -39,7 +39,7 @@ test("if the template changes for another reason, the quota follows the actual d
   expect(templateChange(withSpec(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
     cause: "Spec",
     lastCause: "Spec",
-    preserved: { quota: { diskBytes: 2 * GiB }, account: "x-kvorum", release: "v3.6" },
+    preserved: { quota: { diskBytes: 2 * GiB }, serviceAccountName: "x-kvorum", release: "v3.6" },
   });
   expect(templateChange(withSpec(LARGE), UPGRADED_PLATFORM, existing, { diskBytes: disk(8) })).toMatchObject({
     cause: "Operator",
@@ -71,12 +71,12 @@ test("removing the quota from the spec resets it to follow the disk size", () =>
 });
 
 test("a cluster keeps the name of its ServiceAccount", () => {
-  const former = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3, preserved: { account: "x" } });
+  const former = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3, preserved: { serviceAccountName: "x" } });
   expect(templateChange(etcdCluster(SMALL), PLATFORM, former, { diskBytes: disk(2) })).toMatchObject({
     cause: "None",
-    preserved: { account: "x" },
+    preserved: { serviceAccountName: "x" },
   });
   expect(templateChange(etcdCluster(SMALL), UPGRADED_PLATFORM, former, { diskBytes: disk(2) })).toMatchObject({
-    preserved: { account: "x" },
+    preserved: { serviceAccountName: "x" },
   });
 });

@@ -6,7 +6,9 @@ test("a probe reports the progress of a running learner", async () => {
   const ports = {
     requestPeer: async () => ({ status: 200, text: JSON.stringify(identity) }),
     podVersions: { get: () => "1.0.0" },
-    members: { of: () => ({ maintenance: { status: async () => ({ isLearner: true, leader: 1n, errors: [] }) } }) },
+    members: {
+      clientFor: () => ({ maintenance: { status: async () => ({ isLearner: true, leader: 1n, errors: [] }) } }),
+    },
   };
   const pod = { metadata: { uid: "p" }, spec: { containers: [] }, status: { podIP: "127.0.0.1" } };
   expect(await probePod(ports as never, pod as never)).toMatchObject({ kind: "Running", progress: 7 });

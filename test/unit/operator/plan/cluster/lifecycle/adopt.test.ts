@@ -158,7 +158,7 @@ test("does not bootstrap a smaller cluster next to retained claims, even if the 
 });
 
 test("does not record the cluster ID from a pod of the former cluster that is still terminating", () => {
-  const pods = [pod(2, { isFormer: true, terminating: true })];
+  const pods = [pod(2, { isForFormerData: true, terminating: true })];
   const { adopt: _, ...cluster } = adoptingCluster().cluster;
   const { step } = plan({ ...adoptingCluster({ pods, claims: [] }), cluster });
   expect(step.kind).not.toBe("LatchCluster");

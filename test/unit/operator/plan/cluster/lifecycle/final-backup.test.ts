@@ -114,7 +114,7 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
   [
     "keeps the claims while a restore is in progress",
     [],
-    { different: { replacement: { isRequested: false, begun: { isAbandoned: false, canRollBack: true } } } },
+    { different: { inPlaceRestore: { isRequested: false, inProgress: { isAbandoned: false, canRollBack: true } } } },
     "keep the claims",
   ],
 ])("%s", (_name, backups, testCase, expected) => {

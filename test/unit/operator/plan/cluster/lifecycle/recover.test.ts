@@ -57,7 +57,9 @@ test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[] | u
 test("a survivor's backup is not restored over a quorum that only the operator cannot reach", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
   expect(plan({ ...recovering(), pods }).step.kind).toBe("Wait");
-  expect(plan(observed(3, { pods, replacement: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe("Wait");
+  expect(plan(observed(3, { pods, inPlaceRestore: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe(
+    "Wait",
+  );
 });
 
 test("without a quorum, the message includes the API server's error for a pod that cannot be created", () => {

@@ -29,7 +29,7 @@ const missing = { kind: "Missing" } as const;
 const restored = { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 } as unknown as JobResult;
 const done = { kind: "Succeeded", result: restored } as const;
 const failed = (reason: string, agoMs: number): JobOutcome => {
-  return { kind: "Failed", endedMs: NOW_MS - agoMs, isOver: true, reason, message: "why" };
+  return { kind: "Failed", endedMs: NOW_MS - agoMs, isTerminal: true, reason, message: "why" };
 };
 const empty = [claim(0)];
 const filled = [claim(0, { isRestored: true })];

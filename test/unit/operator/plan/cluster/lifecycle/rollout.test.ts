@@ -38,12 +38,12 @@ test.each<[string, Partial<Pod>, string]>([
   ],
   [
     "has run without responding for two minutes stalls the rollout",
-    { ready: false, sinceMs: minutesAgo(2), process: UNREACHABLE, silentSinceMs: minutesAgo(2) },
+    { ready: false, sinceMs: minutesAgo(2), process: UNREACHABLE, unresponsiveSinceMs: minutesAgo(2) },
     "RolloutStalled",
   ],
   [
     "was ready for an hour and misses one check does not stall the rollout",
-    { ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, silentSinceMs: NOW_MS },
+    { ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, unresponsiveSinceMs: NOW_MS },
     "RolloutInProgress",
   ],
 ])("a pod that %s", (_name, overrides, reason) => {
@@ -53,7 +53,7 @@ test.each<[string, Partial<Pod>, string]>([
 test("an unresponsive pod that the kubelet reports as ready stalls the rollout, and the message omits 'not ready since'", () => {
   const row = { name: "x-2", phase: "Unreachable", healthy: false, lastContactTime: timestamp(minutesAgo(3)) } as const;
   expect(
-    decide({ ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, silentSinceMs: minutesAgo(3) }, [row]),
+    decide({ ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, unresponsiveSinceMs: minutesAgo(3) }, [row]),
   ).toMatchObject({
     reason: "RolloutStalled",
     message: "the rollout is stalled: x-2 does not respond",

@@ -84,7 +84,7 @@ const IDLE: Decision = { step: { kind: "None" }, reason: "AsWanted", message: "3
 
 function statusOf(observation: Observation, decision = IDLE, before?: EtcdClusterStatus): EtcdClusterStatus {
   const cluster = { ...etcdCluster({}, "example"), ...(before && { status: before }) };
-  return clusterStatus(observation, decision, cluster, { refreshesNumbers: true, backups: NO_BACKUPS });
+  return clusterStatus(observation, decision, cluster, { shouldRefreshStats: true, backups: NO_BACKUPS });
 }
 
 function conditionSummary(status: EtcdClusterStatus): Readonly<Record<string, string>> {
@@ -269,9 +269,9 @@ describe("the status of a cluster", () => {
       pods: [0, 1, 2].map((ordinal) => pod(ordinal, running(ordinal, { raftIndex: 99, dbSize: 8192 }))),
     });
     const cluster = { ...etcdCluster({}, "example"), status: before };
-    expect(clusterStatus(later, IDLE, cluster, { refreshesNumbers: false, backups: NO_BACKUPS })).toEqual(before);
+    expect(clusterStatus(later, IDLE, cluster, { shouldRefreshStats: false, backups: NO_BACKUPS })).toEqual(before);
     expect(
-      clusterStatus(later, IDLE, cluster, { refreshesNumbers: true, backups: NO_BACKUPS }).members?.[1]?.raftIndex,
+      clusterStatus(later, IDLE, cluster, { shouldRefreshStats: true, backups: NO_BACKUPS }).members?.[1]?.raftIndex,
     ).toBe(99);
   });
 
@@ -361,6 +361,6 @@ describe("events of a cluster", () => {
 function eventsOf(from: Observation, to: Observation, decision = IDLE, earlier: Decision = IDLE): readonly string[] {
   const before = statusOf(from, earlier);
   const cluster = { ...etcdCluster({}, "example"), status: before };
-  const status = clusterStatus(to, decision, cluster, { refreshesNumbers: true, backups: NO_BACKUPS });
+  const status = clusterStatus(to, decision, cluster, { shouldRefreshStats: true, backups: NO_BACKUPS });
   return clusterEvents(to, decision, cluster, status).map(({ reason }) => reason);
 }

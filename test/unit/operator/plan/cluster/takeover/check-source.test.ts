@@ -5,7 +5,7 @@ import { beginTakeOver } from "../../../../../../operator/plan/cluster/takeover/
 function decisionFor(etcdVersion) {
   const source = { kind: "Running", healthy: true, errors: [], etcdVersion, dbSize: 0, clusterId: "c1", clientUrl: "" };
   const members = [
-    { id: "1", name: "etcd-0", isNeighbor: true, peerUrls: ["http://etcd-0.etcd-headless:2380"], source },
+    { id: "1", name: "etcd-0", hasNamespacePeerUrls: true, peerUrls: ["http://etcd-0.etcd-headless:2380"], source },
   ];
   const cluster = { name: "main", desired: 3, tls: { mode: "Optional" } };
   return beginTakeOver({ cluster, members }, { release: "v3.6", hasTlsMode: true, quotaBytes: 2 ** 30 });

@@ -1,8 +1,8 @@
 /** The timeout for a stalled WAL write, and the callback for it. */
-export interface StuckDiskOptions {
+export interface DiskStallDetectorOptions {
   readonly electionTicks: number;
   /** Called when no pending WAL write has completed for an election timeout. */
-  readonly onStuck: () => void;
+  readonly onStall: () => void;
 }
 
 /**
@@ -12,27 +12,27 @@ export interface StuckDiskOptions {
  * `onStuck` is called after each election timeout in which no write completes. It counts ticks instead of time, so that
  * a process pause does not count as waiting for the disk.
  */
-export class StuckDisk {
-  readonly #options: StuckDiskOptions;
-  #pending = 0;
-  #ticks = 0;
+export class DiskStallDetector {
+  readonly #options: DiskStallDetectorOptions;
+  #pendingWrites = 0;
+  #stalledTicks = 0;
 
-  constructor(options: StuckDiskOptions) {
+  constructor(options: DiskStallDetectorOptions) {
     this.#options = options;
   }
 
   /** Tracks a write until it settles. */
   watch(written: Promise<void>): Promise<void> {
-    this.#pending++;
+    this.#pendingWrites++;
     return written.finally(() => {
-      this.#pending--;
-      this.#ticks = 0;
+      this.#pendingWrites--;
+      this.#stalledTicks = 0;
     });
   }
 
   tick(): void {
-    if (this.#pending === 0) return;
-    this.#ticks++;
-    if (this.#ticks % this.#options.electionTicks === 0) this.#options.onStuck();
+    if (this.#pendingWrites === 0) return;
+    this.#stalledTicks++;
+    if (this.#stalledTicks % this.#options.electionTicks === 0) this.#options.onStall();
   }
 }

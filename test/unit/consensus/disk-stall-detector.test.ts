@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { StuckDisk } from "../../../server/consensus/stuck-disk.ts";
+import { DiskStallDetector } from "../../../server/consensus/disk-stall-detector.ts";
 
 test("reports a pending write after each election timeout, but does not report many short writes", async () => {
-  const onStuck = vi.fn();
-  const disk = new StuckDisk({ electionTicks: 10, onStuck });
+  const onStall = vi.fn();
+  const disk = new DiskStallDetector({ electionTicks: 10, onStall });
   const tick = (times: number): void => {
     for (let i = 0; i < times; i++) disk.tick();
   };
@@ -15,15 +15,15 @@ test("reports a pending write after each election timeout, but does not report m
     resolve();
     await watched;
   }
-  expect(onStuck).not.toHaveBeenCalled();
+  expect(onStall).not.toHaveBeenCalled();
   const { promise, resolve } = Promise.withResolvers<void>();
   const watched = disk.watch(promise);
   tick(10);
-  expect(onStuck).toHaveBeenCalledTimes(1);
+  expect(onStall).toHaveBeenCalledTimes(1);
   tick(10);
-  expect(onStuck).toHaveBeenCalledTimes(2);
+  expect(onStall).toHaveBeenCalledTimes(2);
   resolve();
   await watched;
   tick(30);
-  expect(onStuck).toHaveBeenCalledTimes(2);
+  expect(onStall).toHaveBeenCalledTimes(2);
 });

@@ -2,7 +2,7 @@ import type { NodeId } from "../base/ids.ts";
 import type { DowngradeInfo, Member } from "./member.ts";
 
 /** A change to the cluster that other components act on, such as the transport, the log and the metrics. */
-export type MembershipFact =
+export type MembershipEvent =
   | { readonly kind: "member-added"; readonly member: Member }
   /** `member` is the member's state before its removal. */
   | { readonly kind: "member-removed"; readonly id: NodeId; readonly member: Member }

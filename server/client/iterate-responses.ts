@@ -4,7 +4,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 /**
  * Yields the responses of a gRPC stream, and throws an RpcError if the stream fails. Leaving the loop cancels the call.
  */
-export async function* callResponses<Response>(
+export async function* iterateResponses<Response>(
   call: ClientReadableStream<Response> | ClientDuplexStream<unknown, Response>,
   onUnavailable: () => void = () => undefined,
 ): AsyncGenerator<Response> {

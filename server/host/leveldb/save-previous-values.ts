@@ -1,11 +1,11 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { StoreOperation } from "../../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
 import { callLeveldown } from "./leveldown-database.ts";
-import { RECORDS, type ScanHistory } from "./scan-history.ts";
+import { RECORD_RANGE, type ScanHistory } from "./scan-history.ts";
 
 /** The number of operations that are examined in one event-loop iteration. */
 const SLICE_OPERATIONS = 2000;
@@ -14,36 +14,36 @@ const SLICE_OPERATIONS = 2000;
  * Saves the values that a write is about to replace in the history of each open scan, so that the scans keep a
  * consistent view. No other write may run meanwhile.
  */
-export async function keepHistory(
+export async function savePreviousValues(
   database: LevelDown,
   folder: string,
   histories: readonly ScanHistory[],
   operations: readonly StoreOperation[],
 ): Promise<void> {
   for (let from = 0; from < operations.length; from += SLICE_OPERATIONS) {
-    if (from > 0) await nextTurn();
+    if (from > 0) await nextIteration();
     const slice = operations.slice(from, from + SLICE_OPERATIONS);
-    const withoutAppendPoint = histories.filter(({ appendedFrom }) => appendedFrom === undefined);
-    const firstRecord = withoutAppendPoint.length > 0 ? slice.find(isRecordPut) : undefined;
+    const historiesWithoutAppendKey = histories.filter(({ appendedFrom }) => appendedFrom === undefined);
+    const firstRecord = historiesWithoutAppendKey.length > 0 ? slice.find(isRecordPut) : undefined;
     if (firstRecord && !(await hasRecordsFrom(database, folder, firstRecord.key))) {
-      for (const history of withoutAppendPoint) history.appendedFrom = byteString(firstRecord.key);
+      for (const history of historiesWithoutAppendKey) history.appendedFrom = byteString(firstRecord.key);
     }
     const keys = slice
       .map(({ key }) => byteString(key))
-      .filter((key) => histories.some((history) => history.needs(key)));
-    if (keys.length > 0) await keepValues(database, folder, histories, keys);
+      .filter((key) => histories.some((history) => history.needsPreviousValue(key)));
+    if (keys.length > 0) await saveValuesOfKeys(database, folder, histories, keys);
   }
 }
 
 function isRecordPut({ key, value }: StoreOperation): boolean {
-  return value !== undefined && key[0] === RECORDS.from.charCodeAt(0);
+  return value !== undefined && key[0] === RECORD_RANGE.from.charCodeAt(0);
 }
 
 /** Checks whether the store has any record at or after this key. */
 async function hasRecordsFrom(database: LevelDown, folder: string, key: Uint8Array): Promise<boolean> {
   const iterator = database.iterator({
     gte: asBuffer(key),
-    lt: asBuffer(bytesOf(RECORDS.to)),
+    lt: asBuffer(bytesOf(RECORD_RANGE.to)),
     limit: 1,
     values: false,
   });
@@ -54,7 +54,7 @@ async function hasRecordsFrom(database: LevelDown, folder: string, key: Uint8Arr
   }
 }
 
-async function keepValues(
+async function saveValuesOfKeys(
   database: LevelDown,
   folder: string,
   histories: readonly ScanHistory[],
@@ -65,6 +65,7 @@ async function keepValues(
   );
   for (const [index, key] of keys.entries()) {
     const value = values[index];
-    for (const history of histories) if (history.needs(key)) history.keep(key, value && plainBytes(value));
+    for (const history of histories)
+      if (history.needsPreviousValue(key)) history.savePreviousValue(key, value && plainBytes(value));
   }
 }

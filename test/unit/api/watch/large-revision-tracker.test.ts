@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { HeldRevisions } from "../../../../server/api/watch/held-revisions.ts";
+import { LargeRevisionTracker } from "../../../../server/api/watch/large-revision-tracker.ts";
 import type { CallMemory } from "../../../../server/memory/call-memory.ts";
 import { rowKey } from "../../../../server/backend/revision.ts";
 import { runToCompletion } from "../../../../server/base/slices.ts";
@@ -15,8 +15,10 @@ test("counts a shared revision once while any stream holds it, and counts each c
   const backlogBytes = [0, 0, 0];
   const [first, second, third] = backlogBytes.map(
     (_, index) =>
-      new HeldRevisions({ setBacklog: (totalBytes: number) => void (backlogBytes[index] = totalBytes) } as CallMemory),
-  ) as [HeldRevisions, HeldRevisions, HeldRevisions];
+      new LargeRevisionTracker({
+        setBacklog: (totalBytes: number) => void (backlogBytes[index] = totalBytes),
+      } as CallMemory),
+  ) as [LargeRevisionTracker, LargeRevisionTracker, LargeRevisionTracker];
   for (const stream of [first, first, second]) stream.add(revision);
   third.add(copy);
   first.remove(revision);
@@ -57,7 +59,9 @@ function readByRanges(keys: number, ranges: number) {
 test("counts events once for overlapping ranges that are read in one pass", () => {
   const backlogBytes = readByRanges(2000, 3).lists.map((events) => {
     let heldBytes = 0;
-    new HeldRevisions({ setBacklog: (totalBytes: number) => void (heldBytes = totalBytes) } as CallMemory).add(events);
+    new LargeRevisionTracker({ setBacklog: (totalBytes: number) => void (heldBytes = totalBytes) } as CallMemory).add(
+      events,
+    );
     return heldBytes;
   });
   expect(backlogBytes).toEqual([2000 * 305, 0, 0]);

@@ -13,7 +13,7 @@ import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
  * The revisions, hashes and versions of a snapshot. All of them are computed from the file itself, so they describe
  * exactly its state.
  */
-export interface SnapshotFacts {
+export interface SnapshotSummary {
   /** The store's revision, which a member that is restored from the snapshot reports. */
   readonly revision: number;
   /** The revision of the last compaction, even if it is still in progress, or -1 if there has been none. */
@@ -36,12 +36,12 @@ export interface SnapshotFacts {
  * Reads every page and row of a database, and computes its revisions and hashes. Throws a SnapshotError if its
  * structure is corrupt. Memory grows only by about 24 bytes for each key that has changed since the last compaction.
  */
-export async function readSnapshotFacts(file: DiskFile): Promise<SnapshotFacts> {
+export async function readSnapshotSummary(file: DiskFile): Promise<SnapshotSummary> {
   const reader = await BboltReader.open(file);
   const meta = await readMeta(reader, file);
   const history = new KeyHistory(file, meta);
   const { statusHash, lastRevision, authRevision } = await scanBuckets(reader, file, history);
-  const revision = Math.max(1, lastRevision, meta.scheduled, meta.finished);
+  const revision = Math.max(1, lastRevision, meta.scheduledCompactRevision, meta.finishedCompactRevision);
   const hashKv = await computeHashKv(reader, file, history, revision);
   const { storageVersion, raftTerm, raftIndex } = meta;
   const { databaseBytes } = reader;
@@ -60,8 +60,8 @@ export async function readSnapshotFacts(file: DiskFile): Promise<SnapshotFacts> 
 
 interface MetaRows {
   /** The revisions of the last scheduled compaction and of the last finished one. Each is -1 if there has been none. */
-  readonly scheduled: number;
-  readonly finished: number;
+  readonly scheduledCompactRevision: number;
+  readonly finishedCompactRevision: number;
   readonly storageVersion: string;
   readonly raftTerm: number;
   readonly raftIndex: number;
@@ -71,19 +71,19 @@ async function readMeta(reader: BboltReader, file: DiskFile): Promise<MetaRows> 
   const buckets = await reader.buckets();
   if (!buckets.includes("meta")) throw new SnapshotError("it has no meta bucket", file.path);
   const rows: (readonly [Uint8Array, Uint8Array])[] = [];
-  for await (const slice of reader.rows("meta"))
-    for (const [key, value] of slice) rows.push([key.slice(), value.slice()]);
-  const row = (name: Uint8Array): Uint8Array | undefined => rows.find(([key]) => equalBytes(key, name))?.[1];
-  const compaction = (name: Uint8Array): number => {
-    const value = row(name);
+  for await (const batch of reader.rows("meta"))
+    for (const [key, value] of batch) rows.push([key.slice(), value.slice()]);
+  const findValue = (name: Uint8Array): Uint8Array | undefined => rows.find(([key]) => equalBytes(key, name))?.[1];
+  const readCompactRevision = (name: Uint8Array): number => {
+    const value = findValue(name);
     return value ? parseRevisionKey(file, value).main : -1;
   };
   return {
-    scheduled: compaction(META.scheduledCompactRevision),
-    finished: compaction(META.finishedCompactRevision),
-    storageVersion: new TextDecoder().decode(row(META.storageVersion)),
-    raftTerm: decodeCounter(row(META.term)),
-    raftIndex: decodeCounter(row(META.consistentIndex)),
+    scheduledCompactRevision: readCompactRevision(META.scheduledCompactRevision),
+    finishedCompactRevision: readCompactRevision(META.finishedCompactRevision),
+    storageVersion: new TextDecoder().decode(findValue(META.storageVersion)),
+    raftTerm: decodeCounter(findValue(META.term)),
+    raftIndex: decodeCounter(findValue(META.consistentIndex)),
   };
 }
 
@@ -123,7 +123,7 @@ async function computeHashKv(
   const hash = new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
   for await (const rows of reader.rows("key")) {
     for (const [key, value] of rows) {
-      if (hasKeysToKeep && !history.isKept(parseRevisionKey(file, key), value)) continue;
+      if (hasKeysToKeep && !history.isIncludedInHash(parseRevisionKey(file, key), value)) continue;
       hash.row(key, value);
     }
   }
@@ -146,12 +146,12 @@ class KeyHistory {
   readonly compactRevision: number;
   readonly changed = new ChangedKeys();
   readonly #file: DiskFile;
-  readonly #finished: number;
+  readonly #finishedCompactRevision: number;
 
-  constructor(file: DiskFile, { scheduled, finished }: MetaRows) {
+  constructor(file: DiskFile, { scheduledCompactRevision, finishedCompactRevision }: MetaRows) {
     this.#file = file;
-    this.#finished = finished;
-    this.compactRevision = Math.max(scheduled, finished);
+    this.#finishedCompactRevision = finishedCompactRevision;
+    this.compactRevision = Math.max(scheduledCompactRevision, finishedCompactRevision);
   }
 
   /**
@@ -159,7 +159,7 @@ class KeyHistory {
    * and nothing needs to be tracked.
    */
   record(revision: RevisionKey, value: Uint8Array): void {
-    if (this.compactRevision < 0 || revision.main <= this.#finished) return;
+    if (this.compactRevision < 0 || revision.main <= this.#finishedCompactRevision) return;
     this.changed.set(userKey(this.#file, value), revision);
   }
 
@@ -167,7 +167,7 @@ class KeyHistory {
    * Checks whether a row counts toward HashKV. A row up to the compaction revision counts only if it would survive a
    * compaction at the latest revision. Callers never pass a row that is newer than the latest revision.
    */
-  isKept(revision: RevisionKey, value: Uint8Array): boolean {
+  isIncludedInHash(revision: RevisionKey, value: Uint8Array): boolean {
     return revision.main > this.compactRevision || this.isLive(revision, value);
   }
 

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ChangedKeys } from "../../../../../server/snapshot/changed-keys.ts";
-import { readSnapshotFacts } from "../../../../../operator/backup/snapshot/snapshot-facts.ts";
+import { readSnapshotSummary } from "../../../../../operator/backup/snapshot/snapshot-summary.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { HashKv, KeepSet } from "../../../../../server/mvcc/hash.ts";
 import { encodeRecord, encodeTombstone } from "../../../../../server/mvcc/record-codec.ts";
@@ -24,7 +24,7 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
     const golden = JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as Golden;
     const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
     const { etcdHashKV, etcdutlStatus } = golden;
-    const facts = await readSnapshotFacts(file);
+    const facts = await readSnapshotSummary(file);
     await file.close();
     expect(facts).toMatchObject({
       revision: etcdHashKV.hash_revision,
@@ -124,7 +124,7 @@ test("a snapshot's HashKV matches the naive computation with a finished, an unfi
       const path = join(folder, `${String(run++)}.db`);
       await writeDatabase(nodeDisk, path, ETCD_BUCKETS, () => slicesOf([...remainingRows.map(encodeRow), ...meta]));
       const file = await nodeDisk.open(path, "read");
-      const facts = await readSnapshotFacts(file);
+      const facts = await readSnapshotSummary(file);
       await file.close();
       const revision = Math.max(1, remainingRows.at(-1)?.main ?? 0, scheduled, finished);
       expect(facts).toMatchObject({
@@ -159,7 +159,7 @@ test("rejects a database that has no meta bucket", async () => {
   const path = join(tempFolder(), "db");
   await writeDatabase(nodeDisk, path, ["key"], () => slicesOf([]));
   const file = await nodeDisk.open(path, "read");
-  await expect(readSnapshotFacts(file)).rejects.toThrow("it has no meta bucket");
+  await expect(readSnapshotSummary(file)).rejects.toThrow("it has no meta bucket");
   await file.close();
 });
 

@@ -4,18 +4,18 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 
 /** The streams that hold each copy of a revision's events. The first stream in the set is charged for the copy. */
-const holders = new WeakMap<object, Set<HeldRevisions>>();
+const streamsByCopy = new WeakMap<object, Set<LargeRevisionTracker>>();
 
 /**
  * Charges the large revisions in one watch stream's queue to the client memory budget, because the queue's own limit
  * does not bound them. Streams that read a revision in the same history scan share its events, which are charged once.
  * Every other scan makes a copy.
  */
-export class HeldRevisions {
+export class LargeRevisionTracker {
   readonly #memory: CallMemory | undefined;
   /** The size of each copy, and the number of watchers for which it is queued. */
   readonly #copies = new Map<object, { readonly bytes: number; watchers: number }>();
-  #bytes = 0;
+  #countedBytes = 0;
 
   constructor(memory: CallMemory | undefined) {
     this.#memory = memory;
@@ -32,9 +32,9 @@ export class HeldRevisions {
     const bytes =
       (sharedCopy?.bytes ?? totalEventBytes(events)) + (sharedCopy?.eventCount ?? events.length) * EVENT_OBJECT_BYTES;
     this.#copies.set(copy, { bytes, watchers: 1 });
-    const streams = holders.get(copy) ?? new Set();
-    holders.set(copy, streams.add(this));
-    if (streams.size === 1) this.#charge(bytes);
+    const streams = streamsByCopy.get(copy) ?? new Set();
+    streamsByCopy.set(copy, streams.add(this));
+    if (streams.size === 1) this.#adjustCountedBytes(bytes);
   }
 
   /** Releases one watcher's reference to the events. Events that were never added are ignored. */
@@ -50,17 +50,17 @@ export class HeldRevisions {
 
   #release(copy: object, bytes: number): void {
     this.#copies.delete(copy);
-    const streams = holders.get(copy);
+    const streams = streamsByCopy.get(copy);
     const wasFirst = streams?.values().next().value === this;
     streams?.delete(this);
     if (!wasFirst) return;
-    this.#charge(-bytes);
+    this.#adjustCountedBytes(-bytes);
     const next = streams?.values().next().value;
-    if (next) next.#charge(bytes);
+    if (next) next.#adjustCountedBytes(bytes);
   }
 
-  #charge(deltaBytes: number): void {
-    this.#bytes += deltaBytes;
-    this.#memory?.setBacklog(this.#bytes);
+  #adjustCountedBytes(deltaBytes: number): void {
+    this.#countedBytes += deltaBytes;
+    this.#memory?.setBacklog(this.#countedBytes);
   }
 }

@@ -11,7 +11,7 @@ import { hasObject } from "./object-names.ts";
  * that has had a policy keeps it. Other clusters do not, so that an operator upgrade cuts off none of their clients. An
  * existing policy counts as well as `status.restricted`, because an older release may have dropped that field.
  */
-export function isRestricted(
+export function hasDefaultNetworkPolicy(
   { informers }: ControllerDependencies,
   cluster: EtcdCluster,
   set: StoredStatefulSet | undefined,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
-import { isRestricted } from "../../../../../operator/controllers/cluster/is-restricted.ts";
+import { hasDefaultNetworkPolicy } from "../../../../../operator/controllers/cluster/has-default-network-policy.ts";
 import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
@@ -15,5 +15,5 @@ test.each<[string, EtcdClusterStatus, boolean]>([
   ["a cluster is not restricted while an in-place restore replaces its data", { life: "uid-of-x.r" }, false],
   ["a cluster that has data stays restricted if it was before", { clusterID: "c1", restricted: true }, true],
 ])("without a StatefulSet or a NetworkPolicy, %s", (_, status, expected) => {
-  expect(isRestricted(WITHOUT_POLICY, { ...etcdCluster(), status }, undefined)).toBe(expected);
+  expect(hasDefaultNetworkPolicy(WITHOUT_POLICY, { ...etcdCluster(), status }, undefined)).toBe(expected);
 });

@@ -1,5 +1,5 @@
 import { keyOf } from "../../../kube/object-key.ts";
-import type { Replacement } from "../../../plan/cluster/observation.ts";
+import type { InPlaceRestore } from "../../../plan/cluster/observation.ts";
 import { recoveryId } from "../../../resources/backup/recovery-id.ts";
 import { incarnationAfterRestore, incarnationOf } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
@@ -11,10 +11,10 @@ import type { ControllerDependencies } from "../../controller-dependencies.ts";
  * Observes whether an in-place restore is requested or in progress for the cluster. Returns undefined if neither is the
  * case.
  */
-export function observeReplacement(
+export function observeInPlaceRestore(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-): Replacement | undefined {
+): InPlaceRestore | undefined {
   const { restoring } = cluster.status ?? {};
   const pending = pendingInPlaceRestore(dependencies, cluster);
   const isRequested = pending !== undefined;
@@ -25,7 +25,7 @@ export function observeReplacement(
     restoring.recoveryID === undefined
       ? restore?.status?.phase === "Failed" || isDeleted(restore)
       : restoring.recoveryID !== recoveryId(cluster);
-  return { isRequested, begun: { isAbandoned, canRollBack: restoring.formerClusterID !== undefined } };
+  return { isRequested, inProgress: { isAbandoned, canRollBack: restoring.formerClusterID !== undefined } };
 }
 
 /** Returns the oldest in-place restore that is waiting for the cluster to start it. */
@@ -41,14 +41,14 @@ export function pendingInPlaceRestore(
       const isFinished = status?.phase === "Completed" || status?.phase === "Failed";
       return isResolved && !isFinished && !hasBegun && !isDeleted(restore);
     })
-    .toSorted((a, b) => (ageKey(a) < ageKey(b) ? -1 : 1))[0];
+    .toSorted((a, b) => (creationSortKey(a) < creationSortKey(b) ? -1 : 1))[0];
 }
 
 function isDeleted(restore: EtcdRestore | undefined): boolean {
   return restore === undefined || restore.metadata.deletionTimestamp !== undefined;
 }
 
-function ageKey({ metadata: { creationTimestamp = "", uid } }: EtcdRestore): string {
+function creationSortKey({ metadata: { creationTimestamp = "", uid } }: EtcdRestore): string {
   return `${creationTimestamp} ${uid}`;
 }
 
