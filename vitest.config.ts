@@ -20,7 +20,10 @@ const common = {
   setupFiles: ["test/support/seed-properties.ts"],
 };
 
-/** `npm test`: needs only Node, and makes no assertions on real time. test/tidy enforces this. */
+/**
+ * The configuration of `npm test`. These tests need only Node, and make no assertions about wall-clock time. test/tidy
+ * enforces this.
+ */
 export default defineConfig({
   test: {
     maxWorkers: 2,

@@ -2,8 +2,8 @@ import { defineConfig } from "vitest/config";
 import { LONG_SIMULATIONS } from "./tools/suites.ts";
 
 /**
- * The tests that `npm test` does not run. A path selects a tier. Two files run at a time, because each starts servers
- * and then mostly waits.
+ * The configuration of the tests that `npm test` does not run. A path argument selects a group of them, such as
+ * test/integration/. Two files run at a time, because each starts servers and then mostly waits.
  */
 export default defineConfig({
   test: {

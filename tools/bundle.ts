@@ -37,7 +37,10 @@ const NATIVE_LEVELDOWN: Plugin = {
   },
 };
 
-/** Replaces the cipher with which age-encryption encrypts the content of a file. */
+/**
+ * Returns a plugin that makes age-encryption encrypt file contents with the cipher in `native-chacha`, instead of its
+ * JavaScript implementation.
+ */
 function nativeChacha(folder: string): Plugin {
   return {
     name: "native-chacha",
@@ -90,7 +93,8 @@ const SERVER: Program = {
 };
 
 /**
- * The operator's executable, and the two modules that `npm run suite -- operator-idle` runs against its own API server.
+ * The operator's executable, and the two modules with which `npm run suite -- operator-idle` runs the operator against
+ * a test API server.
  */
 const OPERATOR: Program = {
   entries: {
@@ -142,7 +146,10 @@ export async function bundle(folder: string): Promise<void> {
   }
 }
 
-/** Bundles the demo, and the programs that it and the plugin start, into `lib/tools`, because Node does not run TypeScript under node_modules. */
+/**
+ * Bundles the demo into `lib/tools`, together with the helper programs that the demo and the kubectl plugin start. They
+ * must be bundled because Node does not run TypeScript under node_modules.
+ */
 export async function bundleTools(folder: string): Promise<void> {
   const bundler = await rolldown({
     input: ["demo.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map((file) =>

@@ -5,8 +5,8 @@ import { KVORUM_VERSION } from "../server/base/versions.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 /**
- * `node tools/client-package.ts`, and the last step of `npm run build`: builds the npm package @kvorum/client from
- * server/client. The result in dist/packages/client is ready for `npm pack` and `npm publish`.
+ * Builds the npm package @kvorum/client from server/client. It runs as `node tools/client-package.ts` and as part of
+ * `npm run build`. The result in dist/packages/client is ready for `npm pack` and `npm publish`.
  */
 const SERVER = join(repositoryRoot, "server");
 

@@ -31,12 +31,13 @@ const WARM_UP_SCRIPT = `
   program.require("./etcd.js");`;
 
 /**
- * Saves the bytecode that a member runs during startup next to the bundled server (see `host/v8/compiled-program`). To
+ * Saves V8 bytecode for a member's startup code, next to the bundled server (see `host/v8/compiled-program`). To
  * exercise that code, two members bootstrap a cluster, and one of them is killed and restarted.
  */
 export async function compileAhead(programFolder: string): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), "kvorum-build-"));
-  // If member b fails to start, member a never becomes ready, and its log gives the reason.
+  // Errors of member b are ignored. If it fails to start, member a never becomes ready, and the log of member a shows
+  // why.
   const peer = startMember("b", programFolder, cwd).on("error", () => {});
   try {
     for (let start = 0; start < 2; start++) {

@@ -33,7 +33,7 @@ try {
       help: { type: "boolean", short: "h", default: false },
     },
   });
-  // kubectl and Helm read an empty name as the current context.
+  // kubectl and Helm treat an empty name as the current context.
   if (options.context?.trim() === "") throw new DemoError("--context needs the name of a context");
   if (options.context !== undefined && options.on !== undefined)
     throw new DemoError("pass --context or --on, not both");

@@ -27,7 +27,7 @@ export interface GoModule {
   readonly ldflags?: string;
   /** Build tags. */
   readonly tags?: string;
-  /** The official release from which the same programs can be downloaded. */
+  /** The layout of the official release from which the same programs can be downloaded. */
   readonly releaseLayout?: ReleaseLayout;
   /** conda-forge packages that contain the same programs, each as `name=version`. */
   readonly conda?: readonly string[];
@@ -81,7 +81,7 @@ export function fetchPrebuiltBinaries(module: GoModule): boolean {
   return hasBinaries(module) || installFromConda(module, missingPrograms(module));
 }
 
-/** Whether all programs of a module are in the cache. */
+/** Checks whether all programs of a module are in the cache. */
 export function hasBinaries(module: GoModule): boolean {
   return missingPrograms(module).length === 0;
 }
@@ -108,7 +108,9 @@ export function goModuleSource(module: string): string {
   return (JSON.parse(runGo(folder, ["mod", "download", "-json", module])) as { readonly Dir: string }).Dir;
 }
 
-/** Returns a description of the inputs of a build. A program is fetched or built again when it changes. */
+/**
+ * Returns a description of the inputs of a build. A program is fetched or built again when this description changes.
+ */
 function buildInputs({ require, ldflags, tags = "", sources = [] }: GoModule): string {
   const requirements = tags === "" ? require : [...require, tags];
   return `${[...requirements, ldflags ?? "", ...sources.map((file) => readFileSync(file, "utf8"))].join("\n")}\n`;
@@ -155,8 +157,8 @@ function makeFolders(): void {
 }
 
 /**
- * The oldest Go that can download the toolchain that a module requires. Older versions cannot even report that they
- * need it.
+ * The oldest Go minor version that can download the toolchain that a module requires. Older versions do not even report
+ * that a newer toolchain is needed.
  */
 const MIN_GO_MINOR = 21;
 

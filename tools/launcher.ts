@@ -4,7 +4,7 @@ import { NODE_PACKAGES, NODE_VERSION } from "./pinned-node.ts";
 
 /**
  * The number of glibc malloc arenas. By default each thread of the pool gets its own arena, and each arena retains
- * freed memory. A snapshot then makes the process grow twice as much.
+ * freed memory. With that default, a snapshot increases the process's memory use twice as much.
  */
 const MALLOC_ARENAS = 2;
 /** The size of libuv's thread pool. WAL syncs must not queue behind reads, compactions and hashing. */
@@ -28,9 +28,9 @@ const INITIAL_SEMI_SPACE_MIB = 4;
 const OLD_SPACE_PERCENT = 50;
 
 /**
- * The number of V8 threads for garbage collection and compilation. Node starts four by default. On two cores, they
- * displace the event loop when a collection wakes them all. The heap is small, because the index and the log are kept
- * in buffers.
+ * The number of V8 threads for garbage collection and compilation. Node starts four by default. On two cores, four
+ * threads take the CPU from the event loop when a collection wakes them all. Fewer threads are enough because the heap
+ * is small: the key index and the log are kept in buffers.
  */
 const V8_THREADS = 2;
 
@@ -61,7 +61,9 @@ export const OPERATOR_NODE_FLAGS = [
   `--heap-growing-percent=${String(OPERATOR_HEAP_GROWING_PERCENT)}`,
 ] as const;
 
-/** The folders that can hold the pinned Node, as shell words. `tools/node/fetch.js` writes to the last two. */
+/**
+ * The folders that can hold the pinned Node, quoted for the shell. `tools/node/fetch.js` writes to one of the last two.
+ */
 const NODE_FOLDERS = [
   ...NODE_PACKAGES.map((name) => `"$root/node_modules/${name}"`),
   `"$root/tools/node/node-${NODE_VERSION}"`,
@@ -145,7 +147,7 @@ export const LAUNCHER_ENVIRONMENT = {
 /** The folder of the server's files, relative to the build. */
 export const SERVER_FOLDER = "lib/server";
 
-/** Each executable of dist/bin, with the file of the build that it runs. */
+/** Maps each executable in dist/bin to the built file that it runs. */
 export const COMMANDS = {
   etcd: `${SERVER_FOLDER}/start-etcd.js`,
   etcdutl: `${SERVER_FOLDER}/etcdutl.js`,
@@ -154,7 +156,9 @@ export const COMMANDS = {
   "kubectl-kvorum": "lib/kubectl-kvorum.js",
 } as const;
 
-/** The executables of an image. Only an image contains etcd's etcdctl, which the extra command starts. */
+/**
+ * The executables of an image. They include an `etcdctl` wrapper, because only an image contains etcd's etcdctl binary.
+ */
 const IMAGE_COMMANDS = { ...COMMANDS, etcdctl: "lib/image-etcdctl.js" } as const;
 
 /** Writes the executables into a build's bin folder. */

@@ -78,7 +78,7 @@ interface Scenario {
 }
 
 /**
- * Reruns a scenario while it is too slow, up to `RETRIES_MAX` times, and returns its last result. Real failures are not
+ * Reruns a scenario while it is too slow, up to `MAX_RETRIES` times, and returns its last result. Real failures are not
  * retried.
  */
 function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario | undefined): Scenario {

@@ -31,7 +31,7 @@ export function sbom(): Spdx {
   const ids = new Set(["SPDXRef-DOCUMENT", ...packages.map(({ SPDXID }) => SPDXID)]);
   return {
     ...all,
-    // SPDX allows no fraction of a second.
+    // SPDX timestamps must not have fractional seconds.
     creationInfo: { ...all.creationInfo, created: all.creationInfo.created.replace(/\.\d+Z$/, "Z") },
     packages,
     relationships: all.relationships.filter(

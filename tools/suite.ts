@@ -1,8 +1,8 @@
 import { SUITES, suite, testFiles } from "./suites.ts";
 
 /**
- * `npm run suite -- NAME [ARGS]`: runs one suite with the given arguments. The name `files` runs test files of the
- * longer tiers.
+ * `npm run suite -- NAME [ARGS]`: runs one suite with the given arguments. The special name `files` runs the given test
+ * files with vitest.tiers.config.ts, which covers the tests that `npm test` omits.
  */
 const [name = "", ...args] = process.argv.slice(2);
 if (name !== "files" && !Object.hasOwn(SUITES, name)) {

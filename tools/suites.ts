@@ -51,7 +51,10 @@ export function suite(name: keyof typeof SUITES, ...args: readonly string[]): re
   return ["node", SUITES[name], ...args];
 }
 
-/** Returns the command that runs the test files of the longer tiers whose paths contain one of the filters. */
+/**
+ * Returns the command that runs the test files whose paths contain one of the filters. It covers only the files that
+ * `npm test` omits (see vitest.tiers.config.ts).
+ */
 export function testFiles(...filters: readonly string[]): readonly string[] {
   return ["vitest", "run", "--config", "vitest.tiers.config.ts", "--reporter=default", ...filters];
 }

@@ -1,7 +1,10 @@
 import { runSteps } from "./steps.ts";
 import { TIERS } from "./tiers.ts";
 
-/** `node tools/tier.ts TIER [STEP…]`: runs a tier, or only the named steps after a build. */
+/**
+ * `node tools/tier.ts TIER [STEP…]`: runs a tier, which is a named list of test steps. If steps are named, it runs only
+ * those steps and the build.
+ */
 const [tier = "", ...names] = process.argv.slice(2);
 const steps = TIERS[tier];
 if (steps === undefined) throw new Error(`name a tier: ${Object.keys(TIERS).join(", ")}`);

@@ -7,11 +7,14 @@ const programs: Step = { name: "programs", command: ["node", "tools/programs.ts"
 
 const withEnv = (setting: string, command: readonly string[]): readonly string[] => ["env", setting, ...command];
 
-/** Runs a command with a new seed. The seed is part of the command, so the step's heading shows how to repeat it. */
+/**
+ * Returns the command with a new random seed. The seed is part of the command line, so the step's heading shows how to
+ * repeat the run.
+ */
 const withRandomSeed = (command: readonly string[]): readonly string[] =>
   withEnv(`KVORUM_SEED=${String(randomInt(2, 1_000_000))}`, command);
 
-/** Needs Linux and a few common programs, but no root and no Go. */
+/** The integration tier. It needs Linux and a few common programs, but no root and no Go. */
 const integration: readonly Step[] = [
   build,
   { name: "long-simulations", command: testFiles("test/simulation/") },
@@ -25,7 +28,7 @@ const integration: readonly Step[] = [
   { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
 ];
 
-/** Tests against real etcd and real API servers, which this tier downloads or builds. */
+/** The compatibility tier. It tests against real etcd and real API servers, which it downloads or builds. */
 const compat: readonly Step[] = [
   build,
   programs,
@@ -36,7 +39,7 @@ const compat: readonly Step[] = [
   { name: "etcd-common", command: suite("conformance") },
 ];
 
-/** Needs Linux and root for a throwaway Kubernetes. */
+/** The end-to-end tier. It needs Linux and root for a throwaway Kubernetes. */
 const e2e: readonly Step[] = [
   build,
   programs,
@@ -48,20 +51,26 @@ const e2e: readonly Step[] = [
   },
 ];
 
-/** No step of these tiers asserts on real time, so none is retried. */
+/**
+ * The unit tests, the static checks and the three tiers above. None of these steps makes assertions about wall-clock
+ * time, so none is retried.
+ */
 const timingIndependentSteps: readonly Step[] = [
   { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
   { name: "check", command: ["npm", "run", "--silent", "check"] },
   ...new Set([...integration, ...compat, ...e2e]),
 ];
 
-/** Together these take half an hour on two slow cores. */
+/** The steps that CI skips. Together they take half an hour on two slow cores. */
 const TOO_SLOW_FOR_CI = new Set(["package", "membership-untimed", "etcd-common", "control-plane-short"]);
 
 /** The steps that `.ci/run` runs. */
 const ci = timingIndependentSteps.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
 
-/** The long form of every suite, and every test that asserts on real time. */
+/**
+ * The full verification. It adds the long form of every suite, and every test that makes assertions about wall-clock
+ * time.
+ */
 const verify: readonly Step[] = [
   ...timingIndependentSteps,
   { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
@@ -125,5 +134,5 @@ const verify: readonly Step[] = [
   { name: "bench-growth", command: ["node", "test/bench/bench.ts", "growth"] },
 ];
 
-/** The steps of each tier. */
+/** The steps of each tier. A tier is a named list of test steps that `tools/tier.ts` runs. */
 export const TIERS: Readonly<Record<string, readonly Step[]>> = { integration, compat, e2e, ci, verify };

@@ -5,7 +5,9 @@ import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 
-/** The result has to fit into a termination message. */
+/**
+ * The maximum length of the reported reason for skipping a backup. The result has to fit into a termination message.
+ */
 const MAX_CAUSE_LENGTH = 500;
 
 /** The flags of `kvorum-operator backup-find`. */

@@ -18,7 +18,7 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly dataDir?: string | undefined;
   /** The point in time to rebuild from the archive, instead of reading from `endpoints`. */
   readonly fromArchive?: ArchiveTarget | undefined;
-  /** The port on which members report their release. */
+  /** The peer port, on which members report their server version. */
   readonly peerPort: number;
   readonly backup: string;
   readonly backupUid?: string | undefined;
@@ -27,7 +27,7 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly clusterId?: string | undefined;
   /** Whether to take the snapshot from the member even if it has no quorum. */
   readonly alone?: boolean;
-  /** Not needed for endpoints without TLS. */
+  /** The client's TLS settings. Not needed for endpoints without TLS. */
   readonly tls?: ClientTls | undefined;
   /** Whether the endpoints belong to an etcd that the operator does not run. */
   readonly external?: boolean;
@@ -78,8 +78,8 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       throw external ? toExternalEtcdError(error) : error;
     });
     const sourceRevision = external ? await currentRevision(flags.endpoints, credentials) : undefined;
-    // Omit the recipient. It can have two thousand characters, which is more than the space left in the termination
-    // message.
+    // Omit the encryption recipient (the public key). It can have two thousand characters, which is more than the space
+    // left in the termination message.
     const { encryptedFor: _, ...reportedFields } = manifest;
     return {
       ok: true,

@@ -10,9 +10,9 @@ export interface MessageCipher {
 }
 
 /**
- * Returns OpenSSL's ChaCha20-Poly1305, with the interface of @noble/ciphers. The build makes age-encryption use it for
- * the content of a file, because the JavaScript cipher would take a quarter of a backup's time. The library still
- * defines the format.
+ * Returns OpenSSL's ChaCha20-Poly1305, with the interface of @noble/ciphers. The build substitutes this cipher into the
+ * age-encryption library for file contents, because the JavaScript cipher would take a quarter of a backup's time. The
+ * library still defines the file format.
  */
 export function chacha20poly1305(key: Uint8Array, nonce: Uint8Array): MessageCipher {
   const options = { authTagLength: TAG_BYTES };

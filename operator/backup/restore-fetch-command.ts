@@ -10,7 +10,10 @@ export interface RestoreFetchFlags extends StoreFlags {
   readonly sha256?: string | undefined;
   readonly dataDir: string;
   readonly clusterUid: string;
-  /** The name of the pod to restore. All pods share one template, so the command does nothing in any other pod. */
+  /**
+   * The name of the seed pod, which runs the cluster's first member and is the only pod that is restored. All pods
+   * share one template, so the command also runs in the other pods, where it does nothing.
+   */
   readonly seedPod: string;
   readonly pod: string;
   readonly peerHostSuffix: string;
@@ -20,7 +23,7 @@ export interface RestoreFetchFlags extends StoreFlags {
    * beside it.
    */
   readonly replace?: boolean;
-  /** With `replace`, the highest revision that the operator has observed in that cluster. */
+  /** For an in-place restore, the highest revision that the operator has observed in the cluster. */
   readonly highestObservedRevision?: number;
 }
 

@@ -11,13 +11,19 @@ import {
   type SecretData,
 } from "./secret-data.ts";
 
-/** The key in a CA Secret that is "true" until all of the cluster's Secrets have been observed to trust the CA. */
+/**
+ * The key in a CA Secret that is "true" while a new CA is being announced. The announcement lasts until all of the
+ * cluster's Secrets have been observed to trust the CA.
+ */
 const ANNOUNCING_KEY = "announcing";
 
-/** The entries that a CA Secret keeps of the previous CA, each under `former-KEY`. */
+/** The entries of the previous CA that a CA Secret keeps, each under `former-KEY`. */
 const PREDECESSOR_KEYS = ["tls.crt", "tls.key", CHAIN_KEY, ACTIVE_SINCE_KEY, ANNOUNCING_KEY];
 
-/** Builds the Secret data of a new CA that is not trusted yet. The data includes the CA that has signed so far. */
+/**
+ * Builds the Secret data of a new CA that is not trusted yet. The data also includes the CA that currently signs, as
+ * the previous CA.
+ */
 export function successorCAData(
   next: Readonly<Record<string, string>>,
   former: SecretData | undefined,

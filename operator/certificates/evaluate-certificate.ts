@@ -7,7 +7,7 @@ import { parseLeafCertificate } from "./parse-leaf-certificate.ts";
 import { secretCertificate, validatePrivateKey, secretText, type SecretData } from "./secret-data.ts";
 import { parseClusterCAs } from "./ca-secret.ts";
 
-/** The problem of a certificate that is valid except that it lacks some required hosts. */
+/** The problem that is reported for a certificate that lacks some required hosts but is otherwise valid. */
 export const MISSING_HOSTS = "it does not cover all required hosts";
 
 /** The result of evaluating an existing certificate. */
@@ -57,8 +57,8 @@ function validateCA(data: SecretData | undefined, { ca }: X509Certificate): stri
 }
 
 /**
- * Validates a member or client certificate. One from a former CA stays valid until its renewal, because that CA is
- * still trusted.
+ * Validates a member or client certificate. A certificate from a former CA stays valid until its renewal, because that
+ * CA is still trusted.
  */
 function validateLeaf(
   data: SecretData | undefined,

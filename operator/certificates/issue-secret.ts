@@ -18,8 +18,8 @@ import {
 import { parseClusterCAs, signingCAData } from "./ca-secret.ts";
 
 /**
- * The maximum number of former hosts that a certificate keeps when a host is added. A node still routes to the members
- * after its pod has moved.
+ * The maximum number of former hosts that a certificate keeps when it is reissued to add a host. Former hosts are kept
+ * because a node still routes clients to the members after its member's pod has moved away.
  */
 const MAX_FORMER_HOSTS = 50;
 

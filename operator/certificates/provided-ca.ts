@@ -71,9 +71,9 @@ export function isCopyOfProvidedCA(caSecret: SecretData | undefined, provided: S
 }
 
 /**
- * Builds the data of the cluster's CA Secret from a user-provided CA, so that it signs like a CA that the operator
- * generated. The root above an intermediate CA is never trusted, because any certificate that it issued with the name
- * "root" would give full control of the cluster.
+ * Builds the data of the cluster's CA Secret from a user-provided CA, so that the CA signs like one that the operator
+ * generated. The root CA above an intermediate CA is never trusted. Otherwise, any certificate from that root CA with
+ * the common name "root" would give full control of the cluster.
  */
 export async function copyProvidedCA(provided: SecretData, nowMs: number): Promise<Readonly<Record<string, string>>> {
   const first = secretCertificate(provided);

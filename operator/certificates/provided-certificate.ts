@@ -24,8 +24,8 @@ export function providedSecretData(provided: SecretData, { extraData }: DesiredC
 }
 
 /**
- * Returns the reason why a user-provided Secret is unusable for its purpose, or undefined if it is valid. `reserved`
- * lists the common names that grant access to the peer ports.
+ * Returns the reason why a user-provided Secret is unusable for its purpose, or undefined if it is valid.
+ * `reservedNames` lists the common names that grant access to the peer ports.
  */
 export function validateProvidedCertificate(
   provided: SecretData,
@@ -45,8 +45,8 @@ export function validateProvidedCertificate(
 }
 
 /**
- * Checks whether `inUse` is currently valid, but its holder and the holder of `provided` would not both trust each
- * other.
+ * Checks whether switching from the Secret `inUse` to `provided` would break mutual TLS. That is the case if `inUse` is
+ * currently valid, and either Secret's certificate does not chain to a CA that the other Secret trusts.
  */
 export function breaksMutualTrust(provided: SecretData, inUse: SecretData, nowMs: number): boolean {
   return validateChain(inUse, nowMs) === undefined && !(buildChain(provided, inUse) && buildChain(inUse, provided));
@@ -86,7 +86,9 @@ function buildChain(presenter: SecretData, verifier: SecretData): readonly X509C
   return undefined;
 }
 
-/** Validates the common name. If there are several, the last one counts, as it does for the members. */
+/**
+ * Validates the common name. If the subject has several, the last one is used, because the members use that one too.
+ */
 function validateCommonName(
   certificate: X509Certificate,
   { purpose, commonName }: DesiredCertificate,

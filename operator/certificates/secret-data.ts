@@ -8,14 +8,14 @@ import { secretBytes } from "../types/secret-bytes.ts";
 export type SecretData = Readonly<Partial<Record<string, string>>>;
 
 /**
- * The key in a CA Secret that records when the CA became the cluster's. A user-provided CA may be years older than
- * that.
+ * The key in a CA Secret that records when the cluster started to use the CA. A user-provided CA may have been created
+ * years earlier.
  */
 export const ACTIVE_SINCE_KEY = "since";
 
 /**
- * The key that holds an intermediate CA's real certificate and those above it. The Secret's `tls.crt` then holds a
- * self-signed copy.
+ * The key that holds an intermediate CA's original certificate and the rest of its chain. The Secret's `tls.crt` then
+ * holds a self-signed copy.
  */
 export const CHAIN_KEY = "chain.crt";
 
@@ -25,8 +25,8 @@ export function secretData(values: Readonly<Record<string, string>>): Record<str
 }
 
 /**
- * Returns the time at which the CA became the cluster's. For a CA that replaced another, this is when all Secrets
- * trusted it.
+ * Returns the time at which the cluster started to use the CA. For a CA that replaced another, this is when all Secrets
+ * trusted it. If no time is recorded, the start of the certificate's validity is returned.
  */
 export function caActiveSinceMs(caSecret: SecretData | undefined): number | undefined {
   const sinceMs = Date.parse(secretText(caSecret, ACTIVE_SINCE_KEY) ?? "");

@@ -8,7 +8,10 @@ import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<ArchiveFlags, "periodMs" | "retentionMs"> & { readonly period: number; readonly keep: number };
 
-/** Adds `kvorum-operator archive`, which runs the archiver of a backup schedule. */
+/**
+ * Adds `kvorum-operator archive`, which runs the archiver of a backup schedule. The archiver continuously uploads every
+ * change of a cluster to a backup store.
+ */
 export function addArchiveCommand(program: Command, { out }: Terminal): void {
   const command = program.command("archive").description("write every change of a cluster to a store, until SIGTERM");
   addTimelineFlags(command)
@@ -29,7 +32,10 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
     });
 }
 
-/** Adds `kvorum-operator archive-verify`, which checks the archive as part of a rehearsal. */
+/**
+ * Adds `kvorum-operator archive-verify`, which checks the archive as part of a rehearsal (a test restore in a throwaway
+ * Job).
+ */
 export function addArchiveVerifyCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("archive-verify")

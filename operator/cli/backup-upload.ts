@@ -15,7 +15,7 @@ type ParsedFlags = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "u
   readonly userFile?: string;
 };
 
-/** Adds `kvorum-operator backup-upload`, which a backup's first Job runs. */
+/** Adds `kvorum-operator backup-upload`, which a Job runs to take a snapshot and upload it to a store. */
 export function addBackupUploadCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("backup-upload")

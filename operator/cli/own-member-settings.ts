@@ -5,8 +5,8 @@ import { TLS_FOLDER } from "../resources/tls/tls-mode.ts";
 import { hostUrl, peerHostSuffix, PORTS } from "../types/names.ts";
 
 /**
- * Returns the environment variables with which etcdctl reaches the member in its own pod over TLS. The result is empty
- * outside a member's pod with TLS.
+ * Returns the environment variables that connect etcdctl over TLS to the member in the same pod. The result is empty if
+ * this process is not in a member's pod, or if that pod has no certificate.
  */
 export function ownMemberSettings(
   { POD_NAME: pod, POD_NAMESPACE: namespace }: Readonly<Record<string, string | undefined>>,
@@ -15,7 +15,7 @@ export function ownMemberSettings(
   if (pod === undefined || namespace === undefined) return {};
   const folder = [join(tlsFolder, pod), tlsFolder].find((candidate) => existsSync(join(candidate, "tls.crt")));
   if (folder === undefined) return {};
-  // A user-provided certificate need not name the loopback address.
+  // A user-provided certificate may not include the loopback address. In that case, use the pod's host name.
   const loopback = new X509Certificate(readFileSync(join(folder, "tls.crt"))).checkIP("127.0.0.1");
   const host = loopback ?? `${pod}.${peerHostSuffix({ name: pod.slice(0, pod.lastIndexOf("-")), namespace })}`;
   return {

@@ -9,7 +9,10 @@ import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<RehearseOptions, "programFolder" | "serverFlags">;
 
-/** Adds `kvorum-operator rehearse`, which a rehearsal's Job runs after the snapshot has been fetched. */
+/**
+ * Adds `kvorum-operator rehearse`, which runs a rehearsal: a test restore of a backup in a throwaway Job. The Job runs
+ * this command after it has fetched the snapshot.
+ */
 export function addRehearseCommand(program: Command, terminal: Terminal): void {
   program
     .command("rehearse")

@@ -6,7 +6,11 @@ import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<RestoreFetchFlags, "peerPort" | "pod"> & { readonly peerPort: string; readonly pod?: string };
 
-/** Adds `kvorum-operator restore-fetch`, which restores a snapshot to the volume of a new cluster's first member. */
+/**
+ * Adds `kvorum-operator restore-fetch`, which restores a snapshot to the volume of a new cluster's first member, called
+ * the seed. With `--replace`, the restored data is activated later by a permit, which is the operator's signed
+ * permission for a pod to start a member.
+ */
 export function addRestoreFetchCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("restore-fetch")

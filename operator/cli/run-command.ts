@@ -40,7 +40,7 @@ function explicitFlags(command: Command): Readonly<Record<string, string>> {
   const values: Record<string, string> = {};
   for (const option of command.options) {
     const value = command.getOptionValue(option.attributeName()) as string | true | undefined;
-    // A switch without a value is true.
+    // A boolean flag without a value is true.
     if (value !== undefined) values[option.name()] = String(value);
   }
   return values;

@@ -11,7 +11,10 @@ import { permitKey } from "../kube/permit-key.ts";
 import { podNamespace } from "./in-cluster-connection.ts";
 import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
 
-/** Starts the controllers. It is called once, when this process has become the leader. */
+/**
+ * Starts the controllers. It is called once, when this process has become the leader. It first obtains the key for
+ * signing permits, with which the operator allows a pod to start a member on its volume.
+ */
 export async function startControllers(components: OperatorComponents): Promise<RunningControllers> {
   const { config, namespace, client, events, logger, metrics, clusterMetrics, clock, random, isLeader } = components;
   const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey));

@@ -7,8 +7,8 @@ import type { Terminal } from "./terminal.ts";
 /**
  * Adds the flags that select a store, a snapshot in it, and the file for the Job's result.
  *
- * Each Job command imports its implementation only when it runs. The operator is the same program, and should not load
- * an S3 client and a database into its memory.
+ * Each Job command imports its implementation only when it runs. The operator runs from the same program, and should
+ * not load an S3 client and a database into its memory.
  */
 export function addSnapshotFlags(command: Command): Command {
   return addStoreLocationFlags(command).requiredOption(
@@ -17,7 +17,7 @@ export function addSnapshotFlags(command: Command): Command {
   );
 }
 
-/** Adds the store and result flags alone, for a command that does not work on one specific snapshot. */
+/** Adds only the store and result flags, for a command that does not work on one specific snapshot. */
 export function addStoreLocationFlags(command: Command): Command {
   return command
     .requiredOption("--store <url>", "URL of the store: s3://bucket/prefix, az://container/prefix or file:///directory")

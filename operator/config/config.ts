@@ -15,7 +15,9 @@ type ValueOf<O extends Option> = O extends { readonly choices: readonly (infer C
  */
 export type Config = { readonly [O in (typeof OPTIONS)[number] as CamelCase<O["name"]>]: ValueOf<O> };
 
-/** An error for invalid settings. The message has one line for each, which describes the valid values. */
+/**
+ * An error for invalid settings. The message has one line for each invalid setting, which describes its valid values.
+ */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
 }

@@ -1,6 +1,10 @@
 /**
  * The points between two steps at which tests can kill, fail or pause the operator, each with a description of the
  * state at that point. An operator that is killed at any of them must reach the same final state after a restart.
+ *
+ * The keys are the names that KVORUM_FAILPOINTS accepts. In these names, a claim is a PVC. The seed is the first member
+ * of a new cluster. An `after-grant-*` point follows the issuing of a permit, which is the operator's signed permission
+ * for a pod to start a member on its volume.
  */
 export const FAILPOINTS = {
   "after-add-finalizer": "the EtcdCluster has its finalizer, but none of its objects exist",

@@ -16,15 +16,15 @@ export interface ValueOfKind {
   readonly count: number;
   /** A duration in milliseconds. */
   readonly duration: number;
-  /** Undefined disables the listener. */
+  /** An address to listen on. Undefined disables the listener. */
   readonly address: ListenAddress | undefined;
 }
 
-/** The definition of one setting. The flags, the environment and the help all use it. */
+/** The definition of one setting, from which its flag, its environment variable and its help text are derived. */
 export interface Option {
   readonly name: string;
   readonly kind: keyof ValueOfKind;
-  /** The default as a user would type it. For a text or a list, "" means no value. */
+  /** The default as a user would type it. For the kinds `text` and `list`, "" means no value. */
   readonly default: string;
   readonly help: string;
   /** The text that the help shows instead of an empty default. */

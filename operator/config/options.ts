@@ -1,6 +1,9 @@
 import type { Option } from "./option.ts";
 
-/** Every setting of `kvorum-operator run`. */
+/**
+ * The settings of `kvorum-operator run`. The help mentions permits, which are the operator's signed permissions for a
+ * pod to start a member on its volume.
+ */
 export const OPTIONS = [
   {
     name: "watch-namespaces",

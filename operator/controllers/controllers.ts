@@ -14,8 +14,9 @@ import { feedUserQueue } from "./user/user-queue.ts";
 import { BY_CLUSTER } from "./informers.ts";
 
 /**
- * How many consecutive failures of one object are logged below the warn level. Conflicts among them are logged only at
- * the debug level: another client wrote first, and the next reconcile sees its change.
+ * The number of consecutive failures of one object that are logged below the warn level. Of these, `Conflict` and
+ * `NotFound` errors are logged only at the debug level: another client wrote first, and the next reconcile sees its
+ * change.
  */
 const QUIET_FAILURES = 2;
 
@@ -77,12 +78,15 @@ export class Controllers {
     for (const queue of this.#queues) queue.start();
   }
 
-  /** Why the controllers are not ready, or undefined if they are. */
+  /** Returns why the controllers are not ready, or undefined if they are. */
   notReadyReason(): string | undefined {
     return this.#dependencies.informers.hasSynced ? undefined : "the caches have not synced yet";
   }
 
-  /** Starts no new reconciles. Resolves when the running ones have finished, at the latest soon after `graceMs`. */
+  /**
+   * Stops starting new reconciles, and resolves when the running ones have finished. Their abort signal fires after
+   * `graceMs`.
+   */
   async stop(graceMs: number): Promise<void> {
     await Promise.all(this.#queues.map((queue) => queue.stop(graceMs)));
     this.#dependencies.informers.stop();

@@ -5,7 +5,8 @@ import type { StoredJob } from "./backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 
 /**
- * Creates a Job, or reuses the one that was created before a crash. Returns false if a foreign Job has the same name.
+ * Creates a Job, or reuses the one that was created before a crash. Returns false if the name is taken by a Job for
+ * which `isOwned` is false.
  */
 export async function createJob(
   { client, informers }: Pick<ControllerDependencies, "client" | "informers">,

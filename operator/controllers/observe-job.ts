@@ -8,8 +8,8 @@ import { creationFailure } from "./cluster/observe/pod-creation-problem.ts";
 const POD_EXPECTED_MS = 10_000;
 
 /**
- * Observes the outcome of a Job. If it cannot create a pod, for example because of a missing ServiceAccount or a quota,
- * only its events report the cause.
+ * Observes the outcome of a Job. If the Job cannot create a pod, for example because of a missing ServiceAccount or a
+ * quota, only the Job's events report the cause.
  */
 export async function observeJob(
   { client, clock }: Pick<ControllerDependencies, "client" | "clock">,

@@ -8,16 +8,16 @@ export interface Owner {
 }
 
 /**
- * Returns the object if it belongs to the owner with this UID. An object of an earlier owner with the same name is
- * about to be garbage-collected.
+ * Returns the object if it belongs to the given owner, and otherwise undefined. Owners are compared by UID, because an
+ * object of an earlier owner with the same name is about to be garbage-collected.
  */
 export function ownObject<T extends KubeObject>({ metadata: { uid } }: Owner, object: T | undefined): T | undefined {
   return object?.metadata.ownerReferences?.some((owner) => owner.uid === uid) ? object : undefined;
 }
 
 /**
- * Checks whether the operator created the object for a cluster with this name and it has no controlling owner, as after
- * `--cascade=orphan`.
+ * Checks whether the operator created the object for a cluster with this name, and the object has no controlling owner.
+ * That is the case after a deletion with `--cascade=orphan`.
  */
 export function isOwnerless(clusterName: string, { metadata }: KubeObject): boolean {
   const { labels, ownerReferences = [] } = metadata;

@@ -10,8 +10,8 @@ type ContainerStatus = NonNullable<NonNullable<PodStatus>["containerStatuses"]>[
 
 /**
  * Returns why a pod's container is not running, according to the kubelet or the scheduler. Returns undefined if they
- * report no problem. The text stays the same while the problem does. It avoids the kubelet's own crash loop message,
- * which includes the changing backoff.
+ * report no problem. The text must not change while the problem stays the same, so it omits the kubelet's own crash
+ * loop message, which includes the changing backoff.
  */
 export function podFailureReason({ status }: { readonly status?: PodStatus }): string | undefined {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];

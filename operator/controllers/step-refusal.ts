@@ -11,9 +11,10 @@ const MAX_MESSAGE_LENGTH = 600;
 export type RefusalDetails = Pick<Refusal, "reason" | "message">;
 
 /**
- * Classifies a step's error as a refusal, which persists until a user intervenes. The API server may find the request
- * forbidden or invalid, a quota or an admission webhook may block it, or a foreign object may have the name. Returns
- * undefined for any other failure, after which the next reconcile plans again.
+ * Classifies a step's error as a refusal, which is a failure that persists until a user intervenes. The API server may
+ * find the request forbidden or invalid, or a quota or an admission webhook may block it. Another owner's object may
+ * have the required name, or a provided Secret may be unusable. Returns undefined for any other failure, after which
+ * the next reconcile plans again.
  */
 export function stepRefusal(error: unknown, step: Step): RefusalDetails | undefined {
   if (error instanceof ForeignObjectError) return { reason: "ForeignObject", message: error.message };

@@ -11,7 +11,10 @@ interface WithConditions extends KubeObject {
   readonly status?: { readonly conditions?: readonly Condition[] };
 }
 
-/** Writes an object's status, and emits one event if that changed its conditions. Returns the written object. */
+/**
+ * Writes an object's status, and emits at most one event about the resulting changes to its conditions. Returns the
+ * written object.
+ */
 export async function writeStatus<T extends WithConditions>(
   { client, events }: Pick<ControllerDependencies, "client" | "events">,
   kind: ResourceKind<T>,

@@ -5,7 +5,7 @@ import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 /** The timeout of auth requests. All of them go through the Raft log, including reads. */
 export const AUTH_TIMEOUT_MS = 5000;
 
-/** The role with full access has the same name as the user that must have it. */
+/** The name of both the user root and the role root, which grants full access. */
 const ROOT = ROOT_USER;
 
 /** Checks whether authentication is enabled. */

@@ -25,13 +25,13 @@ export type FeedItem =
   | { readonly kind: "Changes"; readonly changes: readonly KeyChange[]; readonly isComplete: boolean }
   | { readonly kind: "Compacted" };
 
-/** The operations with which an archiver reads a cluster. */
+/** The operations with which an archiver reads a cluster. An archiver uploads every change to a backup store. */
 export interface ChangeFeed {
   /** Returns the current revision, from a linearizable read. */
   revision(): Promise<number>;
   /** Watches all keys. The watch stops when its connection closes or the signal is aborted. */
   watch(startRevision: number, signal: AbortSignal): AsyncIterable<FeedItem>;
-  /** Returns the TTL in seconds that a lease was granted with, or 0 if it has expired. */
+  /** Returns the TTL in seconds that a lease was granted with, or 0 if the lease has expired or was revoked. */
   leaseSeconds(id: bigint): Promise<number>;
   authRevision(): Promise<number>;
   close(): void;

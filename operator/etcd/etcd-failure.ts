@@ -2,11 +2,11 @@ import { Code, RpcError } from "../../server/client/client.ts";
 
 /**
  * The reason why a request to a cluster failed.
- * - `Unreachable`: no member responded, and nothing was changed.
+ * - `Unreachable`: no member responded. Nothing was changed, unless the connection was lost after the request was sent.
  * - `NoQuorum`: a member responded, but no quorum agreed in time. A change may still be applied.
  * - `TimedOut`: no response arrived in time. A change may still be applied.
  * - `NotLeader`: the request must be sent to another member.
- * - `Refused`: the request would put the cluster at risk in its current state.
+ * - `Refused`: the request would put the cluster at risk in its current state, or the member cannot serve it.
  * - `Conflict`: the request conflicts with something that already exists.
  * - `NotFound`: the target of the request does not exist.
  * - `NotPermitted`: authentication is enabled, and the caller is not logged in or lacks the permission.

@@ -5,8 +5,8 @@ import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
 
 /**
- * Longer than the kernel needs to detect that an address is unreachable. Otherwise the error for a dead node would
- * alternate between a timeout and a missing route.
+ * The request timeout. It is longer than the kernel needs to detect that an address is unreachable. Otherwise the error
+ * for a dead node would alternate between a timeout and a missing route.
  */
 const TIMEOUT_MS = 4000;
 
@@ -18,7 +18,10 @@ const PHASES = ["Waiting", "Starting", "Running"] as const;
  */
 const VOLUME_STATES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
 
-/** The state that a pod's process reports about itself and its volume, even while it waits for a permit to start. */
+/**
+ * The state that a pod's process reports about itself and its volume, even while it waits for a permit. A permit is the
+ * operator's signed permission for the pod to start a member.
+ */
 export interface Identity {
   readonly podName: string;
   readonly podUid: string;
@@ -56,8 +59,8 @@ export async function fetchIdentity(peerUrl: string, sendRequest: PeerRequest = 
 }
 
 /**
- * The result of sending a permit. After `Unreachable`, the permit may still have arrived. Request the identity to find
- * out.
+ * The result of sending a permit. After `Unreachable`, the permit may still have arrived. The pod's identity shows
+ * whether it did.
  */
 export type PermitResult =
   | { readonly kind: "Accepted" }

@@ -6,8 +6,8 @@ import type { KeyPermission } from "../types/user/user-account.ts";
 const NUL = "00";
 
 /**
- * Converts `spec.permissions` to the form that etcd stores. etcd merges read and write access to the same keys into one
- * permission.
+ * Converts `spec.permissions` to the form that etcd stores. etcd keeps one permission per key range, so read and write
+ * access to the same keys are merged.
  */
 export function keyPermissions(permissions: readonly UserPermission[] = []): readonly KeyPermission[] {
   const byKeys = new Map<string, KeyPermission>();

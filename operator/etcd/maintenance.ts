@@ -1,7 +1,10 @@
 import type { Client } from "../../server/client/client.ts";
 import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
-/** The wait is short, because a defragmentation can take minutes and continues after the caller disconnects. */
+/**
+ * How long to wait for a defragmentation. The wait is short, because a defragmentation can take minutes and continues
+ * after the caller disconnects.
+ */
 const DEFRAGMENT_WAIT_MS = 2000;
 const ALARM_TIMEOUT_MS = 10_000;
 /** Values of etcd's AlarmAction and AlarmType. */

@@ -18,7 +18,10 @@ export type MemberHealth = RunningMember | LoginRequired | { readonly kind: "Unr
 /** The result if authentication is enabled, and the member does not report its status to an unauthenticated client. */
 export interface LoginRequired {
   readonly kind: "LoginRequired";
-  /** Whether a quorum confirmed a read before the member denied it. An unauthenticated client can observe only this. */
+  /**
+   * Whether a quorum confirmed a read before the member denied it. This is the only sign of health that an
+   * unauthenticated client can observe.
+   */
   readonly healthy: boolean;
 }
 
@@ -83,7 +86,7 @@ async function fetchKvorumVersion(peerUrl: string, sendRequest: PeerRequest): Pr
     const { kvorum } = JSON.parse(text) as { readonly kvorum?: unknown };
     return typeof kvorum === "string" ? kvorum : "";
   } catch {
-    // The Status call determines whether the member is reachable.
+    // Ignore the error, because the Status call determines whether the member is reachable.
     return "";
   }
 }

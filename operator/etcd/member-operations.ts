@@ -2,11 +2,14 @@ import type { Client } from "../../server/client/client.ts";
 import { hexId, parseHexId, type HexId } from "../types/hex-id.ts";
 import { failed, toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
-/** Listing the members needs a quorum, which either responds quickly or not for a long time. */
+/**
+ * The timeout for listing the members. It is short, because a quorum either responds quickly or is unavailable for a
+ * long time.
+ */
 const LIST_TIMEOUT_MS = 3000;
 /**
- * A membership change waits until the cluster has left joint consensus. etcd allows a request 5 s plus two election
- * timeouts.
+ * The timeout of a membership change, which waits until the cluster has left joint consensus. etcd's own request
+ * timeout is 5 s plus two election timeouts.
  */
 const CHANGE_TIMEOUT_MS = 10_000;
 
@@ -101,8 +104,8 @@ export async function removeMember(client: Client, memberId: HexId): Promise<Etc
 }
 
 /**
- * Transfers leadership to a voter. `leader` must connect only to the current leader, because no other member can do
- * that.
+ * Transfers leadership to a voter. `leader` must connect only to the current leader, because no other member can
+ * transfer leadership.
  */
 export async function moveLeader(leader: Client, targetMemberId: HexId): Promise<EtcdResult<void>> {
   const description = `transferring leadership to member ${targetMemberId}`;

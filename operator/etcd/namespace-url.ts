@@ -1,9 +1,9 @@
 import { isIP } from "node:net";
 
 /**
- * Qualifies the plain HTTP URL of a Service in `namespace`, or of one of its pods, so that it resolves from any
- * namespace. Returns undefined for any other URL. NetworkPolicies admit the operator, so it must not call another
- * tenant's etcd on a user's behalf.
+ * Qualifies the plain HTTP URL of a Service in `namespace`, or of one of its pods, so that the URL resolves from any
+ * namespace. Returns undefined for any other URL. NetworkPolicies admit the operator, so without this restriction a
+ * user could make the operator call another tenant's etcd.
  */
 export function namespaceUrl(input: string, namespace: string): string | undefined {
   const url = URL.parse(input);

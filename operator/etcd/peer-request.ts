@@ -4,11 +4,14 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 
 /**
- * An identity has a few hundred bytes, so a response above this limit is invalid. The server at that address is
- * untrusted, and could send data forever.
+ * The maximum size of a response. A member's responses have a few hundred bytes, so a larger response than this is
+ * invalid. The server at a pod's address is untrusted, and could send data forever.
  */
 const MAX_RESPONSE_BYTES = 64 * 1024;
-/** The maximum number of concurrent connections to one pod: enough for its identity, its version and a permit. */
+/**
+ * The maximum number of concurrent connections to one pod. It allows one for each kind of request: the pod's identity,
+ * its version, and the permit that lets it start a member.
+ */
 const MAX_SOCKETS = 4;
 
 /** The options of a request to a pod's peer port. */

@@ -7,8 +7,8 @@ export function generatePermitKey(): string {
 }
 
 /**
- * Signs permits, so that a waiting member can distinguish the operator's permits from those of any other client that
- * reaches its port.
+ * Signs permits. A permit allows a pod to start a member. The signature lets the pod distinguish the operator's permits
+ * from those of any other client that reaches its port.
  */
 export class PermitSigner {
   /** The 32 bytes of the public key in base64, in the format of `kvorum member --permit-public-key`. */

@@ -1,7 +1,7 @@
 import type { HexId } from "../types/hex-id.ts";
 
 /**
- * The permission for one pod, identified by its UID, to use its volume. The mode is one of:
+ * The operator's permission for one pod, identified by its UID, to start a member on its volume. The mode is one of:
  * - `New`: start as the first member of a new cluster.
  * - `Join`: start as a member that the cluster has added.
  * - `Restore`: start with the data that a restore wrote to the volume.

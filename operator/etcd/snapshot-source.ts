@@ -13,13 +13,16 @@ export type { ClientTls, UserLogin };
 const TRAILER_BYTES = 32;
 /** A database consists of whole pages, and no page is smaller than this. */
 const MIN_PAGE_BYTES = 512;
-/** The member first writes its database to a file, which takes minutes for many gigabytes. */
+/**
+ * The timeout for the first chunk. The member first writes its database to a file, which takes minutes for many
+ * gigabytes.
+ */
 const FIRST_CHUNK_TIMEOUT_MS = 600_000;
 const NEXT_CHUNK_TIMEOUT_MS = 60_000;
 
 /**
- * The member to take a snapshot from if there is a choice. A follower has less load than the leader. `Alone` accepts a
- * member without a quorum, for when it is the only one left.
+ * The kind of member to take a snapshot from if there is a choice. A follower has less load than the leader.
+ * `AllowWithoutQuorum` also accepts a member without a quorum, which may be the only member left.
  */
 export type SourcePreference = "PreferFollower" | "Leader" | "AllowWithoutQuorum";
 
@@ -41,8 +44,8 @@ export class SnapshotSourceError extends Error {
 }
 
 /**
- * A member's client endpoint, and the peer URL at which it reports its Kvorum version. An external etcd has no peer URL
- * here.
+ * A member's client endpoint, and the peer URL at which it reports its Kvorum version. `peerUrl` is omitted for an
+ * external etcd.
  */
 export interface SourceEndpoint {
   readonly endpoint: string;
@@ -51,10 +54,10 @@ export interface SourceEndpoint {
 
 /**
  * Returns the healthy voters among the endpoints, best first. Followers come before the leader, unless the leader is
- * preferred. Ties go to the member with the highest Raft index. With the preference `Alone`, a member may also be
- * unhealthy or a learner.
+ * preferred. Ties go to the member with the highest Raft index. With the preference `AllowWithoutQuorum`, the result
+ * also includes unhealthy members and learners.
  *
- * Throws a SnapshotSourceError if no member qualifies, or if the members belong to different clusters.
+ * Throws a SnapshotSourceError if no member qualifies, or if the qualifying members belong to different clusters.
  */
 export async function findSnapshotSources(
   endpoints: readonly SourceEndpoint[],

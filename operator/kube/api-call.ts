@@ -21,15 +21,15 @@ export interface ApiCall {
 export type CallLimits = Pick<ApiCall, "timeoutMs" | "attemptsMax" | "signal">;
 
 /**
- * Limits for a write that its caller retries later. They keep a hanging admission webhook from blocking all other work
- * on the cluster for long.
+ * Short limits for a write that its caller retries later. With them, a hanging admission webhook cannot block the other
+ * work on an EtcdCluster for long.
  */
 export const SHORT_CALL_LIMITS: CallLimits = { timeoutMs: 12_000, attemptsMax: 2 };
 
 /** A completed call, for metrics. */
 export interface FinishedCall {
   readonly verb: Verb;
-  /** `statefulsets`, or `statefulsets/status`. */
+  /** The resource name, such as `statefulsets` or `statefulsets/status`. */
   readonly resource: string;
   /** The HTTP status, or the kind of fault if there was no response. */
   readonly code: string;

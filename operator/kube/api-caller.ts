@@ -24,7 +24,7 @@ export interface ApiCallerOptions {
   readonly userAgent: string;
   /** The name under which writes appear in `managedFields`. Defaults to the operator's. */
   readonly fieldManager?: string;
-  /** Called after every attempt. */
+  /** Called after every attempt, for metrics. */
   readonly observe?: (call: FinishedCall) => void;
   /** Checked before each write attempt. Returns false as soon as this operator has lost leadership. */
   readonly mayWrite?: () => boolean;

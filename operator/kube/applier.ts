@@ -6,7 +6,10 @@ import type { KubeObject, DesiredKubeObject } from "./kube-object.ts";
 import { keyText } from "./object-key.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
-/** How many objects the applier tracks. Beyond this limit it drops the oldest, which is then applied once more. */
+/**
+ * The maximum number of objects that the applier tracks. Beyond this limit it drops the oldest entry, so that object is
+ * applied once more.
+ */
 const MAX_TRACKED_OBJECTS = 20_000;
 
 /** The cache that receives the API server's response to a write. This is the informer of the object's kind. */
@@ -64,7 +67,8 @@ export class Applier {
   ): Promise<T> {
     const key = appliedKey(kind, desired);
     if (live && isApplied(this.#applied.get(key), live, desired)) return live;
-    // Force only if the object is known to exist, so as not to take over one that another client has just created.
+    // Force the apply only if the object is known to exist. Otherwise it could take over an object that another client
+    // has just created.
     const object = await this.#client.apply(
       kind,
       live && guard === "unchanged" ? withResourceVersion(live, desired) : desired,

@@ -13,13 +13,13 @@ export interface TlsMaterial {
 export interface Credentials {
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: TlsMaterial;
-  /** Replaces the pool's own agent when requests go through a proxy. */
+  /** The HTTP agent to use instead of the default one when requests go through a proxy. */
   readonly agent?: Agent;
 }
 
 /** The API server's address, and the credentials for it. */
 export interface Connection {
-  /** `https://host:port`, followed by a path if the API server is behind another server. */
+  /** The URL of the API server: `https://host:port`, followed by a path if the API server is behind a reverse proxy. */
   readonly server: string;
   /** The namespace of the operator itself, or of the kubeconfig's context. */
   readonly namespace: string | undefined;

@@ -3,7 +3,10 @@ import { isFault } from "./kube-error.ts";
 import type { KubeObject } from "./kube-object.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
-/** The precondition of a deletion: the object has the observed UID, or also the observed resource version. */
+/**
+ * The precondition of a deletion. `same-object` requires the observed UID. `unchanged` also requires the observed
+ * resource version.
+ */
 export type DeleteGuard = "same-object" | "unchanged";
 
 /**

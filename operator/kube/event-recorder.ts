@@ -14,9 +14,9 @@ const SERIES_WRITE_INTERVAL_MS = 60_000;
 const OBJECT_RATE_LIMIT = { burst: 60, perSecond: 0.1 } as const;
 /** The maximum number of queued events. Further events are dropped. */
 const MAX_QUEUED_EVENTS = 200;
-/** How many series, and how many rate limiters, are kept. The oldest are evicted first. */
+/** The maximum number of series, and of rate limiters, that are cached. The oldest are evicted first. */
 const MAX_CACHE_ENTRIES = 2_000;
-/** The API server's limits (events.k8s.io/v1). */
+/** The maximum length of a note, which the API server enforces (events.k8s.io/v1). */
 const NOTE_CHARACTERS_MAX = 1024;
 /** The maximum length of the object's name within an event's name. It leaves space for the suffix. */
 const NAME_CHARACTERS_MAX = 200;
@@ -30,7 +30,10 @@ export interface EventNotice {
   /** The action that was taken, in one CamelCase word. */
   readonly action: string;
   readonly note: string;
-  /** Events that name a budget have a rate limit of their own, so that they do not crowd out the others. */
+  /**
+   * An optional group name. Each group has its own rate limit per object, so that its events do not crowd out the
+   * others.
+   */
   readonly rateLimitGroup?: string;
 }
 

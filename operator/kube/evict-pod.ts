@@ -5,8 +5,8 @@ import type { KubeObject } from "./kube-object.ts";
 
 /**
  * Evicts the observed pod, but never its replacement. An eviction respects the disruption budget, so a concurrent drain
- * and rollout cannot take down two pods. Returns the API server's message if the budget forbids the eviction, or
- * undefined if the pod is terminating or gone.
+ * and rollout cannot take down two pods. Returns the API server's message if the budget forbids the eviction. Returns
+ * undefined if the eviction was accepted or the pod is already gone.
  */
 export async function evictPod(client: KubeClient, { metadata }: KubeObject): Promise<string | undefined> {
   const { namespace = "", name, uid } = metadata;

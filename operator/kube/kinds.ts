@@ -49,10 +49,13 @@ export const networkPolicyKind: ResourceKind<Stored<V1NetworkPolicy>> = namespac
 );
 export const leaseKind: ResourceKind<Stored<V1Lease>> = namespacedKind("coordination.k8s.io/v1", "Lease", "leases");
 export const eventKind: ResourceKind<Stored<EventsV1Event>> = namespacedKind("events.k8s.io/v1", "Event", "events");
-/** The same events in the core API, which is the only one in which the role `view` may list them. */
+/** The Event kind of the core API. The built-in `view` role may list events only through this API. */
 export const coreEventKind: ResourceKind<Stored<CoreV1Event>> = namespacedKind("v1", "Event", "events");
 
-/** The kind of the archivers' Deployments, which the operator does not watch. */
+/**
+ * The Deployment kind, which the operator does not watch. It is used for archivers, which copy a cluster's changes to a
+ * backup store.
+ */
 export const deploymentKind: ResourceKind = namespacedKind("apps/v1", "Deployment", "deployments");
 
 /** cert-manager's Certificate kind. The operator never watches it, because cert-manager may not be installed. */

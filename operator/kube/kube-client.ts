@@ -13,7 +13,7 @@ const PAGE_SIZE = 500;
 
 /** Which objects are listed or watched. */
 export interface Selection {
-  /** Defaults to all namespaces. */
+  /** The namespace. Defaults to all namespaces. */
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
@@ -166,8 +166,8 @@ export class KubeClient {
   }
 
   /**
-   * Performs a server-side apply, which sets the given fields and takes ownership of them from any other manager.
-   * Without `force`, it fails with `Conflict` if another manager has set one of them to a different value.
+   * Performs a server-side apply, which sets the given fields and takes ownership of them from any other manager. If
+   * `force` is false, it fails with `Conflict` if another manager has set one of the fields to a different value.
    */
   async apply<T extends KubeObject>(
     kind: ResourceKind<T>,

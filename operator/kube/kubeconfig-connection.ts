@@ -4,7 +4,10 @@ import { delimiter } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { ConnectionError, type Connection, type Credentials } from "./connection.ts";
 
-/** kubectl checks only the entries that it uses, so an incomplete context or cluster elsewhere in the file is no error. */
+/**
+ * Load options that skip incomplete entries. kubectl checks only the entries that it uses, so an incomplete context or
+ * cluster elsewhere in the file must not cause an error.
+ */
 const SKIP_INCOMPLETE = { onInvalidEntry: "filter" } as const;
 
 /**
@@ -19,8 +22,8 @@ export interface KubeconfigChoice {
  * Builds a connection from a kubeconfig, as kubectl does. The client library handles tokens, client certificates, exec
  * plugins and OIDC.
  *
- * Import this module only when it is needed. The library loads the models of all kinds, which take 90 MB that an
- * operator in a pod can save.
+ * Import this module only when it is needed. The library loads the models of all kinds, which take 90 MB of memory. An
+ * operator that runs in a pod does not need them.
  */
 export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
   const config = load(choice);

@@ -31,8 +31,8 @@ const CANDIDATE_JITTER = 1.2;
 /** The dependencies and settings of a leader elector. */
 export interface ElectorOptions {
   /**
-   * A dedicated client. The election must continue while other calls are queued, and only its writes skip the
-   * leadership check.
+   * A dedicated client. The election must continue while other calls are queued, and only the election's writes may
+   * skip the leadership check.
    */
   readonly client: KubeClient;
   readonly clock: Clock;
@@ -54,7 +54,8 @@ export interface ElectorOptions {
  * Elects a leader among several processes with a Lease object, as client-go does. Each process measures expiry on its
  * own clock, from when it last saw the lease change, so clocks need not agree.
  *
- * `isHolding` checks the clock itself. A process that resumes after a long pause therefore cannot act as the leader.
+ * `isLeader` reads the clock on every call. A process that resumes after a long pause therefore cannot act as the
+ * leader.
  */
 export class LeaderElector {
   readonly #options: ElectorOptions;

@@ -70,8 +70,9 @@ export class ObjectCache<T extends KubeObject> {
   }
 
   /**
-   * Replaces the objects of one namespace, or of all, with a complete list. Cached objects that are newer than the list
-   * are kept. With `isNewHistory` the list always wins, because the server has been rolled back to an earlier state.
+   * Replaces the objects of one namespace, or of all namespaces, with a complete list. Cached objects that are newer
+   * than the list are kept. If `wasRolledBack` is true, the list replaces them too, because the server has been rolled
+   * back to an earlier state.
    */
   replace(list: ObjectList<T>, namespace: string | undefined, wasRolledBack: boolean): void {
     const isNewerThanList = ({ metadata }: T): boolean =>

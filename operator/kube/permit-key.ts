@@ -8,9 +8,12 @@ import { secretKind } from "./kinds.ts";
 export const PERMIT_KEY_FIELD = "ed25519.pem";
 
 /**
- * Returns the key that signs permits, as PEM. `generate` creates it when the operator first starts, and operators that
- * start concurrently all get the same key. Members with an empty disk wait for a permit signed with this key, so it is
- * never replaced and the Secret is immutable.
+ * Returns the key that signs permits, as PEM. A permit is the operator's signed permission for a pod to start a member
+ * on its volume.
+ *
+ * `generate` creates the key when the operator first starts, and operators that start concurrently all get the same
+ * key. Members with an empty disk wait for a permit signed with this key, so the key is never replaced and the Secret
+ * is immutable.
  */
 export async function permitKey(client: KubeClient, namespace: string, generate: () => string): Promise<string> {
   const key = { namespace, name: PERMIT_KEY_SECRET };

@@ -23,7 +23,7 @@ const WATCH_FAILURES_MAX = 5;
 /** Receives the lists and watch events of a reflector. */
 export interface ReflectorSink<T> {
   /**
-   * Receives a complete list. `isNewHistory` means that the server was rolled back, for example by a restore, so any
+   * Receives a complete list. `wasRolledBack` means that the server was rolled back, for example by a restore, so any
    * newer versions seen before are invalid.
    */
   onList(list: ObjectList<T>, wasRolledBack: boolean): void;
@@ -120,9 +120,9 @@ export class Reflector<T extends KubeObject> {
 
   #handleFailure(error: KubeError): void {
     const { onProblem, kind } = this.#options;
-    // An idle timeout has already taken long enough, so it needs no backoff. It does need a new list: the server may
-    // have been rolled back and be waiting for the requested version. kube-apiserver accepts such a watch and then
-    // sends nothing.
+    // An idle timeout has already taken long enough, so it needs no backoff. It does require a new list, because the
+    // server may have been rolled back to before the requested version. kube-apiserver accepts such a watch, and then
+    // sends nothing while it waits for that version.
     const isIdleTimeout = isFault(error, "Timeout") && error.status === undefined;
     if (!isIdleTimeout) this.#failures++;
     const isDown = error.fault.kind === "Unavailable" && !error.fault.isSent;

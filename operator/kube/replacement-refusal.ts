@@ -7,18 +7,23 @@ import type { ResourceKind } from "./resource-kind.ts";
 
 /** The error of Kubernetes' ResourceQuota admission plugin. It lists only the resources that are exceeded. */
 const EXCEEDED_QUOTA = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/;
-/** The error of the authorizer, which is about the operator and not about the object. */
+/**
+ * Matches the authorizer's error. It means that the operator lacks a permission, not that the object is unacceptable.
+ */
 const NOT_AUTHORIZED = /cannot create resource "/;
 
-/** The error for a webhook that declares side effects. The API server does call it for a real object. */
+/**
+ * Matches the error for an admission webhook that declares side effects. The API server calls such a webhook only for a
+ * real request, never for a dry run.
+ */
 const NO_DRY_RUN = /admission webhook .* does not support dry run/;
 
-/** How much of a quota's resource the old object uses. */
+/** Returns how much of a ResourceQuota's resource the object to be replaced uses. */
 export type QuotaUsage = (resource: string) => number;
 
 /**
- * Asks the API server whether it would accept an object once the existing one of the same name is gone. Returns its
- * error if it would not. A dry run that proves nothing about the real object counts as accepted.
+ * Checks with a dry run whether the API server would accept an object once the existing object of the same name is
+ * deleted. Returns the server's error message if it would not. An inconclusive dry run counts as accepted.
  */
 export async function replacementRefusal(
   client: KubeClient,
@@ -30,7 +35,7 @@ export async function replacementRefusal(
     await client.dryRunCreate(kind, replacement, SHORT_CALL_LIMITS);
     return undefined;
   } catch (error) {
-    // The API server checks the name only after validation and admission.
+    // The API server checks for a name conflict only after validation and admission, so the object has passed both.
     if (isFault(error, "AlreadyExists")) return undefined;
     if (isInconclusive(error)) return undefined;
     if (isFault(error, "Forbidden")) return fitsQuota(error.message, oldUsage) ? undefined : error.message;
@@ -42,7 +47,8 @@ export async function replacementRefusal(
 }
 
 function isInconclusive(error: unknown): boolean {
-  // A timeout without a status is the operator's own. Slow webhooks might still admit the object after it.
+  // A timeout without an HTTP status occurred on the client side. Slow webhooks might still have admitted the object
+  // later.
   if (isFault(error, "Timeout")) return error.status === undefined;
   if (isFault(error, "Forbidden")) return NOT_AUTHORIZED.test(error.message);
   return isFault(error, "Invalid") && NO_DRY_RUN.test(error.message);
@@ -58,7 +64,7 @@ function fitsQuota(message: string, oldUsage: QuotaUsage): boolean {
   });
 }
 
-/** Parses `limits.memory=512Mi,pods=1`. */
+/** Parses a list of resource amounts, such as `limits.memory=512Mi,pods=1`. */
 function parseAmounts(list: string): ReadonlyMap<string, number> {
   const pairs = list.split(",").map((pair) => pair.split("="));
   return new Map(pairs.map(([resource = "", amount = ""]) => [resource, quantityValue(amount) ?? 0]));

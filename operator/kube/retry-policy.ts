@@ -3,8 +3,8 @@ import type { KubeFault } from "./kube-error.ts";
 /** The maximum number of attempts for one call. */
 export const CALL_ATTEMPTS_MAX = 5;
 /**
- * A call with a longer Retry-After fails instead of waiting, so that the work queue can handle other keys in the
- * meantime.
+ * The longest Retry-After delay that a call waits for. With a longer delay the call fails instead, so that the work
+ * queue can handle other keys in the meantime.
  */
 export const RETRY_AFTER_MAX_MS = 10_000;
 const BACKOFF_MIN_MS = 200;

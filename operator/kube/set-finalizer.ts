@@ -22,7 +22,8 @@ export async function setFinalizer<T extends KubeObject>(
   const body = { metadata: { resourceVersion, finalizers: desired } };
   try {
     const object = await client.mergePatch(kind, { namespace, name }, body);
-    // The watch may report the deletion before this response arrives, and nothing would remove the object again.
+    // Do not cache an object that this write has deleted. The watch may report the deletion before this response
+    // arrives, and the object would then stay in the cache.
     const isGone = live.metadata.deletionTimestamp !== undefined && desired.length === 0;
     if (!isGone) cache.remember(object);
     return object;

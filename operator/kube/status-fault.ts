@@ -45,8 +45,8 @@ export function statusMessage(status: number, body: StatusBody): string {
 }
 
 /**
- * Checks whether the requested version is newer than the server's, as after a restore from a backup. Only a new list
- * helps then.
+ * Checks whether the requested resource version is newer than the server's, as after a restore from a backup. The
+ * caller must then list again.
  */
 function isTooNewVersion({ details }: StatusBody): boolean {
   return details?.causes?.some(({ reason }) => reason === "ResourceVersionTooLarge") ?? false;

@@ -7,7 +7,8 @@ const BACKOFF_MAX_MS = 60_000;
 /** The rate limit for the retries of all keys together, so that retries do not make an outage worse. */
 const RETRY_RATE_LIMIT = { burst: 100, perSecond: 10 } as const;
 /**
- * Far more keys than one operator has objects. A key beyond the limit is dropped, and the next resync adds it again.
+ * The maximum number of waiting keys, and of delayed keys. It far exceeds the number of objects that one operator
+ * manages. A key beyond the limit is dropped, and the next resync adds it again.
  */
 const KEYS_MAX = 100_000;
 
@@ -100,8 +101,8 @@ export class WorkQueue {
   }
 
   /**
-   * Stops taking keys, and resolves when the running handlers have finished. Their signal is aborted after `graceMs`,
-   * or at once if that is 0.
+   * Stops accepting keys, and resolves when the running handlers have finished. Their signal is aborted after
+   * `graceMs`, or immediately if `graceMs` is 0.
    */
   async stop(graceMs: number): Promise<void> {
     this.#state = "stopped";

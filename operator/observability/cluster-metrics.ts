@@ -2,7 +2,10 @@ import type { LabelledValue, Registry } from "./registry.ts";
 
 /** The metric values of one cluster. An undefined value has no series. */
 export interface ClusterSample {
-  /** Unix time at which these values were observed. */
+  /**
+   * Unix time at which these values were observed. The metric `kvorum_cluster_last_look_timestamp_seconds` calls an
+   * observation a "look".
+   */
   readonly observedAtSeconds?: number;
   /** The desired number of members, which is exported as `kvorum_cluster_wanted_members`. */
   readonly desiredMembers?: number;
@@ -19,7 +22,7 @@ export interface ClusterSample {
   readonly restorable?: ConditionSample["status"];
   /** Unix time of the last successful rehearsal, which is a test restore of a backup in a throwaway Job. */
   readonly lastRehearsalSeconds?: number;
-  /** Unix time at which the first of the certificates expires if it is not renewed before. */
+  /** Unix time of the earliest expiry among the cluster's certificates. */
   readonly certificateExpirySeconds?: number;
   readonly conditions: readonly ConditionSample[];
   readonly members: readonly MemberSample[];
@@ -155,7 +158,10 @@ export class ClusterMetrics {
     this.#clusters.set(`${namespace}/${name}`, { labels: { namespace, cluster: name }, sample });
   }
 
-  /** Sets the source of the samples of etcd clusters that the operator only backs up. Each scrape reads it. */
+  /**
+   * Sets the function that returns the samples of external etcd clusters, which the operator backs up but does not run.
+   * Each scrape calls it.
+   */
   setExternalSampleSource(samples: () => readonly LabelledSample[]): void {
     this.#externalSamples = samples;
   }

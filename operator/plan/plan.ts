@@ -44,8 +44,8 @@ export function plan(observation: Observation): Decision {
 }
 
 /**
- * Chooses the next step for the cluster's pods and members. A takeover, an in-place restore or a recovery takes
- * precedence.
+ * Chooses the next step for the cluster's pods and members. A takeover of a running etcd, an in-place restore or a
+ * recovery from a lost quorum takes precedence over the ordinary lifecycle.
  */
 function planPodsAndMembers(observation: Observation): Decision {
   return (
@@ -65,7 +65,7 @@ function unlessFirstPodRefused(observation: Observation, decision: Decision | un
   return refusal === undefined ? decision : blockRestart(observation, refusal);
 }
 
-/** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */
+/** Applies the rules of the ordinary lifecycle, starting with the adoption of existing volumes or the bootstrap. */
 function planLifecycle(observation: Observation): Decision {
   return (
     blockOnClusterIdMismatch(observation) ??
@@ -77,9 +77,9 @@ function planLifecycle(observation: Observation): Decision {
 }
 
 /**
- * The rules for a cluster that has a quorum. The order matters: finish a change in progress, then repair failures, and
- * only then apply the desired size, volumes and pod template. Volumes come before the template, because a pod with a new
- * node selector may be unable to reach its old volume.
+ * Applies the rules for a cluster that has a quorum. The order matters: finish a change in progress, then repair
+ * failures, and only then apply the desired size, volumes and pod template. Volumes come before the template, because a
+ * pod with a new node selector may be unable to reach its old volume.
  */
 function planWithQuorum(observation: QuorateObservation): Decision {
   return (

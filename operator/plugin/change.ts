@@ -17,14 +17,17 @@ export interface ChangeFlags {
   readonly output?: OutputFormat;
 }
 
-/** One write to the API server. It creates `object`, or, if `patch` is set, patches an existing object to match it. */
+/**
+ * One write to the API server. Without `patch`, it creates `object`. With `patch`, it patches the existing object, and
+ * `object` shows the expected result.
+ */
 export interface Write {
   readonly kind: ResourceKind;
   readonly object: DesiredKubeObject & { readonly metadata: { readonly name: string } };
   readonly patch?: object;
 }
 
-/** The objects that a command writes, and the function that polls the result. */
+/** A change that a command makes: the objects to write, and a function that polls the change's progress. */
 export interface Change {
   readonly writes: readonly Write[];
   /** A description of the data that the change discards. The user must confirm it. */
@@ -42,7 +45,10 @@ export function addChangeFlags(command: Command): Command {
     .addOption(outputOption());
 }
 
-/** Asks for confirmation if necessary, writes the objects, and waits for the change to finish. */
+/**
+ * Asks for confirmation if necessary, writes the objects, and waits for the change to finish unless `--no-wait` is set.
+ * With `--dry-run`, it only prints the objects.
+ */
 export async function makeChange(session: Session, flags: ChangeFlags, change: Change): Promise<void> {
   const { writes, dataLossWarning, progress } = change;
   if (dataLossWarning !== undefined) session.printNote(dataLossWarning);

@@ -10,12 +10,12 @@ import { PluginError } from "./plugin-error.ts";
 import type { Session } from "./session.ts";
 
 const POLL_MS = 1000;
-/** An unchanged message is repeated this often, to show that the plugin still runs. */
+/** The interval at which an unchanged message is repeated, to show that the plugin is still running. */
 const REPEAT_MS = 30_000;
 
 /**
- * The reasons that the operator reports only after it has finished its work on the members and their volumes. They can
- * persist indefinitely.
+ * The reasons of the Ready condition that the operator reports only after it has finished its work on the members and
+ * their volumes. They can persist indefinitely.
  */
 const LOW_PRIORITY_REASONS: readonly string[] = [
   "ExpandingVolumes",
@@ -32,7 +32,10 @@ export interface Progress {
   readonly message: string;
 }
 
-/** Polls a change and prints its progress. Returns its last message, or throws if it fails. */
+/**
+ * Polls a change and prints its progress. Returns the final message, or throws if the change fails or the timeout
+ * expires.
+ */
 export async function follow(session: Session, poll: () => Promise<Progress>, timeoutMs = 0): Promise<string> {
   const startMs = performance.now();
   let lastPrinted = { message: "", atMs: 0 };
@@ -68,7 +71,9 @@ export async function reread<T extends KubeObject>(
   );
 }
 
-/** Reads a cluster again while a change runs. Throws if the operator has stopped working on it. */
+/**
+ * Reads a cluster again while a change is in progress. Throws if the cluster has been deleted, paused or hibernated.
+ */
 export async function rereadCluster(session: Session, original: EtcdCluster): Promise<EtcdCluster> {
   const cluster = await reread(session, clusterKind, original);
   requireActive(cluster, " before the change can finish");
@@ -84,7 +89,8 @@ export function canceledProgress({ metadata: { name } }: EtcdCluster, cause: str
 
 /**
  * Returns the progress of a change to a cluster. The caller sets `result` once the change has taken effect. The change
- * is then done when the cluster is Ready, or when all members are healthy and only another change is unfinished.
+ * is then done when the cluster is Ready. It is also done if all members are healthy and the cluster is not Ready only
+ * because of one of `LOW_PRIORITY_REASONS`.
  */
 export function clusterProgress(
   { metadata, status }: EtcdCluster,
@@ -107,7 +113,7 @@ export function clusterProgress(
     : { state: "Done", message: result };
 }
 
-/** Throws if the cluster is paused or hibernated, because the operator would not act on the change. */
+/** Throws if the cluster is paused or hibernated (scaled to zero), because the operator would not act on the change. */
 export function requireActive({ metadata: { name }, spec }: EtcdCluster, adviceSuffix = " first"): void {
   if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false${adviceSuffix}`);
   if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up${adviceSuffix}`);

@@ -10,7 +10,7 @@ export function outputOption(): Option {
   return new Option("-o, --output <format>", "print the result as data").choices(["json", "yaml"]);
 }
 
-/** Serializes a value. The YAML follows version 1.1, as kubectl reads it. */
+/** Serializes a value as JSON or YAML. It writes YAML 1.1, which is the version that kubectl reads. */
 export function serialize(value: unknown, format: OutputFormat): string {
   if (format === "json") return `${JSON.stringify(value, undefined, 2)}\n`;
   return stringify(value, { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 });

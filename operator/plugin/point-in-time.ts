@@ -3,7 +3,10 @@ import { durationMs } from "../types/schema/duration.ts";
 
 const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d(?:\.\d{1,9})?)(Z|[+-]\d\d:\d\d)$/;
 
-/** A moment in a cluster's history. With neither field, it is the end of the archive. */
+/**
+ * A moment in a cluster's history. If neither field is set, it means the latest moment in the archive, which is the
+ * continuous backup of the cluster's changes.
+ */
 export interface PointInTime {
   readonly time?: string;
   readonly revision?: number;

@@ -5,8 +5,9 @@ import { PluginError } from "./plugin-error.ts";
 const COMMAND_LINE = "/proc/self/cmdline";
 
 /**
- * Rejects an argument that is not UTF-8. Node has replaced its invalid bytes with U+FFFD, so it would refer to a
- * different key. Only Linux exposes the original bytes, which distinguish that case from a U+FFFD that the user typed.
+ * Rejects an argument that is not valid UTF-8. Node has replaced the invalid bytes with U+FFFD, so the argument would
+ * refer to a different key. Only Linux exposes the original bytes, which distinguish that case from a U+FFFD that the
+ * user typed. On other systems, any argument with U+FFFD is rejected.
  */
 export function requireTextArguments(args: readonly string[]): void {
   const index = args.findIndex((arg) => arg.includes("\uFFFD"));

@@ -5,7 +5,10 @@ import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { quantityValue } from "../types/schema/quantity.ts";
 
 const GIBIBYTE = 2 ** 30;
-/** The snapshot should stay below 80% of a quota that is half of the volume. */
+/**
+ * The ratio of the volume's size to the snapshot's size. The quota is half of the volume, and the snapshot should stay
+ * below 80% of the quota.
+ */
 const VOLUME_TO_SNAPSHOT_RATIO = 2.5;
 /** Up to this snapshot size, the defaults of an EtcdCluster are enough. */
 const MAX_SNAPSHOT_BYTES_FOR_DEFAULTS = 4 * GIBIBYTE;
@@ -14,9 +17,9 @@ const MAX_SNAPSHOT_BYTES_FOR_DEFAULTS = 4 * GIBIBYTE;
 type OmittedField = "service" | "deletionPolicy" | "finalBackup" | "bootstrap" | "recovery" | "paused";
 
 /**
- * Returns the spec of a restored cluster, which copies the settings of the original if that still exists. The Service
- * type and the certificate sources are omitted, because they belong to one cluster only. The deletion policy is omitted
- * too.
+ * Returns the spec of a restored cluster. If the original cluster still exists, the spec copies its settings. The
+ * Service type and the certificate sources are omitted, because they belong to one cluster only. The other fields in
+ * `OmittedField`, such as the deletion policy, are omitted too.
  */
 export function restoreTemplate(
   original: EtcdCluster | undefined,

@@ -18,7 +18,7 @@ import { PluginError } from "./plugin-error.ts";
 
 const PLUGIN_NAME = "kubectl-kvorum";
 
-/** Results go to `stdout`. Progress, prompts and errors go to `stderr`. */
+/** The plugin's standard streams. Results go to `stdout`. Progress, prompts and errors go to `stderr`. */
 export interface Streams {
   readonly stdin: NodeJS.ReadableStream;
   readonly stdout: NodeJS.WritableStream;
@@ -52,8 +52,10 @@ export class Session {
   }
 
   /**
-   * Connects through kubectl. The plugin reads the kubeconfig itself on Windows, where Node has no Unix sockets. It
-   * also does so if the kubeconfig is a pipe, which can be read only once.
+   * Opens a session, which normally connects through kubectl. The plugin reads the kubeconfig itself in three cases:
+   * - kubectl is not on the PATH.
+   * - The platform is Windows, where Node has no Unix sockets.
+   * - The kubeconfig is a pipe, which can be read only once.
    */
   static async open(flags: ConnectionFlags, streams: Streams): Promise<Session> {
     const context = process.platform === "win32" || isPipe(flags.kubeconfig) ? undefined : await kubectlContext(flags);
@@ -114,7 +116,7 @@ function isPipe(path: string | undefined): boolean {
 
 async function connectWithoutKubectl({ kubeconfig, context, as, asGroup }: ConnectionFlags): Promise<Connection> {
   if (as || asGroup) throw new PluginError("--as and --as-group need kubectl on the PATH, and a kubeconfig in a file");
-  // The library takes a second to load.
+  // Import the kubeconfig library on demand, because it takes a second to load.
   const { kubeconfigConnection } = await import("../kube/kubeconfig-connection.ts");
   return kubeconfigConnection({ ...(kubeconfig && { file: kubeconfig }), ...(context && { context }) });
 }

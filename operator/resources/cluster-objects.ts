@@ -23,9 +23,12 @@ import { type StatefulSetState, statefulSet } from "./workload/stateful-set.ts";
 
 /** The state, other than the spec, that a cluster's desired objects depend on. */
 export interface ClusterState {
-  /** Undefined if the plan has yet to create the StatefulSet, or something that it needs is missing. */
+  /** Undefined if the planner has yet to create the StatefulSet, or if a prerequisite of the StatefulSet is missing. */
   readonly statefulSet: StatefulSetState | undefined;
-  /** Whether the members get a NetworkPolicy when the spec does not configure one. */
+  /**
+   * Whether the members get a NetworkPolicy even if the spec lists no clients. `spec.access.networkPolicy: None`
+   * overrides this flag.
+   */
   readonly isRestricted: boolean;
   /** Whether the existing NetworkPolicy lets any client read the metrics. */
   readonly areMetricsOpen: boolean;
@@ -34,9 +37,12 @@ export interface ClusterState {
   /** The names of existing member Secrets that are not needed any more. */
   readonly unusedSecrets: readonly string[];
   readonly connection: ConnectionState;
-  /** The existing claims. The StatefulSet creates them, and the operator expands them. */
+  /** The existing PersistentVolumeClaims. The StatefulSet creates them, and the operator expands them. */
   readonly claims: readonly NamedClaim[];
-  /** Whether the client Service may select pods by their incarnation label. Pods of older releases lack it. */
+  /**
+   * Whether the client Service may select pods by their incarnation label, which distinguishes the pods after an
+   * in-place restore from those before it. Pods of older releases lack the label.
+   */
   readonly selectsIncarnation: boolean;
   /** Whether the client Service may exclude the members that are about to be removed. */
   readonly selectsServing: boolean;
@@ -51,7 +57,7 @@ export interface TlsState {
   readonly isAcceptedByAllMembers: boolean;
   /** Whether the CA exists. No other certificate can be issued without it. */
   readonly hasCA: boolean;
-  /** The hosts at which clients outside Kubernetes reach the members. The members' certificates name them. */
+  /** The hosts at which clients outside Kubernetes reach the members. The members' certificates include these hosts. */
   readonly externalHosts: readonly string[];
   readonly members: MemberSecrets;
   /** The ordinals whose pods already mount their own Secret. */
@@ -75,15 +81,15 @@ export type DesiredObject =
   /** If `object` is undefined, the PodDisruptionBudget should not exist. */
   | { readonly kind: "PodDisruptionBudget"; readonly name: string; readonly object: PodDisruptionBudget | undefined }
   | { readonly kind: "StatefulSet"; readonly name: string; readonly object: StatefulSet }
-  /** If `patch` is undefined, the claim's annotations are up to date. */
+  /** The annotations that record the cluster's settings on a claim. If `patch` is undefined, they are up to date. */
   | { readonly kind: "ClaimRecord"; readonly name: string; readonly patch: RecordPatch | undefined }
   /** If `patch` is undefined, the pod is up to date. */
   | { readonly kind: "Pod"; readonly name: string; readonly patch: object | undefined }
-  /** If `growth` is undefined, the claim is large enough. */
+  /** If `growth` is undefined, the claim is not to be expanded. */
   | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
 
 /**
- * Returns the desired NetworkPolicy. An operator that runs outside Kubernetes cannot name the source of its own
+ * Returns the desired NetworkPolicy. An operator that runs outside Kubernetes cannot write a rule that admits its own
  * traffic, so it leaves the policy unchanged.
  */
 function desiredNetworkPolicy(
@@ -98,8 +104,8 @@ function desiredNetworkPolicy(
 
 /**
  * Returns the desired certificate Secrets. They come before the StatefulSet, because its pods wait for them. Secrets
- * that have fallen out of use are kept, because applications may have them mounted. Secrets that no pod mounts yet come
- * last, because a ResourceQuota may not allow all of them.
+ * that have become unused are kept, because applications may have them mounted. Member Secrets that no pod mounts yet
+ * come last, because a ResourceQuota may not allow all of them.
  */
 function desiredCertificateSecrets(
   cluster: EtcdCluster,

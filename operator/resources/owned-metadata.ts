@@ -2,7 +2,7 @@ import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { takeoverAnchorName, clusterLabels } from "../types/names.ts";
 import type { OwnerReference, OwnedObjectMeta } from "./kubernetes-objects.ts";
 
-/** The fields of an object that an owner reference to it needs. */
+/** The fields that are needed to build an owner reference to an object. */
 export interface Owner {
   readonly apiVersion: string;
   readonly kind: string;
@@ -23,8 +23,8 @@ export function ownedMetadata(cluster: EtcdCluster, name: string): OwnedObjectMe
 }
 
 /**
- * Returns the second owner reference during a takeover. The source etcd depends on the members, so their objects must
- * survive a foreground deletion.
+ * Returns the reference to a second owner, the anchor ConfigMap, while the cluster takes over from a running etcd. That
+ * etcd depends on this cluster's members, so their objects must survive a foreground deletion of the EtcdCluster.
  */
 function takeoverAnchorReferences({ metadata, status }: EtcdCluster): readonly OwnerReference[] {
   const uid = status?.takeOver?.anchorUID;

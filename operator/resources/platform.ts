@@ -1,4 +1,4 @@
-/** The operator's own settings that it passes on to the pods that it creates. */
+/** The operator's own settings that affect the objects and pods that it creates. */
 export interface Platform {
   /** The operator's own image, which the Jobs and, by default, the members also run. */
   readonly image: string;
@@ -13,6 +13,9 @@ export interface Platform {
   readonly assignsUserIds?: boolean;
   /** The DNS domain of the Kubernetes cluster. Defaults to cluster.local. */
   readonly clusterDomain?: string;
-  /** The public key that verifies permits: 32 bytes in base64. */
+  /**
+   * The public key that verifies permits, as 32 bytes in base64. A permit is the operator's signed permission for a pod
+   * to start a member.
+   */
   readonly permitPublicKey: string;
 }

@@ -5,8 +5,11 @@ interface EventKind {
 }
 
 /**
- * Every reason that an event of the operator can have. They are part of the API: alerts are written against them, so a
- * reason is never renamed and never changes its meaning.
+ * Every reason that an event of the operator can have. They are part of the API: alerts depend on them, so a reason is
+ * never renamed and never changes its meaning.
+ *
+ * A takeover is the replacement of a running etcd's members by those of an EtcdCluster. A rehearsal is a test restore
+ * of a backup. A renewal is the replacement of members to give them new volumes.
  */
 export const EVENT_REASONS = {
   // Objects of any kind.

@@ -10,7 +10,10 @@ export interface SampleLine {
 
 const SAMPLE = /^(([a-z_:][\w:]*)(?:\{(.*)\})?)\s+(\S+)/i;
 
-/** Parses one line, and ignores what follows the value. Undefined for a comment or any other line that is not a sample. */
+/**
+ * Parses one line, and ignores any text after the value. Returns undefined for a comment or any other line that is not
+ * a sample.
+ */
 export function parseSampleLine(line: string): SampleLine | undefined {
   const match = SAMPLE.exec(line);
   if (!match) return undefined;
@@ -18,12 +21,15 @@ export function parseSampleLine(line: string): SampleLine | undefined {
   return { series, name, labels, value: Number(value.replace(/Inf$/, "Infinity")) };
 }
 
-/** All samples of a scrape, in order. */
+/** Returns all samples of a scrape, in order. */
 export function sampleLines(text: string): readonly SampleLine[] {
   return text.split("\n").flatMap((line) => parseSampleLine(line) ?? []);
 }
 
-/** The value of a series, which must be spelled as the scrape prints it. Undefined if the scrape lacks it. */
+/**
+ * Returns the value of a series, or undefined if the scrape lacks it. `series` must be spelled exactly as in the
+ * scrape.
+ */
 export function seriesValue(text: string, series: string): number | undefined {
   return sampleLines(text).find((sample) => sample.series === series)?.value;
 }

@@ -1,7 +1,7 @@
 /** The field manager of the operator's server-side applies. */
 export const FIELD_MANAGER = "kvorum-operator";
 
-/** The label keys that the operator writes or reads. */
+/** The label keys that the operator writes or reads. In this file, a claim is a member's PersistentVolumeClaim. */
 export const LABELS = {
   name: "app.kubernetes.io/name",
   instance: "app.kubernetes.io/instance",
@@ -16,7 +16,10 @@ export const LABELS = {
   clusterUid: "kvorum.io/cluster-uid",
   /** On a claim: the `spec.storage.generation` that it was created for. Absent for generation 0. */
   storageGeneration: "kvorum.io/storage-generation",
-  /** On a member's pod after an in-place restore or a recovery: the incarnation that the pod was created for. */
+  /**
+   * On a member's pod after an in-place restore or a recovery: the incarnation that the pod was created for. Each such
+   * restore replaces the cluster's data and starts a new incarnation, which the API calls `life`.
+   */
   life: "kvorum.io/life",
   /** On a member's pod: "true" while the client Service selects it, "false" when the member is about to be removed. */
   serving: "kvorum.io/serving",
@@ -48,10 +51,13 @@ export const MEMBER_CONTAINER = "member";
 /** The component of the Jobs that restore volumes, and of their pods. */
 export const RESTORE_COMPONENT = "restore";
 
-/** The component of an archiver's Deployment and pod. */
+/**
+ * The component of an archiver's Deployment and pod. An archiver continuously uploads a cluster's changes to an archive
+ * in the backup store.
+ */
 export const ARCHIVER_COMPONENT = "archiver";
 
-/** The component of a rehearsal's Job and pod. */
+/** The component of a rehearsal's Job and pod. A rehearsal is a test restore of a backup. */
 export const REHEARSAL_COMPONENT = "rehearsal";
 
 /**
@@ -81,8 +87,8 @@ export const ANNOTATIONS = {
   /** On a StatefulSet: whether the last template change came from the spec or from a change of the operator itself. */
   rolloutCause: "kvorum.io/rollout-cause",
   /**
-   * On a NetworkPolicy: the operator wrote it with restricted access to the metrics. A rule that opens the metrics is
-   * therefore not left over from an earlier release.
+   * On a NetworkPolicy: the operator wrote the policy with restricted access to the metrics port. If such a policy has
+   * a rule that opens the port, that rule is not left over from an earlier release.
    */
   metricsClosed: "kvorum.io/metrics-closed",
   /**
@@ -96,8 +102,8 @@ export const ANNOTATIONS = {
   /** In the pod template: `kubectl rollout restart` sets it. */
   restartedAt: "kubectl.kubernetes.io/restartedAt",
   /**
-   * On a StatefulSet: the `restartedAt` that its template had when the operator began to honor that annotation, or
-   * "none".
+   * On a StatefulSet: the `restartedAt` value that triggers no restart, or "none". It is the value that the template
+   * had when the operator began to honor that annotation.
    */
   restartBaseline: "kvorum.io/restart-baseline",
   /** On a member's pod: when it was removed from the client Service, as RFC 3339. */
@@ -108,7 +114,7 @@ export const ANNOTATIONS = {
   autoGrowSize: "kvorum.io/auto-grow-size",
   /** On a claim: when the operator last requested another size for it, as RFC 3339. */
   expansionRequestedAt: "kvorum.io/expansion-requested-at",
-  /** On a claim and its template: identifies the `spec.storage` that they were created for. */
+  /** On a claim and its template: a hash of the `spec.storage` settings that they were created for. */
   claimFingerprint: "kvorum.io/storage-fingerprint",
   /** Set to "true" by a user on a claim: the operator replaces its volume. */
   renew: "kvorum.io/renew",
@@ -147,7 +153,10 @@ export const FINALIZERS = {
  */
 export const PORTS = { client: 2379, peer: 2380, metrics: 2381, health: 2382 } as const;
 
-/** The name of the Secret with the permit signing key, in the operator's own namespace. */
+/**
+ * The name of the Secret, in the operator's own namespace, with the key that signs permits. A permit allows a pod to
+ * start a member.
+ */
 export const PERMIT_KEY_SECRET = "kvorum-permit-key";
 
 /** Returns the name of a cluster's StatefulSet. The pod names consist of this name and an ordinal. */
@@ -353,7 +362,10 @@ export function rehearsalJobName(schedule: string): string {
   return `${schedule}-rehearsal`;
 }
 
-/** Returns the name of the anchor, a ConfigMap that is the second owner of a cluster's objects during a takeover. */
+/**
+ * Returns the name of the anchor, a ConfigMap that is the second owner of a cluster's objects while the cluster takes
+ * over from a running etcd.
+ */
 export function takeoverAnchorName(cluster: string): string {
   return `${cluster}-takeover`;
 }

@@ -1,4 +1,4 @@
-/** Decodes one value of a Secret's `data`. Undefined if the key is missing. */
+/** Decodes one value of a Secret's `data`. Returns undefined if the key is missing. */
 export function secretBytes(
   data: Readonly<Partial<Record<string, string>>> | undefined,
   key: string,

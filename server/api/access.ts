@@ -17,7 +17,10 @@ export interface AccessOptions {
 
 /** The metadata keys that may hold a token. gRPC clients send the first, and HTTP clients the second. */
 const TOKEN_KEYS = ["token", "authorization"] as const;
-/** Set by HTTP proxies. A proxy's certificate does not identify the user. */
+/**
+ * A metadata key that HTTP proxies set. If it is present, the certificate is the proxy's and does not identify the
+ * user.
+ */
 const PROXY_KEY = "grpcgateway-accept";
 
 /**
@@ -31,7 +34,9 @@ export class Access {
     this.#options = options;
   }
 
-  /** Whether auth is enabled. The check is cheap, so that calls have no further overhead while auth is disabled. */
+  /**
+   * Whether auth is enabled. Services check this first, so that they can skip all other auth work while it is disabled.
+   */
   get isEnabled(): boolean {
     return this.#options.node.machine.auth.isEnabled;
   }
@@ -41,8 +46,8 @@ export class Access {
   }
 
   /**
-   * Identifies the caller by its token, or else by its certificate. Returns `ANONYMOUS_CALLER` if the call has no
-   * credentials. Fault: invalid-auth-token.
+   * Identifies the caller by its token, or else by its certificate. Returns `ANONYMOUS_CALLER` if auth is disabled or
+   * the call has no credentials. Fault: invalid-auth-token.
    */
   caller(call: CallContext): Caller | Promise<Caller> {
     if (!this.isEnabled) return ANONYMOUS_CALLER;

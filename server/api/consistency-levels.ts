@@ -9,23 +9,29 @@ import {
   type TxnRequest,
 } from "../proto/gen/rpc_pb.js";
 
-/** The consistency level of an RPC: what its response waits for, apart from the permission check. */
+/**
+ * The consistency level of an RPC, which determines what the handler waits for before it responds. It does not cover
+ * the permission check.
+ */
 export type ConsistencyLevel =
   /** Waits until the request's own log entry is applied, and returns the result. */
   | "log"
   /** Waits until a quorum has confirmed the leader and this member has applied what was committed by then. */
   | "linearizable"
-  /** Asks the leader, which must be sure of its leadership and have applied its commits (`replica/lease-expiry`). */
+  /**
+   * Is served by the leader, which must have confirmed its leadership and applied its committed entries
+   * (`replica/lease-expiry`).
+   */
   | "leader"
   /** Does not wait. The response reflects this member's applied state, or an action local to this member. */
   | "own-state"
-  /** Is built from calls to other services, each with its own consistency level. */
+  /** Consists of calls to other services, each with its own consistency level. */
   | "composed";
 
 /**
  * The consistency level of every RPC, as in etcd 3.6 (etcdserver/v3_server.go). Every handler that responds from the
- * replicated state uses this table. Otherwise a lagging member could contradict what another member just told the
- * client.
+ * replicated state uses this table. Otherwise a lagging member could contradict a response that the client just
+ * received from another member.
  */
 export const consistencyLevels = {
   "/etcdserverpb.KV/Range": ({ serializable }: RangeRequest): ConsistencyLevel =>
@@ -94,7 +100,10 @@ export const consistencyLevels = {
   Record<string, ConsistencyLevel | ((request: never, compatibility: Compatibility) => ConsistencyLevel)>
 >;
 
-/** Waits until local state may be read at the given level. Returns undefined, not a promise, if there is no wait. */
+/**
+ * Waits until local state is current enough for a linearizable read, if the level requires that. For every other level,
+ * returns undefined instead of a promise.
+ */
 export function awaitConsistency(node: Pick<Node, "linearizable">, level: ConsistencyLevel): Promise<void> | undefined {
   return level === "linearizable" ? node.linearizable() : undefined;
 }

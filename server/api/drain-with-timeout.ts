@@ -2,7 +2,7 @@ import { DomainError } from "../base/domain-error.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { StreamCall } from "../rpc/service.ts";
 
-/** How long a client may stop reading a response that pins an old state of the store. */
+/** How long a client may stall while it reads a streamed response. Such a response pins an old state of the store. */
 const MAX_STALL_SECONDS = 30;
 
 /**

@@ -3,7 +3,10 @@ import type { Node } from "../node/node.ts";
 import type { StreamCall } from "../rpc/service.ts";
 import { WrappedStream } from "./wrapped-stream.ts";
 
-/** How long a stream that requires a leader stays open without one, in election timeouts (etcd's v3rpc interceptor). */
+/**
+ * The number of election timeouts without a leader after which a stream that requires a leader fails (etcd's v3rpc
+ * interceptor).
+ */
 const MAX_LEADERLESS_ELECTION_TIMEOUTS = 3;
 
 /** The parts of a node that are needed to determine how long it has been without a leader. */
@@ -11,7 +14,7 @@ export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
 
 /**
  * Wraps a stream so that it fails with no-leader once the member has had no leader for too long. To the handler, this
- * looks like a cancellation by the client: the requests end, and waits for the client return.
+ * looks like a cancellation by the client: the request iterator finishes, and `drained` returns immediately.
  */
 export class LeaderBoundCall extends WrappedStream {
   readonly requests: AsyncIterable<unknown>;
@@ -24,7 +27,7 @@ export class LeaderBoundCall extends WrappedStream {
   constructor(node: LeaderSource, call: StreamCall<unknown, unknown>) {
     super(call);
     this.requests = this.#readUntilLeaderLost(call.requests);
-    // Code that awaits the promise still gets the rejection. It is not a bug if nothing awaits it.
+    // Avoid an unhandled rejection if nothing awaits the promise. Code that does await it still gets the error.
     this.#leaderLost.promise.catch(() => undefined);
     const { tickMs, electionTicks } = node.config;
     const electionTimeoutMs = tickMs * electionTicks;

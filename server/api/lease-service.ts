@@ -86,8 +86,8 @@ async function keepAlive(
   refuseOnLearner(node);
   for await (const { ID } of call.requests) {
     let ttl = 0;
-    // Build the header before the renewal, so that a lease that is gone at some revision is never reported as renewed
-    // after that revision.
+    // Build the header before the renewal. Otherwise the response could report a successful renewal at a revision at
+    // which the lease has already been revoked.
     const header = headerOf(node);
     if (access.isEnabled)
       await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), ID), call);

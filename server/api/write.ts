@@ -43,7 +43,8 @@ export async function writeAs<T extends ResponseMessage>(
 }
 
 /**
- * The request context of a write that has been applied. Its response must be delivered, so it never waits for memory.
+ * The request context of a write that has already been applied. Its response must be delivered, so the response is
+ * built without waiting for the memory budget.
  */
 class AppliedWriteContext implements RequestContext {
   readonly isWriteApplied = true;

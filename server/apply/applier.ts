@@ -15,8 +15,9 @@ export interface ApplyResult {
   /** Set if the operation takes effect but its client still gets an error. */
   readonly fault: Fault | undefined;
   /**
-   * Writes the evaluated key changes. It makes no decisions and cannot fail. Undefined if no key changes. Such
-   * operations run in one event-loop iteration, and do everything that may fail before their first change.
+   * Writes the evaluated key changes. It makes no decisions and cannot fail. It is undefined for an operation that
+   * never changes keys. Such an operation changes the state directly, within one event-loop iteration, and must finish
+   * every step that can fail before its first change.
    */
   readonly write?: () => Slices<void> | undefined;
 }
@@ -35,8 +36,8 @@ export interface ApplyContext {
 }
 
 /**
- * An operation's result, or a generator that computes it. Most puts never need to yield, and a generator costs more
- * than the put itself.
+ * An operation's result, or a generator that computes it. Most puts never need to yield, and creating a generator would
+ * take longer than the put itself.
  */
 export type Evaluation = ApplyResult | Fetching<ApplyResult>;
 
@@ -45,7 +46,10 @@ export function isEvaluated(evaluation: Evaluation): evaluation is ApplyResult {
   return "changes" in evaluation;
 }
 
-/** One link in the apply chain. A guard rejects the operation or passes it on, and the last link evaluates it. */
+/**
+ * One link in the apply chain, through which every operation passes. Each link but the last is a guard, which rejects
+ * the operation or passes it on. The last link evaluates the operation.
+ */
 export type Applier = (operation: Operation, context: ApplyContext) => Evaluation;
 
 /** Wraps an applier with a check (etcd apply/uber_applier.go: corrupt → capped → auth → quota → backend). */

@@ -12,7 +12,7 @@ import type { Operation } from "./operation.ts";
 
 /**
  * Checks each entry against the permissions at the time it is applied. The entry's header gives the user and the auth
- * revision at which that user was authenticated, so any change since then is taken into account (etcd
+ * revision at which that user was authenticated, so the check takes later changes to users and roles into account (etcd
  * apply/apply_auth.go).
  */
 export function authGuard(sources: PermissionSources): Guard {
@@ -39,7 +39,8 @@ function check(sources: PermissionSources, operation: Operation, caller: Caller)
       return checkLeaseWritable(sources, caller, operation.request.ID);
     case "auth":
       return checkCommand(sources, operation.command, caller);
-    // The services check these before proposing them. Members also propose them on their own behalf.
+    // These operations are not checked here. The services check clients before proposing them, and members also propose
+    // them internally, without a user.
     case "compaction":
     case "lease-grant":
     case "lease-checkpoint":

@@ -125,8 +125,8 @@ function status(auth: AuthStore): AuthStatusResponse {
 }
 
 /**
- * Applies a login. Every member records a simple token. A signed token is issued by the member that received the
- * request, which proposes an empty prefix in that case.
+ * Applies a login. With simple tokens, every member builds the token from the proposed random prefix and records it.
+ * With signed tokens, the prefix is empty, and the member that received the request issues the token.
  */
 function authenticate(
   auth: AuthStore,

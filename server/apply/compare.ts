@@ -8,7 +8,7 @@ import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
 import { compareHolds, type ComparedKey } from "../proto/compare-holds.ts";
 import { Compare_CompareTarget as CompareTarget, type Compare } from "../proto/gen/rpc_pb.js";
 
-/** The data that compares read, and the tracker of their current time slice. */
+/** The data that compares read, and the `Pace` that decides when they yield to the event loop. */
 export interface CompareSource {
   readonly view: RangeView;
   readonly records: RecordCache;

@@ -14,7 +14,7 @@ const REJECTED_KINDS: ReadonlySet<Operation["kind"]> = new Set([
   "lease-revoke",
 ] as const);
 
-/** Rejects operations on keys and leases while any member has a CORRUPT alarm. */
+/** Rejects key operations, compactions, and lease grants and revocations while any member has a CORRUPT alarm. */
 export function corruptGuard(alarms: Alarms): Guard {
   return (next) => (operation, context) => {
     if (REJECTED_KINDS.has(operation.kind) && alarms.has(AlarmType.CORRUPT)) throw new DomainError("corrupt");

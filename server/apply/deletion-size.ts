@@ -16,8 +16,9 @@ export function deletesRange(request: DeleteRangeRequest | TxnRequest): boolean 
 }
 
 /**
- * Throws deletion-too-large if a request's deletions do not fit in this member's free memory. Call it before proposing.
- * A committed entry cannot be refused, and one that exhausts the memory would be replayed at every start.
+ * Throws deletion-too-large if a request's deletions need more memory than this member has free. Deleting a single key
+ * is always allowed. Call this before proposing, because a committed entry cannot be rejected. An entry that exhausts
+ * the memory would be replayed at every start.
  */
 export function* checkDeletionSize(
   { mvcc, indexMemory }: StateMachine,

@@ -8,8 +8,8 @@ const MAX_ENTRIES = 64;
 const INDEX_BYTES = 8;
 
 /**
- * The log entries that changed nothing because the members failed to evaluate them. The list is persisted across
- * restarts, because a member that reaches such an entry later asks its peers for their result.
+ * The log entries that the members skipped because a bug prevented their evaluation. The list is persisted across
+ * restarts, because a lagging member that reaches such an entry later asks its peers whether they skipped it.
  */
 export class FailedEntries {
   readonly #buffer: WriteBuffer;
@@ -30,8 +30,8 @@ export class FailedEntries {
   }
 
   /**
-   * The index of an entry that this member applied but most others could not. This member's data has then diverged, and
-   * the record of that survives a restart.
+   * The index of an entry that this member applied but most others could not, which means that this member's data has
+   * diverged. Undefined if there is no such entry. The index is persisted across restarts.
    */
   get divergedAt(): Index | undefined {
     return this.#divergedAt;

@@ -6,18 +6,18 @@ import { deletionBytes, MAX_INDEX_SHARE, MIN_DELETION_BYTES, MIN_LIVE_KEY_BYTES 
 import type { Mvcc } from "../mvcc/mvcc.ts";
 
 /**
- * Leases are on V8's heap, which may use only half of the memory. They get extra weight, so that startup aborts before
- * the heap is full.
+ * The factor by which the memory of leases is multiplied while a store is loaded. Leases are on V8's heap, which may
+ * use only half of the memory. Overestimating them makes startup fail before the heap is full.
  */
 const LEASE_MEMORY_FACTOR_AT_LOAD = 1.5;
-/** The value cache keeps this fraction of its limit, however large the index is. */
+/** The value cache may always use at least this fraction of its configured size, however large the index is. */
 const MIN_CACHE_SHARE = 1 / 8;
 /**
- * A deletion may use only this fraction of the unused memory, because the previous deletion's garbage may not have been
- * collected yet.
+ * The fraction of the unused data memory that one request may use to delete keys. The rest is a safety margin, because
+ * the previous deletion's garbage may not have been collected yet.
  */
 const DELETION_SHARE = 1 / 2;
-/** Rows that wait for a flush may use this fraction of the free memory. */
+/** The fraction of `deletionBudgetBytes` that unflushed rows in the write buffer may use before a flush is forced. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 
 interface IndexMemoryComponents {
@@ -27,13 +27,20 @@ interface IndexMemoryComponents {
 }
 
 /**
- * Divides a member's data memory among the key index and leases, the value cache, and deletions in progress. Every
- * figure is computed in O(1). The figures differ between members, so they must never affect what an entry changes.
+ * Tracks how much of a member's data memory is in use, and derives limits from that. The data memory (`dataBytes`) is
+ * the part of the member's memory that the following share:
+ *
+ * - The key index and the leases. When they reach `limitBytes`, the member raises a NOSPACE alarm.
+ * - The value cache, which shrinks as the index grows.
+ * - Deletions, which need temporary memory for each key until they are flushed to the store.
+ *
+ * Every value is computed in O(1). The values differ between members, so they must never affect what a log entry
+ * changes.
  */
 export class IndexMemory {
   readonly #components: IndexMemoryComponents;
   readonly #dataBytes: number;
-  /** The member raises NOSPACE when `bytes` reaches this. */
+  /** The limit for `usedBytes`. The member raises a NOSPACE alarm when it is reached. */
   readonly limitBytes: number;
   #hasCausedNoSpaceAlarm = false;
 
@@ -43,7 +50,10 @@ export class IndexMemory {
     this.limitBytes = dataBytes * MAX_INDEX_SHARE;
   }
 
-  /** The memory of the index and the leases, including what must stay free to delete them. */
+  /**
+   * The estimated memory of the key index and the leases. It includes headroom for deleting keys: each live key counts
+   * as at least `MIN_LIVE_KEY_BYTES`, and the memory for revoking leases with many keys is added.
+   */
   get usedBytes(): number {
     const { mvcc, lessor } = this.#components;
     const indexBytes = Math.max(mvcc.index.bytes, mvcc.keyCount * MIN_LIVE_KEY_BYTES);
@@ -55,25 +65,36 @@ export class IndexMemory {
     return this.usedBytes >= this.limitBytes;
   }
 
-  /** The fraction of its limit that the value cache may use. It shrinks once the index is half full. */
+  /**
+   * The fraction of its configured size that the value cache may use. It starts to shrink when `usedBytes` reaches half
+   * of `limitBytes`.
+   */
   get cacheShare(): number {
     return Math.max(MIN_CACHE_SHARE, Math.min(1, 2 * (1 - this.usedBytes / this.limitBytes)));
   }
 
-  /** The memory that the deletions of one request may use until they are flushed. */
+  /**
+   * The maximum memory that one request may use to delete keys. That memory is in use until the deletions are flushed.
+   */
   get deletionBudgetBytes(): number {
     const { mvcc, lessor } = this.#components;
     const unusedBytes = this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes;
     return Math.max(MIN_DELETION_BYTES, unusedBytes * DELETION_SHARE);
   }
 
-  /** Whether applying must wait for a flush, so that large deletions do not add up. */
+  /**
+   * Whether the write buffer must be flushed before the next entry is applied. Without the flush, several large
+   * deletions that each fit in memory could exhaust it together.
+   */
   get needsFlush(): boolean {
     const unflushedBytes = deletionBytes(this.#components.buffer.activeRows, 0);
     return unflushedBytes > MIN_DELETION_BYTES && unflushedBytes > this.deletionBudgetBytes * WRITE_BUFFER_SHARE;
   }
 
-  /** Whether memory caused this member's NOSPACE alarm. It is stored, because the index is smaller after a restart. */
+  /**
+   * Whether this member raised its NOSPACE alarm because `usedBytes` reached the limit. The flag is persisted, because
+   * the index is smaller after a restart and may then be below the limit.
+   */
   get hasCausedNoSpaceAlarm(): boolean {
     return this.#hasCausedNoSpaceAlarm;
   }
@@ -91,15 +112,18 @@ export class IndexMemory {
   }
 
   /**
-   * Checks whether the data loaded so far fits in memory. `pendingBytes` covers keys that are not attached to their
-   * leases yet.
+   * Checks whether the index and the leases that have been loaded so far fit in the data memory. `pendingBytes` is the
+   * additional memory needed to attach the loaded keys to their leases.
    */
   loadedDataFits(pendingBytes: number): boolean {
     const { mvcc, lessor } = this.#components;
     return mvcc.index.bytes + (lessor.memory.bytes + pendingBytes) * LEASE_MEMORY_FACTOR_AT_LOAD <= this.#dataBytes;
   }
 
-  /** Throws unless `fitsLoaded` is true, so that the member exits with a clear error before the kernel kills it. */
+  /**
+   * Throws if the data loaded so far does not fit in memory, so that the member exits with a clear error before the
+   * kernel kills it.
+   */
   checkLoadedDataFits(pendingBytes: number): void {
     if (this.loadedDataFits(pendingBytes)) return;
     const { mvcc, lessor } = this.#components;

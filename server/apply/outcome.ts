@@ -67,8 +67,8 @@ type AuthResponse =
   | AuthRoleRevokePermissionResponse;
 
 /**
- * An event that occurred while an entry was applied and that affects other components. The code outside the state
- * machine logs it and acts on it.
+ * A state change that occurred while an entry was applied and that other components may need to act on. The state
+ * machine only returns these events. Its caller logs them and handles them.
  */
 export type ApplyEvent =
   | { readonly kind: "lease-granted"; readonly id: LeaseId; readonly ttlSeconds: number }
@@ -87,7 +87,11 @@ export type ApplyEvent =
   | { readonly kind: "logged-in"; readonly username: string; readonly token: string }
   /** All tokens that were issued to the user earlier are invalid. */
   | { readonly kind: "tokens-invalidated"; readonly username: string }
-  /** A write was applied, but this member's database exceeds its quota. The member should raise NOSPACE. */
+  /**
+   * A write was applied although it exceeds this member's storage quota or index memory limit. If `isSizeCurrent` is
+   * true, the member's size is known to be up to date, and it should raise NOSPACE immediately. Otherwise it should
+   * check its size again first.
+   */
   | { readonly kind: "quota-exceeded"; readonly costBytes: number; readonly isSizeCurrent: boolean }
   | MembershipEvent;
 
@@ -95,8 +99,8 @@ export type ApplyEvent =
 export interface Outcome {
   readonly index: Index;
   /**
-   * Undefined if the entry has no response, such as an empty entry or a membership update, or if it was rejected with a
-   * fault.
+   * The response for the client. Undefined if the entry was rejected, or if it has no response, such as an empty entry
+   * or a membership update.
    */
   readonly response: Deferred<ResponseMessage> | undefined;
   readonly fault: Fault | undefined;

@@ -5,14 +5,16 @@ import type { ApplyEvent } from "./outcome.ts";
 import { quotaCost, type Quota } from "./quota.ts";
 
 /**
- * Reports a write that does not fit in the quota. The write is still applied, because the other members apply it and
- * sizes differ between members. Its client gets an error, unless a running compaction may still free enough space.
+ * Emits a quota-exceeded event for a write that does not fit in the quota. The write is still applied, because database
+ * sizes differ between members and all members must apply the same writes. The client gets a no-space error, unless a
+ * running compaction may still free enough space.
  */
 export function quotaGuard(quota: Quota, mvcc: Mvcc): Guard {
   return (next) => (operation, context) => {
     const costBytes = quotaCost(operation);
     if (quota.fits(costBytes)) return next(operation, context);
-    // An entry for which a client of this member is waiting was proposed just now, so the member has caught up.
+    // The size is up to date if this member has caught up with the log and no compaction is pending. A waiting request
+    // shows that it has caught up, because the entry must have been proposed just now.
     const isSizeCurrent = context.hasWaitingRequest && mvcc.compactionJobs.length === 0;
     return withQuotaExceeded(next(operation, context), { kind: "quota-exceeded", costBytes, isSizeCurrent });
   };

@@ -3,7 +3,9 @@ import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { IndexMemory } from "./index-memory.ts";
 import type { Operation } from "./operation.ts";
 
-/** etcd's estimates (storage/quota.go). */
+/**
+ * etcd's estimates of the bytes that a put adds besides its key and value, and that a lease adds (storage/quota.go).
+ */
 const PUT_OVERHEAD_BYTES = 256;
 const LEASE_COST_BYTES = 64;
 
@@ -20,7 +22,7 @@ export class Quota {
   readonly #quotaBytes: number;
   readonly #memory: IndexMemory;
 
-  /** A `quotaBytes` of 0 or less disables only the limit on the size. */
+  /** A `quotaBytes` of 0 or less disables the limit on the database size. The memory limit still applies. */
   constructor(sizes: SizeAccounting, quotaBytes: number, memory: IndexMemory) {
     this.#memory = memory;
     this.#sizes = sizes;
@@ -35,7 +37,7 @@ export class Quota {
     return Math.max(sizeShare, this.#memory.usedBytes / this.#memory.limitBytes);
   }
 
-  /** Checks whether an operation with this `quotaCost` fits. */
+  /** Checks whether an operation that adds `costBytes` (see `quotaCost`) is within both limits. */
   fits(costBytes: number): boolean {
     if (costBytes === 0) return true;
     return !this.#memory.isFull && (this.#quotaBytes <= 0 || this.#sizes.dbSize + costBytes < this.#quotaBytes);

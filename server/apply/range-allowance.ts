@@ -2,13 +2,16 @@ import { DomainError } from "../base/domain-error.ts";
 import { recordBytes } from "../mvcc/key-version.ts";
 import type { RangePlan } from "../mvcc/range-plan.ts";
 
-/** The maximum total size of the ranges in one transaction. No further range is read after the one that exceeds it. */
+/**
+ * The limit on the total bytes that the ranges of one transaction read. It is checked between ranges, so the last range
+ * that is read may exceed it.
+ */
 const MAX_BYTES = 1024 * 1024 * 1024;
 
 /**
- * Limits how much data the ranges of one transaction may read. A request of a few kilobytes can read all keys thousands
- * of times, and every member would run out of memory evaluating it. The limit affects only the response, never the
- * transaction's changes, because members differ in whether they build a response.
+ * Limits how much data the ranges of one transaction may read. Without a limit, a request of a few kilobytes could read
+ * all keys thousands of times, and every member would run out of memory evaluating it. The limit affects only the
+ * response, never the transaction's changes, because not every member builds a response.
  */
 export class RangeAllowance {
   #remainingBytes = MAX_BYTES;

@@ -81,7 +81,10 @@ export function stateApplier(state: State): Applier {
 
 type KindHandledSeparately = "put" | "range" | "delete-range" | "txn" | "lease-revoke" | "none";
 
-/** Applies an operation that touches no keys. Each one validates and encodes first, and only then changes the state. */
+/**
+ * Applies an operation that reads and writes no keys. Each such operation finishes validating and encoding before it
+ * changes the state, so that a failure changes nothing.
+ */
 function applySynchronously(
   state: State,
   operation: Exclude<Operation, { readonly kind: KindHandledSeparately }>,

@@ -40,7 +40,8 @@ export interface LoadTargets {
 }
 
 /**
- * The limit on packing the index during a load that keeps exceeding the memory. Each packing visits the whole index.
+ * The maximum number of times that `checkMemory` packs the index during one load. Packing rebuilds the index in its
+ * smallest layout to free memory. It visits the whole index, so it must not be repeated indefinitely.
  */
 const MAX_EARLY_PACKINGS = 8;
 
@@ -65,20 +66,24 @@ export class StateLoader {
   }
 
   loadRow(storeKey: Uint8Array, value: Uint8Array): void {
-    // Nearly all rows are records, which are read in place.
+    // Fast path: nearly all rows are key-value records, which are read without splitting the store key.
     if (storeKey[0] === KEY_PREFIX) return this.#keyLoader.row(storeKey, 1, value);
     const { bucket, key } = splitBucketKey(storeKey);
     this.loadBucketRow(bucket, key, value);
   }
 
-  /** Loads a page of the saved index. The pages must be loaded before the records that are newer than the index. */
+  /**
+   * Loads a page of the saved index, which is a persisted copy of the key index. All pages must be loaded before the
+   * records that are newer than the saved index.
+   */
   loadIndexPage(page: Uint8Array): void {
     this.#keyLoader.loadIndexPage(page);
   }
 
   /**
-   * Throws if the rows so far do not fit in memory. A saved index may hold versions that the finished compaction at
-   * `compactedRevision` has deleted, so those are dropped first. The index is then packed.
+   * Throws if the rows loaded so far do not fit in memory, but first tries to free some. A saved index may hold
+   * versions that the finished compaction at `compactedRevision` has deleted, so those versions are dropped. The index
+   * is then packed, up to `MAX_EARLY_PACKINGS` times per load.
    */
   checkMemory(compactedRevision: Revision): void {
     const { indexMemory } = this.#targets;

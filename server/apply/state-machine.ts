@@ -49,7 +49,9 @@ export interface StateMachineOptions {
   readonly dataMemoryBytes?: number | undefined;
   readonly persistLeaseCheckpoints: boolean;
   readonly compatibility?: Compatibility | undefined;
-  /** Passed in, so that the counters continue when a snapshot replaces this machine. */
+  /**
+   * The MVCC counters. They are passed in, so that they keep their values when a snapshot replaces this state machine.
+   */
   readonly stats?: MvccStats | undefined;
 }
 
@@ -184,7 +186,8 @@ export class StateMachine {
   }
 
   /**
-   * Turns everything applied since the last call into one atomic batch. Call `buffer.flushed` once the store has it.
+   * Collects everything applied since the last call into one atomic batch. Call `buffer.flushed` once the store has
+   * written the batch.
    */
   seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
     this.#persistSize();
@@ -211,9 +214,12 @@ export class StateMachine {
   }
 
   /**
-   * Persists the database size, so that it survives a restart. The size includes free pages, so the rows alone do not
-   * always give it, and it is written only when they do not. Its row sorts before all records. A LevelDB file that
-   * holds it therefore overlaps all older files, and compacting that file rewrites them all.
+   * Persists the database size, so that it survives a restart. The size includes free pages, so it cannot always be
+   * recomputed from the rows.
+   *
+   * The size is written only if a restart would otherwise get it wrong, because writing it is expensive. Its row sorts
+   * before all records, so a LevelDB file that contains the row overlaps all older files. Compacting that file rewrites
+   * them all.
    */
   #persistSize(): void {
     const { allocatedDbSize } = this.sizes;

@@ -7,8 +7,9 @@ import { deletionResponse, putResponse } from "./kv-operations.ts";
 type DeferredResponseOp = Deferred<ResponseOp>;
 
 /**
- * Caches the responses within one transaction that contain no keys. They have few variants, so identical responses
- * share one object, which is encoded once. A transaction may have tens of thousands of them.
+ * Caches the put and delete responses of one transaction that contain no keys. A transaction may have tens of thousands
+ * of such responses, but only a few distinct ones. Identical responses therefore share one object, which is encoded
+ * once.
  */
 export class TxnResponseCache {
   /** The revision of the cached responses. It advances with the transaction's first change. */

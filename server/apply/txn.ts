@@ -61,8 +61,8 @@ export function* checkTxn(
 }
 
 /**
- * Executes the chosen operations, which must have passed `checkTxn`. The caller sets the header, because only the
- * outermost txn has a revision in it.
+ * Executes the chosen operations, which must have passed `checkTxn`. The caller sets the response header, because only
+ * the header of the outermost txn carries a revision.
  */
 export function* executeTxn(
   txn: WriteTxn,
@@ -111,8 +111,8 @@ function isRange({ request }: RequestOp): boolean {
 }
 
 /**
- * Executes a put or a single-key deletion whose response contains no keys. Large txns consist of such operations. For
- * any other operation, does nothing and returns undefined.
+ * Executes a put or a single-key deletion that needs no existing value or lease and returns no keys. This is a fast
+ * path, because large txns consist of such operations. For any other operation, does nothing and returns undefined.
  */
 function tryExecuteSimpleOp(
   txn: WriteTxn,
@@ -164,8 +164,8 @@ function* executeOp(
 }
 
 /**
- * Plans a range immediately, against the transaction's current state. Its records are fetched later, when the response
- * is built.
+ * Determines immediately which records a range returns, from the transaction's current state. The records are fetched
+ * later, when the response is built.
  */
 function* rangeOp(
   txn: WriteTxn,

@@ -9,8 +9,9 @@ const MAX_RECORDS = 64;
 const MAX_BYTES = 256 * 1024;
 
 /**
- * Returns the records that applying these requests will probably read, and that are not in memory. They belong to
- * compares of one key's value or lease, and to puts that keep the value. A wrong guess changes no result.
+ * Predicts which records must be fetched from the store to apply these requests, so that they can be prefetched. It
+ * considers compares of a single key's value or lease, and puts that keep the current value. Records that are already
+ * in memory are left out. A wrong prediction does not change any result.
  */
 export function upcomingReads(mvcc: Mvcc, requests: Iterable<InternalRaftRequest>): readonly KeyVersion[] {
   const missing: KeyVersion[] = [];

@@ -15,7 +15,7 @@ interface UserRanges {
 
 /**
  * Checks users' permissions. While auth is disabled, every check passes. While it is enabled, a failed check throws the
- * same fault as etcd.
+ * same error that etcd returns.
  */
 export class AccessRights {
   readonly #records: AuthRecords;

@@ -121,8 +121,8 @@ export class AuthRecords {
   }
 
   /**
-   * Deletes the rows under both keys that can decode to this name. A remaining row would bring the record back at the
-   * next start.
+   * Deletes the row of a user or role. A name can have two row keys: its UTF-8 encoding, and the original invalid bytes
+   * that decode to it. Both rows are deleted, because a remaining row would restore the user or role at the next start.
    */
   #deleteRow(bucket: "authRoles" | "authUsers", name: string): void {
     this.#buffer.delete(bucket, nameBytes(name));
@@ -134,8 +134,8 @@ export class AuthRecords {
 }
 
 /**
- * Decodes a user's row. Role names that are not valid UTF-8 get the same names and order as on a member that applied
- * the grants from the log.
+ * Decodes a user's row. Role names that are not valid UTF-8 are escaped and sorted again, so that the result is the
+ * same as on a member that applied the grants from the log.
  */
 function decodeUser(row: Uint8Array): User {
   try {

@@ -79,8 +79,8 @@ export function tokenPrefix(randomBelow: (bound: number) => number): string {
 }
 
 /**
- * Builds the complete token. It includes the index of the log entry that created it, so that a member can tell which
- * entry it must have applied to recognize the token.
+ * Builds the complete token. The token includes the index of the log entry that created it, so that a member can wait
+ * until it has applied that entry before it looks up the token.
  */
 export function simpleToken(prefix: string, index: number): string {
   return `${prefix}.${String(index)}`;

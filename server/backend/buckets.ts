@@ -38,7 +38,7 @@ const BUCKET_BY_PREFIX = new Map<number, AnyBucket>(
   ([PRIVATE_BUCKET, ...BUCKETS] as const).map((bucket) => [PREFIX[bucket], bucket]),
 );
 
-/** The first byte of every key-bucket row in the store. */
+/** The first byte of the store key of every row in the bucket `key`. */
 export const KEY_PREFIX: number = PREFIX.key;
 
 /** Rows of bucket `meta`, as etcd names them. */

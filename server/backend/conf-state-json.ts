@@ -24,7 +24,7 @@ export function confStateJson(state: ConfState): Uint8Array {
   return new TextEncoder().encode(`{${lists}"auto_leave":${state.autoLeave}}`);
 }
 
-/** The inverse of `confStateJson`. */
+/** Decodes the row that `confStateJson` encodes. */
 export function parseConfState(row: Uint8Array): ConfState {
   const json = parseIdJson(new TextDecoder().decode(row)) as ConfStateJson;
   return {

@@ -7,7 +7,10 @@ import type { StoreOperation, StoreRow } from "./store.ts";
 /** The number of rows that are converted to store operations per time slice. An ordinary batch has fewer. */
 export const SLICE_ROWS = 4096;
 
-/** Records in revision order. They are stored as columns instead of objects, because every write adds a row. */
+/**
+ * A list of records (stored versions of keys) in revision order. The fields are stored in parallel arrays instead of
+ * one object per row, because every write adds a row.
+ */
 export class RevisionRows {
   #mainRevisions: number[] = [];
   /** Sub revisions and tombstone flags, as `packSubRevision` encodes them. */
@@ -39,8 +42,8 @@ export class RevisionRows {
   }
 
   /**
-   * Appends rows with later revisions. If they outnumber the existing rows, the three columns are copied in bulk
-   * instead of row by row.
+   * Appends rows with later revisions. If they outnumber the existing rows, the three arrays are copied in bulk instead
+   * of row by row.
    */
   appendAll(rows: RevisionRows): void {
     const [main, last] = [rows.firstMainRevision, this.#mainRevisions.at(-1)];

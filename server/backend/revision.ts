@@ -27,8 +27,8 @@ export function encodeRevision(main: Revision, sub: number, isTombstone: boolean
 }
 
 /**
- * Row keys come from a slab. A small standalone array is moved out of V8's heap when it is passed to LevelDB, which
- * costs more than the lookup.
+ * The slab from which row keys are allocated. A small standalone array would be moved out of V8's heap when it is
+ * passed to LevelDB, and that move costs more than the lookup.
  */
 const rowKeys = new Slab();
 

@@ -1,8 +1,8 @@
 import { DomainError } from "../base/domain-error.ts";
 
 /**
- * Thrown when so many rows changed during a scan that the store dropped the scan's view. The data is not damaged. The
- * reader either starts again (`retryAbortedScan`) or responds with this error.
+ * Thrown when so many rows changed during a scan that the store dropped the scan's point-in-time view. The data is not
+ * damaged. The reader either starts again (`retryAbortedScan`) or responds with this error.
  */
 export class ScanAbortedError extends DomainError {
   constructor() {

@@ -1,14 +1,15 @@
 const PAGE_BYTES = 4096;
 /** The size of an etcd database without keys. */
 const BASE_BYTES = 5 * PAGE_BYTES;
-/** The bytes of a page that rows fill. bbolt leaves 10% free in the key bucket. */
+/** The number of bytes per page that hold rows. bbolt leaves 10% of each page free in the key bucket. */
 const PAGE_FILL_BYTES = 3686;
 /** The element header of a row in a bbolt page. */
 const ROW_OVERHEAD_BYTES = 16;
 
 /**
- * Tracks the database size that counts against the quota. LevelDB's file sizes do not reflect it, so this class counts
- * the rows and models them as 4 KiB pages. Deleting leaves free pages, which only `defragment` reclaims.
+ * Tracks the database size that counts against the quota. LevelDB's file sizes are not suitable for that, so this class
+ * counts the rows and estimates how many 4 KiB pages they would fill in etcd's bbolt database. Deleting rows leaves
+ * free pages, which only `defragment` reclaims.
  */
 export class SizeAccounting {
   #rowBytes = 0;
@@ -22,8 +23,9 @@ export class SizeAccounting {
   }
 
   /**
-   * The part of `dbSize` that only `defragment` lowers. Writes during a compaction take the pages that it is about to free.
-   * The size therefore does not depend on how far compactions lag behind, as they do on a member that is catching up.
+   * The part of `dbSize` that only `defragment` lowers. It does not grow during a compaction, because new writes are
+   * assumed to reuse the pages that the compaction is about to free. The size therefore stays the same even if
+   * compactions lag, as they do on a member that is catching up.
    */
   get allocatedDbSize(): number {
     return this.#allocatedDbSize;
@@ -72,15 +74,17 @@ export class SizeAccounting {
   }
 
   /**
-   * Restores the size that was saved before the restart. Call it after the last row is loaded. The rows alone do not
-   * give the size: they do not include free pages, and rows that were loaded only to be dropped again, such as
-   * compacted versions in a saved index, took no pages.
+   * Restores the size that was saved before the restart. Call it after the last row is loaded. The size cannot be
+   * computed from the loaded rows, for two reasons. The rows do not include free pages. Also, some rows are loaded only
+   * to be dropped again and occupied no pages, such as the compacted versions in a saved index.
    */
   restore(dbSize: number): void {
     this.#allocatedDbSize = this.sizeAfterRestore(dbSize);
   }
 
-  /** Returns the `allocatedDbSize` that a restart would give the current rows, if the saved size were `dbSize`. */
+  /**
+   * Returns the `allocatedDbSize` that the current rows would have after a restart, if the saved size were `dbSize`.
+   */
   sizeAfterRestore(dbSize: number): number {
     return Math.max(dbSize, this.#isCompacting ? BASE_BYTES : this.dbSizeInUse);
   }

@@ -6,7 +6,7 @@ export interface StoreOperation {
 
 export type StoreRow = readonly [key: Uint8Array, value: Uint8Array];
 
-/** A half-open range of keys in bytewise order; `to` undefined means "to the end". */
+/** A half-open range of keys in bytewise order. If `to` is undefined, the range has no upper bound. */
 export interface StoreRange {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
@@ -20,7 +20,10 @@ export interface StoreRange {
 export interface StoreScan {
   /** Returns the next rows, about `byteLimit` bytes of them. An empty array means that the range has ended. */
   next(byteLimit: number): Promise<readonly StoreRow[]>;
-  /** Moves to a key in the range, or to its first row. The view stays the same. */
+  /**
+   * Moves the scan to a key in the range, or to the first row if `from` is omitted. The scan still sees the data as it
+   * was when it was opened.
+   */
   rewind(from?: Uint8Array): void;
   close(): Promise<void>;
 }
@@ -32,7 +35,7 @@ export interface StoreScan {
 export interface Store {
   /**
    * Returns the values in the order of the keys, with undefined for a missing key. The values may share memory, so copy
-   * any that is kept for long.
+   * a value before keeping it for long.
    */
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /**
@@ -43,7 +46,10 @@ export interface Store {
   scan(range: StoreRange): StoreScan;
   /** Returns the space of deleted rows to the file system. */
   compact(range: StoreRange): Promise<void>;
-  /** Checks whether the disk has free space for an optional write of this size. A write that fails would be fatal. */
+  /**
+   * Checks whether the disk has free space for a write of this size. Call it before an optional write, because a failed
+   * write is fatal.
+   */
   hasFreeSpace(bytes: number): Promise<boolean>;
   /** Returns the bytes on disk, for monitoring. The quota uses `SizeAccounting` instead. */
   sizeOnDisk(): Promise<number>;

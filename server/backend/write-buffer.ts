@@ -15,18 +15,18 @@ import { uint64Bytes } from "./uint64.ts";
 /** A row in the buffer: its value, a deletion, or undefined if the caller must read the store. */
 export type BufferedRow = Uint8Array | "deleted" | undefined;
 
-/** The log position that a batch brings the store to. It is written in the same batch. */
+/** The Raft log position that the store has reached once a batch is written. The position is part of the same batch. */
 export interface AppliedPosition {
   readonly index: Index;
   readonly term: Term;
-  /** Written only if defined. */
+  /** The Raft configuration, which is written only if it is defined. */
   readonly confState: ConfState | undefined;
 }
 
 /** The rows of one atomic batch. */
 class Generation {
   readonly revisions = new RevisionRows();
-  /** The rows of all buckets but `key`, and the deletions of records, by store key. */
+  /** The rows of all buckets except `key`, and the deletions in the bucket `key`, indexed by store key. */
   readonly otherRows = new LargeMap<Uint8Array | "deleted">();
   otherBytes = 0;
 
@@ -45,9 +45,10 @@ class Generation {
 }
 
 /**
- * Holds the rows that are applied but not yet in the store, so that applying never waits for the disk. New rows go to
- * the active generation. `store-flusher` seals that generation and writes it in the background as one atomic batch,
- * together with the consistent index. Reads see both generations.
+ * Holds the rows that are applied but not yet in the store, so that applying an entry does not have to wait for the
+ * disk. The rows are grouped into at most two generations. New rows go to the active generation. `StoreFlusher` seals
+ * that generation, which closes it to new rows, and writes it in the background as one atomic batch, together with the
+ * consistent index. Reads see both generations.
  */
 export class WriteBuffer {
   #active = new Generation();
@@ -84,12 +85,17 @@ export class WriteBuffer {
     return this.#active.revisions.get(main, sub) ?? this.#sealed?.revisions.get(main, sub);
   }
 
-  /** Deletes a record. If it is still in the active generation it is dropped, and otherwise a deletion is buffered. */
+  /**
+   * Deletes a record. A record that is still in the active generation is dropped from it. For any other record, a
+   * deletion is buffered.
+   */
   deleteRevision(main: Revision, sub: number, storeKey: Uint8Array): void {
     if (!this.#active.revisions.remove(main, sub)) this.#active.set(storeKey, "deleted");
   }
 
-  /** Up to `limit` buffered records from the main revision `main` on, in order, as store keys and values. */
+  /**
+   * Returns up to `limit` buffered records in order, starting at the main revision `main`, as store keys and values.
+   */
   revisionRowsFrom(main: Revision, limit = Infinity): readonly StoreRow[] {
     const rows: StoreRow[] = [];
     this.#sealed?.revisions.collectFrom(main, limit, rows);
@@ -107,14 +113,14 @@ export class WriteBuffer {
     return this.#active.revisions.count + this.#active.otherRows.size;
   }
 
-  /** Whether neither generation has rows to write. The position may still have advanced. */
+  /** Whether neither generation has rows to write. The applied log position may have advanced even so. */
   get isEmpty(): boolean {
     return this.#active.isEmpty && this.#sealed === undefined;
   }
 
   /**
    * Seals the active generation immediately, and builds its batch in time slices. Only one generation may be sealed at
-   * a time, so `flushed` must be called before the next `seal`.
+   * a time, so `onFlushed` must be called before the next `seal`.
    */
   seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
     assert(this.#sealed === undefined, "one batch is written at a time");
@@ -123,7 +129,7 @@ export class WriteBuffer {
     return buildBatch(this.#sealed, position);
   }
 
-  /** Drops the sealed generation. Call it once the store has its batch. */
+  /** Drops the sealed generation. Call it once its batch has been written to the store. */
   onFlushed(): void {
     assert(this.#sealed !== undefined, "a batch is being written");
     this.#sealed = undefined;

@@ -1,6 +1,6 @@
 /**
- * Throws if an invariant is broken. Use it only for programmer errors. Crashing is safe, because another member has the
- * data.
+ * Throws if an invariant is broken. Use it only for programmer errors. Crashing is safe, because the data is replicated
+ * on other members.
  */
 export function assert(condition: unknown, invariant: string): asserts condition {
   if (!condition) throw new Error(`invariant violated: ${invariant}`);

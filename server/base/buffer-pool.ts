@@ -1,12 +1,12 @@
 import { freeNow } from "./free-now.ts";
 
 /**
- * A pool of buffers for large responses, which are reused once the response has been sent. A response that waits for
- * its client is promoted to the old generation, and V8 frees old buffers only in a full collection. Without the pool, a
- * member that serves 1 MB lists spends half of its time on those collections.
+ * A pool of buffers for large responses. A buffer is reused once its response has been sent. A response that waits for
+ * a slow client is promoted to V8's old generation, and V8 frees old buffers only in a full garbage collection. Without
+ * the pool, a member that serves 1 MB lists spends half of its time on those collections.
  *
- * A buffer that is never released is garbage collected like any other. So is a pooled buffer that has not been borrowed
- * again by the next full collection.
+ * A buffer that is never released is garbage collected like any other. The pool holds free buffers weakly, so a full
+ * collection also frees those.
  */
 
 /** Shorter buffers are not pooled, because they are collected in the young generation. */
@@ -26,8 +26,8 @@ const borrowed = new WeakSet<Uint8Array>();
 const freeBySize = new Map<number, WeakRef<ArrayBufferLike>[]>();
 
 /**
- * Returns an uninitialized array of this length. It may still hold another client's response, so the caller must write
- * every byte.
+ * Returns an uninitialized array of this length. The array may still hold another client's response, so the caller must
+ * write every byte.
  */
 export function borrowBuffer(length: number): Uint8Array {
   if (length < MIN_POOLED_BYTES) return Buffer.allocUnsafe(length);

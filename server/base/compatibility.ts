@@ -11,13 +11,14 @@ export interface Compatibility {
   readonly release: MinorVersion;
   /** Whether a keys-only range returns the keys' leases. A range that is sorted by value always returns them. */
   readonly keysOnlyHasLease: boolean;
-  /** Which of the two is reported as missing when neither the key nor the lease of a put in a transaction exists. */
+  /** The error to report when a put in a transaction needs an existing key and a lease, and neither exists. */
   readonly txnPutReportsMissing: "key" | "lease";
   readonly authStatusNeedsRoot: boolean;
   /** The text that follows an alarm in the errors of a Status response. */
   readonly alarmSuffix: string;
   /**
-   * The error text for a message that cannot be decoded. etcd 3.6 has many such texts, and this is the most common one.
+   * The error text for a message that cannot be decoded. etcd 3.6 has many such texts, and Kvorum uses the most common
+   * one.
    */
   readonly decodeErrorText: string;
   /** The maximum number of concurrent streams on a TLS port that serves both gRPC and HTTP. */
@@ -37,11 +38,11 @@ export interface Compatibility {
   readonly hasLatencyMetrics: boolean;
   /** Whether the metrics count reads and writes of the v2 store. */
   readonly hasV2StoreMetrics: boolean;
-  /** The field of the first log line that holds the local address from which peers are dialed. */
+  /** The name of the field, in the first log line, that holds the local address for outgoing peer connections. */
   readonly localAddressField: string;
   /** Whether the first log line includes the v2 discovery settings. */
   readonly logsV2Discovery: boolean;
-  /** Whether a restart logs the position at which Raft starts, and the members at that position. */
+  /** Whether a restart logs the Raft log position at which it starts, and the members at that position. */
   readonly logsRestartSnapshot: boolean;
   /** Whether the trace span of a call has child spans for its operations. */
   readonly hasOperationSpans: boolean;

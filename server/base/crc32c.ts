@@ -1,18 +1,24 @@
 /** The Castagnoli polynomial, bit-reversed. */
 const POLYNOMIAL = 0x82f63b78;
 
-/** Eight tables of 256: table k advances a byte's contribution by k more bytes ("slicing by 8"). */
+/**
+ * Eight lookup tables of 256 entries for the "slicing-by-8" algorithm. Table k holds the CRC of a byte that is followed
+ * by k zero bytes.
+ */
 const TABLES = makeTables();
 
 /** Below this length, a call into native code costs more than it saves. */
 const MIN_NATIVE_BYTES = 400;
 
-/** An implementation of the same checksum, continued from `previous`. */
+/** A native implementation of CRC-32C. It continues the checksum `previous`. */
 export type NativeCrc32c = (bytes: Uint8Array, previous: number) => number;
 
 let nativeCrc32c: NativeCrc32c | undefined;
 
-/** Makes `crc32c` pass long inputs to a faster implementation. No result changes, so its callers stay pure. */
+/**
+ * Makes `crc32c` pass long inputs to a faster implementation. The results are the same, so its callers remain pure
+ * functions.
+ */
 export function accelerateCrc32c(implementation: NativeCrc32c | undefined): void {
   nativeCrc32c = implementation;
 }

@@ -4,8 +4,8 @@ export function doublingBounds(first: number, count: number): readonly number[] 
 }
 
 /**
- * A histogram: the count of values in each bucket, and their sum. It holds plain numbers, so that an observation is
- * cheap. Names and labels are added only at a scrape.
+ * A histogram: the count of values in each bucket, and the sum of all values. It holds plain numbers, so that an
+ * observation is cheap. Metric names and labels are added only when the metrics are scraped.
  */
 export class Distribution {
   readonly bounds: readonly number[];

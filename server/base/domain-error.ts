@@ -81,7 +81,10 @@ export type Fault =
 export class DomainError extends Error {
   override readonly name = "DomainError";
   readonly fault: Fault;
-  /** Text that the client gets after the fault's own. Only for faults whose exact text etcd's clients do not compare. */
+  /**
+   * Extra text that is appended to the fault's standard message. Use it only for faults whose exact message etcd's
+   * clients do not compare.
+   */
   readonly detail: string | undefined;
   constructor(fault: Fault, options?: ErrorOptions & { readonly detail?: string }) {
     super(fault, options);

@@ -1,2 +1,2 @@
-/** An error whose message is all that a user needs. For other errors, a developer needs the stack trace. */
+/** An error whose message fully explains the problem to the user, so that no stack trace is needed. */
 export class ExplainedError extends Error {}

@@ -1,7 +1,7 @@
 /** The host and connection that a request comes from. */
 export interface Origin {
   readonly host: string;
-  /** The same object for all calls of one connection. */
+  /** Identifies the connection. All calls on one connection pass the same object. */
   readonly connection: object;
 }
 
@@ -10,7 +10,7 @@ export interface Origin {
  * connection stay in order.
  */
 export class FairQueue<T extends Origin> {
-  /** Both levels of the map are in the order in which they will be served. */
+  /** The queued items by host and then by connection. Both maps are in the order in which their keys will be served. */
   readonly #hosts = new Map<string, Map<object, Set<T>>>();
 
   get isEmpty(): boolean {

@@ -2,8 +2,8 @@
 const MAX_CONSUMED_SLOTS = 1024;
 
 /**
- * A first-in, first-out queue with constant-time operations. On a large array, `shift` moves all remaining items, so
- * emptying an array of 20,000 items that way takes a second.
+ * A first-in, first-out queue that adds and removes items in amortized constant time. On a large array, `shift` moves
+ * all remaining items, so emptying an array of 20,000 items that way takes a second.
  */
 export class Fifo<T extends object> {
   #items: (T | undefined)[] = [];

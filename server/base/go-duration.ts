@@ -12,7 +12,10 @@ const MS_PER_UNIT: Readonly<Record<string, number>> = {
 const DURATION_PATTERN = /^([+-]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/;
 const PART_PATTERN = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/gy;
 
-/** Parses the syntax of Go's `time.ParseDuration` into milliseconds, without a range check. Undefined if the text is malformed. */
+/**
+ * Parses the syntax of Go's `time.ParseDuration` into milliseconds, without a range check. Returns undefined if the
+ * text is malformed.
+ */
 export function goDurationMs(text: string): number | undefined {
   if (/^[+-]?0$/.test(text)) return 0;
   const match = DURATION_PATTERN.exec(text);

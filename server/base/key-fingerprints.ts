@@ -1,4 +1,4 @@
-/** The initial number of slots, which is the most that V8 stores inline in the array's object. */
+/** The initial number of slots. This is the largest Int32Array that V8 stores inline in the array object. */
 const INITIAL_SLOTS = 16;
 /** After this many probes for one fingerprint, the keys are assumed to have been crafted to collide. */
 const MAX_PROBES = 64;
@@ -14,7 +14,7 @@ export class KeyFingerprints {
   #slots = new Int32Array(INITIAL_SLOTS);
   #count = 0;
   /**
-   * Whether a client has chosen keys whose fingerprints cluster. Every key then counts as possibly seen, so that long
+   * Whether a client has chosen keys whose fingerprints cluster. If so, every key counts as possibly seen, so that long
    * probe sequences cannot delay other requests.
    */
   #hasTooManyCollisions = false;

@@ -2,8 +2,8 @@ import { must } from "./assert.ts";
 import { SortedArrayMap } from "./sorted-array-map.ts";
 
 /**
- * The maximum number of entries in one shard. V8 moves all entries of a map when it grows, which takes about 10 ms for
- * this many. A map also cannot hold more than 2^24 entries.
+ * The maximum number of entries in one shard. V8 moves all entries of a map when the map grows, which takes about 10 ms
+ * at this size. A single map is also limited to 2^24 entries.
  */
 const MAX_SHARD_ENTRIES = 2 ** 18;
 /**
@@ -13,7 +13,7 @@ const MAX_SHARD_ENTRIES = 2 ** 18;
 const MAX_HASHED_LENGTH = 16_383;
 
 /**
- * An unordered map that is safe for clients to fill. It supports any number of entries and client-chosen keys, and no
+ * An unordered map for keys that clients control. It supports any number of entries and keys of any length, and no
  * operation blocks the event loop for long.
  */
 export class LargeMap<V extends {}> {

@@ -40,11 +40,11 @@ export function storageVersionRow(version: MinorVersion): string | undefined {
 }
 
 /**
- * Returns etcd's error message if a store cannot currently be migrated from one version to the other, or undefined if
- * it can (etcd storage/schema: UnsafeMigrate).
+ * Returns etcd's error message if a store cannot currently be migrated from `current` to `target`, or undefined if it
+ * can (etcd storage/schema: UnsafeMigrate).
  *
- * An older release cannot read a log that has entries of a newer one. `neededByLog` returns the newest release that the
- * log requires since the last snapshot. It is called only for a downgrade.
+ * An older release cannot read log entries that require a newer release. `versionRequiredByLog` returns the newest
+ * release that any entry since the last snapshot requires. It is called only for a downgrade.
  */
 export function validateStorageUpdate(
   current: MinorVersion,
@@ -63,9 +63,9 @@ export function validateStorageUpdate(
 }
 
 /**
- * Returns etcd's error message if there is no migration from one version to the other, or undefined if there is one.
- * Each step must be known to the higher of its two versions, and a release knows the steps from 3.5 up to its own
- * version, `release` (etcd storage/schema: newPlan).
+ * Returns etcd's error message if there is no migration from `current` to `target`, or undefined if there is one (etcd
+ * storage/schema: newPlan). A migration changes the minor version one step at a time, and each step is defined by the
+ * higher of its two versions. A member supports the steps from 3.5 up to its own version, `release`.
  */
 export function validateMigrationPlan(
   current: MinorVersion,

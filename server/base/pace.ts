@@ -1,11 +1,12 @@
 /**
- * The units of work in one time slice. A unit is one key that is read or written, or one operation, and takes a few
- * microseconds.
+ * The units of work that a long task may do before it yields to the event loop. A unit is one key that is read or
+ * written, or one operation, and takes a few microseconds.
  */
 const UNITS_PER_SLICE = 500;
 
 /**
- * Decides when sliced work should yield. Nested work shares one instance, so that all of it is counted in one place.
+ * Counts the work that a long task has done, and decides when the task should yield to the event loop. A task shares
+ * one instance with its subtasks, so that all their work is counted together.
  */
 export class Pace {
   #remainingUnits = UNITS_PER_SLICE;

@@ -1,5 +1,6 @@
 /**
- * The only source of randomness for pure modules. Tests pass a seeded generator, and production code passes a real one.
+ * The only source of randomness for pure modules, which do no I/O. Tests pass a seeded generator, and production code
+ * passes a real one.
  */
 export interface Random {
   /** Returns an integer in [0, bound). */

@@ -11,7 +11,7 @@ export class Slab {
   #used = 0;
   readonly #slabBytes: number;
 
-  /** `totalBytes` is the total that will be allocated, if it is known. */
+  /** `totalBytes` is the total size of the arrays that will be allocated, if it is known. */
   constructor(totalBytes = Infinity) {
     this.#slabBytes = Math.min(totalBytes, SLAB_BYTES);
   }
@@ -35,12 +35,15 @@ export class Slab {
   }
 }
 
-/** The most memory that a part of a request may keep alive without being accounted for. */
+/**
+ * The maximum number of extra bytes that a view on a request may keep alive. The memory limits for clients do not count
+ * these bytes.
+ */
 const MAX_VIEW_OVERHEAD_BYTES = 8 * 1024;
 
 /**
- * Returns a part of a client's input for a call that may hold it for a long time. The result is a view if that keeps
- * little other memory alive, and a copy otherwise.
+ * Returns a part of a client's input, for a call that may keep that part for a long time. Returns a view if the rest of
+ * the underlying buffer is small, and a copy otherwise.
  */
 export function viewOrCopy(bytes: Uint8Array, from: number, to: number): Uint8Array {
   const view = bytes.subarray(from, to);
@@ -53,8 +56,9 @@ export function copyIfView(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Prepares many arrays to be kept for a while. Small arrays that have their own buffer, as those from leveldown do, are
- * copied into slabs, because V8 blocks the event loop to free old buffers one by one.
+ * Prepares many arrays for being kept in memory for some time. Small arrays that have their own buffer, such as those
+ * from leveldown, are copied into slabs. Otherwise V8 would block the event loop while it frees the old buffers one by
+ * one.
  */
 export function packIntoSlabs(arrays: readonly Uint8Array[]): Uint8Array[] {
   const slab = new Slab(arrays.reduce((sum, { length }) => sum + length, 0));

@@ -1,4 +1,7 @@
-/** Work that is split into time slices. At each `yield`, other work may run. */
+/**
+ * A long task that is split into time slices, written as a generator. At each `yield`, the caller may let other work
+ * run.
+ */
 export type Slices<T> = Generator<undefined, T>;
 
 /** Runs sliced work to completion without yielding. Use it only for work that is known to be short. */

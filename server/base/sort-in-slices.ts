@@ -7,8 +7,8 @@ const RUN_LENGTH = 2048;
 const MERGED_ITEMS_PER_SLICE = 8192;
 
 /**
- * Sorts like `toSorted` (stable, and without changing the input), but yields regularly, because a million items take a
- * second. `weightOf` lets an item that is slow to compare count as several items.
+ * Sorts like `toSorted` (stable, and without changing the input), but yields regularly, because sorting a million items
+ * takes a second. `weightOf` lets an item that is slow to compare count as several items.
  */
 export function* sortInSlices<T>(
   items: readonly T[],

@@ -50,7 +50,10 @@ export async function runTool(program: Command, args: readonly string[]): Promis
   }
 }
 
-/** Returns a command's single argument. Otherwise throws an error with etcd's exit code for bad arguments. */
+/**
+ * Returns a command's single argument. If there is not exactly one, throws an error with etcd's exit code for bad
+ * arguments.
+ */
 export function requireSingleArgument(args: readonly string[], command: string): string {
   const [argument] = args;
   if (argument === undefined || args.length > 1) {
@@ -73,7 +76,8 @@ export function parseCount(text: string, flag: string): number {
 }
 
 /**
- * Rewrites `--flag=true` to `--flag`, and drops `--flag=false`. Go's flags accept this syntax, but commander does not.
+ * Rewrites `--flag=true` to `--flag`, and drops `--flag=false`, for each flag in `booleanFlags`. Go's flags accept this
+ * syntax, but commander does not.
  */
 export function normalizeBooleanFlags(args: readonly string[], booleanFlags: readonly string[]): readonly string[] {
   return args.flatMap((arg) => {

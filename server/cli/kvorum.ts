@@ -36,7 +36,7 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
   addMemberCommand(program);
   addDumpLogCommand(program);
   const raw = rawArguments(args);
-  // The client's commands take keys and values as bytes, and check their other arguments themselves.
+  // The client commands accept arbitrary bytes as keys and values, and validate their other arguments themselves.
   program.hook("preAction", (_, command) => {
     if (!CLIENT_COMMANDS.includes(command.name())) requireUtf8(raw, "ETCD_");
   });
@@ -44,7 +44,8 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
 }
 
 /**
- * Lists a command that `kvorum-main.ts` starts in the help. The action here runs only if a flag precedes the command.
+ * Adds a placeholder for a command that `kvorum-main.ts` starts, so that the help lists the command. The placeholder's
+ * action runs only if a flag precedes the command name.
  */
 function addDelegatedCommand(program: Command, name: string, description: string): void {
   subcommand(program, name)

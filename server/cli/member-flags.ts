@@ -26,8 +26,8 @@ export interface PodSettings {
 }
 
 /**
- * The modes in which a member accepts clients and peers: plaintext only, plaintext and TLS on one port, or TLS only.
- * Over TLS, they must present a certificate that is signed by the CA in the TLS directory.
+ * The TLS modes of a member's client and peer ports: plaintext only, plaintext and TLS on the same port, or TLS only.
+ * Over TLS, clients and peers must present a certificate that is signed by the CA in the TLS directory.
  */
 export const TLS_MODES = ["off", "optional", "required"] as const;
 
@@ -44,8 +44,8 @@ export const PEER_SECURITY = {
 } as const satisfies Record<TlsMode, PeerSecurity>;
 
 /**
- * The etcd flags that users cannot set, because they are derived from the pod or its permit, or would defeat the
- * permit's purpose.
+ * The etcd flags that users cannot set. Each is either derived from the pod or its permit, or would bypass the permit.
+ * A permit is the operator's signed permission for a pod to start a member on its volume.
  */
 const RESERVED_FLAGS: ReadonlySet<string> = new Set([
   "name",
@@ -66,8 +66,8 @@ const RESERVED_FLAGS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The operator sets the flag explicitly for every later release, because a newer image alone must not upgrade a
- * cluster's data.
+ * The compatibility mode to use if the flags do not select one. It is fixed at 3.6, because a newer image alone must
+ * not upgrade a cluster's data. The operator sets the flag explicitly for every later etcd release.
  */
 const DEFAULT_COMPATIBILITY_FLAG = "--compatibility=3.6";
 
@@ -93,7 +93,8 @@ export function memberConfig(
   etcdFlags: readonly string[],
 ): { readonly config: Config; readonly warnings: readonly ConfigWarning[] } {
   rejectReservedFlags(etcdFlags);
-  // With TLS the pod sets this flag under its new name, and compatibility mode 3.6 rejects both names together.
+  // With TLS, `tlsFlags` sets --peer-skip-client-san-verification. Drop the old name of that flag, because
+  // compatibility mode 3.6 rejects setting both names.
   const userFlags = etcdFlags.filter((flag) => pod.tls === "off" || !OLD_SKIP_SAN_FLAG.test(flag));
   const loaded = loadConfig({
     args: [DEFAULT_COMPATIBILITY_FLAG, ...userFlags, ...derivedFlags(pod)],
@@ -133,7 +134,7 @@ function derivedFlags(pod: PodSettings): readonly string[] {
     `--data-dir=${dataDir}`,
     `--listen-peer-urls=${listenUrls(pod, `${listenHost}:${String(peerPort)}`)}`,
     `--listen-client-urls=${listenUrls(pod, `${listenHost}:${String(clientPort)}`)}`,
-    // Advertise the first scheme, which clients without a certificate can use unless TLS is required.
+    // Advertise http unless TLS is required, so that clients without a certificate can connect.
     `--advertise-client-urls=${SCHEMES[pod.tls][0]}://${podName}.${pod.peerHostSuffix}:${String(clientPort)}`,
     ...tlsFlags(pod),
     ...(metricsPort === 0 ? [] : [`--listen-metrics-urls=http://${listenHost}:${String(metricsPort)}`]),
@@ -156,8 +157,8 @@ function tlsFlags({ tls, tlsFolder }: PodSettings): readonly string[] {
     `--${flagPrefix}trusted-ca-file=${join(tlsFolder, "ca.crt")}`,
     `--${flagPrefix}client-cert-auth`,
   ]);
-  // The names of a pod's address depend on the cluster's DNS, which may not have the address yet, and on anything
-  // between the peers.
+  // Do not check a peer's certificate against its source address. The names that this address resolves to depend on the
+  // cluster's DNS, which may not have a record for the pod yet, and on the network between the peers.
   return [...files, "--peer-skip-client-san-verification"];
 }
 

@@ -52,8 +52,9 @@ interface MemberFlags {
 }
 
 /**
- * The inputs for running a member under the operator: the pod that may receive permits, its configuration and the
- * operator's key.
+ * The inputs for running a member under the operator: the pod's identity, the member's configuration, and the
+ * operator's public key, which verifies permits. A permit is the operator's signed permission for a pod to start a
+ * member on its volume.
  */
 interface SupervisedMember {
   readonly recipient: PermitRecipient;
@@ -150,7 +151,8 @@ async function superviseMember(
     await peerServer.listen();
     await clientPort.listen(clientServer);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
-    // Serve no request before the volume has been inspected, because the operator acts on the responses.
+    // Do not serve requests until `MemberRun.open` has inspected the volume, because the operator acts on the
+    // responses.
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });
     const ports = { clientPort, clientHttp, peerServer, peerTls };
@@ -186,7 +188,7 @@ async function superviseMember(
       await run.stop();
       peerServer.stop();
       await tracer?.close();
-      // A pod that stops on request has not failed.
+      // Exit with code 0, because a requested shutdown is not a failure of the pod.
       process.exit(0);
     });
     await run.begin();

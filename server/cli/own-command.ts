@@ -3,7 +3,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellQuote } from "./io/shell-quote.ts";
 
-/** Whether this code runs from its sources. The build puts it into dist/lib/server. */
+/** Whether this code runs from its TypeScript sources instead of from the build output in dist/lib/server. */
 export const isRunFromSource = import.meta.url.endsWith(".ts");
 
 /** Returns the program and arguments that start another instance of this `kvorum`. */
@@ -16,7 +16,8 @@ export function ownCommand(): readonly [program: string, ...args: string[]] {
 /** Returns the command that a user types in another terminal to start this `kvorum`. */
 export function commandForUser(): string {
   const command = ownCommand();
-  // npx and npm scripts put node_modules/.bin on the PATH of their own processes only.
+  // Ignore node_modules/.bin. npx and npm scripts add it to the PATH of their own processes, but another terminal does
+  // not have it.
   const folders = (process.env["PATH"] ?? "")
     .split(delimiter)
     .filter((folder) => !folder.endsWith("node_modules/.bin"));

@@ -1,8 +1,8 @@
 import { parseProxyArguments, type FlagValues, type ProxyCommand } from "./proxy/proxy-arguments.ts";
 
 /**
- * An error that the command prints as one line before it exits with code 1. As in etcd, some of these go to standard
- * output.
+ * A startup error of the gateway or the gRPC proxy. The command prints it as one line and exits with code 1. As in
+ * etcd, some of these errors go to standard output.
  */
 export class ProxyStartupError extends Error {
   override readonly name = "ProxyStartupError";
@@ -35,7 +35,7 @@ export async function proxyMain(
       } catch (error) {
         if (!(error instanceof ProxyStartupError)) throw error;
         process[error.stream].write(`${error.message}\n`);
-        // Exit explicitly, because a port may already be open.
+        // Exit explicitly, because a port that is already open would keep the process alive.
         process.exit(1);
       }
   }

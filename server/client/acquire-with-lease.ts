@@ -27,8 +27,9 @@ const DEFAULT_TTL_SECONDS = 15;
 /**
  * Grants a lease and makes a call that blocks on the server until a lock or leadership is acquired.
  *
- * If the connection breaks during the wait, the call is repeated with a new lease. The old lease cannot be reused,
- * because the member that lost the connection deletes the key for that lease at an unknown time.
+ * After a transient failure, a timeout or the loss of the lease, the call is repeated with a new lease. The old lease
+ * cannot be reused, because a member that loses the client's connection deletes the key for that lease at an unknown
+ * time.
  */
 export async function acquireWithLease<T>(
   client: LeaseClient,

@@ -49,7 +49,7 @@ const CONNECT_TIMEOUT_MS = 1000;
 const MIN_ATTEMPT_MS = 500;
 
 /**
- * The deepest nesting of messages in a response. A Txn response nests two messages per level, and etcd allows 128
+ * The maximum nesting depth of messages in a response. A Txn response nests two messages per level, and etcd allows 128
  * levels.
  */
 const MAX_RESPONSE_DEPTH = 300;

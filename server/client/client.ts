@@ -95,8 +95,8 @@ export class Client {
    * Waits until an endpoint is connected, skipping those that are unreachable, and then logs in. Rejects with
    * `UNAVAILABLE` if no endpoint can be reached.
    *
-   * You need this only before you open a raw stream on a client that has a `user`. A stream starts immediately with the
-   * current token and does not wait for a login.
+   * You need this only before you open a stream directly on a client that has a `user`. A stream starts immediately
+   * with the current token and does not wait for a login.
    */
   async connect(): Promise<void> {
     for (let attempts = 0; !(await this.#endpoints.isConnected(CONNECT_TIMEOUT_MS)); attempts++) {
@@ -168,7 +168,7 @@ function withToken(options: CallOptions, token: CallOptions["metadata"]): CallOp
   return { ...options, metadata: { ...token, ...options.metadata } };
 }
 
-/** Wraps a stream so that the token is discarded if the stream fails because the server rejected it. */
+/** Wraps a stream so that the auth token is discarded if the stream fails with a token rejection. */
 function withTokenInvalidation<S extends ResponseStream<unknown>>(login: Login, stream: S): S {
   const iterate = async function* (): AsyncGenerator<unknown> {
     try {

@@ -26,8 +26,8 @@ export interface ElectionClient extends LeaseClient {
 }
 
 /**
- * The leadership that a candidate has won. It lasts until you call `resign` or `lost` is aborted. With `await using`,
- * you resign at the end of the scope.
+ * The leadership that a candidate has won. It lasts until you call `resign` or the `lost` signal is aborted. With
+ * `await using`, you resign at the end of the scope.
  */
 export interface Leadership extends AsyncDisposable {
   readonly leaseId: bigint;

@@ -36,7 +36,10 @@ export interface Listing {
   readonly hasMore: boolean;
 }
 
-/** A put or a delete of one key. `previous` is set only if the watch has `withPrevious` and the key existed before. */
+/**
+ * A put or a delete of one key. `previous` is set only if the watch was started with `withPrevious` and the key existed
+ * before the change.
+ */
 export type Change =
   | { readonly kind: "put"; readonly key: string; readonly entry: Entry; readonly previous: Entry | undefined }
   | { readonly kind: "delete"; readonly key: string; readonly previous: Entry | undefined };
@@ -66,7 +69,10 @@ export interface WatchKeysOptions {
 
 /** The result of `KeySpace.transact`. */
 export interface TransactionResult {
-  /** True if all conditions held and `do` ran. False if `otherwise` ran. */
+  /**
+   * True if all conditions held, so that the transaction's `do` operations ran. False if its `otherwise` operations
+   * ran.
+   */
   readonly succeeded: boolean;
   readonly revision: number;
   /** The results of the `get` operations that ran, in order. An element is undefined if its key does not exist. */

@@ -13,8 +13,8 @@ export interface LockClient extends LeaseClient {
 }
 
 /**
- * A lock that you hold until you call `release` or `lost` is aborted. With `await using`, it is released at the end of
- * the scope.
+ * A lock that you hold until you call `release` or the `lost` signal is aborted. With `await using`, the lock is
+ * released at the end of the scope.
  */
 export interface HeldLock extends AsyncDisposable {
   /**

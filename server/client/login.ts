@@ -16,12 +16,12 @@ const NO_METADATA: CallMetadata = {};
 const AUTH_NOT_ENABLED = "etcdserver: authentication is not enabled";
 /** The error for a call without a token while authentication is enabled. */
 const USER_NAME_EMPTY = "etcdserver: user name is empty";
-/** The error for a call during which users or roles changed, after the caller had been authenticated. */
+/** The error that the server returns if users or roles changed after it had authenticated the caller. */
 const AUTH_REVISION_OLD = "etcdserver: revision of auth store is old";
 
 /**
- * Manages a user's auth token. It is fetched on first use, and again whenever a server rejects it. That happens after
- * the token has expired, the server has restarted, or users or roles have changed.
+ * Manages a user's auth token. The token is fetched on first use, and again whenever a server rejects it. A server
+ * rejects a token after the token has expired, the server has restarted, or users or roles have changed.
  */
 export class Login {
   readonly #authenticate: (() => Promise<string>) | undefined;
@@ -38,7 +38,7 @@ export class Login {
     return this.#metadata;
   }
 
-  /** Logs in if there is no token yet. Concurrent callers share one login. */
+  /** Logs in if there is no token yet, and returns the metadata for a call. Concurrent callers share one login. */
   async ensureLoggedIn(): Promise<CallMetadata> {
     if (this.#authenticate === undefined) return NO_METADATA;
     const pendingToken = (this.#token ??= this.#authenticate());
@@ -61,15 +61,15 @@ export class Login {
   }
 
   /**
-   * Makes a call with the token. If the server rejects the token, the call had no effect, so it is repeated once with a
-   * new token.
+   * Makes a call with the token. A call whose token is rejected has no effect, so it is repeated once with a new token.
    */
   async call<T>(send: (metadata: CallMetadata) => Promise<T>): Promise<T> {
     const metadata = await this.ensureLoggedIn();
     try {
       return await send(metadata);
     } catch (error) {
-      // The server checks a client certificate again on each call. The rejected call had no effect, so repeat it.
+      // Without a user, the server identifies the client by its certificate on each call. The rejected call had no
+      // effect, so repeat it.
       if (this.#authenticate === undefined && hasMessage(error, AUTH_REVISION_OLD)) return send(metadata);
       const isRejected = isTokenRejection(error) || (metadata === NO_METADATA && hasMessage(error, USER_NAME_EMPTY));
       if (this.#authenticate === undefined || !isRejected) throw error;

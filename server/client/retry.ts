@@ -16,7 +16,10 @@ const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to
 /** The error with which a learner rejects a request that needs a voter. The request has had no effect. */
 const REFUSED_BY_LEARNER = "rpc not supported for learner";
 
-/** Checks whether a method is read-only. Such a call may move on from an unresponsive member before its deadline. */
+/**
+ * Checks whether a method is read-only. If a member does not respond to such a call, the client may try the next member
+ * before the deadline.
+ */
 export function isReadMethod(path: string): boolean {
   return READ_METHODS.has(path);
 }

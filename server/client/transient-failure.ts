@@ -11,11 +11,14 @@ export function isTransientFailure(error: unknown): boolean {
   return error instanceof RpcError && (TRANSIENT_CODES.has(error.code) || isTokenRejection(error));
 }
 
-/** etcd's error messages for a rejected token, as opposed to a rejected user. A new login resolves them. */
+/**
+ * etcd's error messages for a rejected token, as opposed to a rejected user. Logging in again resolves these errors.
+ */
 const TOKEN_ERRORS = ["etcdserver: invalid auth token", "etcdserver: revision of auth store is old"];
 
 /**
- * Checks whether an error or a message means that the token has expired, or that users have changed since the login.
+ * Checks whether an error or a message means that the auth token is invalid or has expired, or that users or roles have
+ * changed since the login.
  */
 export function isTokenRejection(failure: unknown): boolean {
   const text = failure instanceof RpcError ? failure.message : failure;

@@ -42,8 +42,8 @@ export interface WatchClient {
 }
 
 /**
- * Makes a member without a leader cancel the watch. Otherwise the watch would receive no events for as long as that
- * member is partitioned.
+ * Call metadata that makes a member cancel the watch when it has no leader. Otherwise the watch would receive no events
+ * for as long as that member is partitioned.
  */
 const REQUIRE_LEADER = { hasleader: "true" };
 
@@ -118,7 +118,7 @@ function createRequest(options: WatchOptions, { next }: Position) {
     ...(rangeEnd !== undefined && { rangeEnd }),
     startRevision: next,
     prevKv,
-    // Always request progress, so that an idle watch does not have to resume from a very old revision.
+    // Always request progress notifications, so that an idle watch does not have to resume from a very old revision.
     progressNotify: true,
     filters: [...filters],
     fragment: true,

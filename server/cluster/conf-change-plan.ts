@@ -32,8 +32,11 @@ export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is Con
  * part of it takes effect.
  *
  * The rules have exactly the same effect as etcd's (membership/cluster.go, ValidateConfigurationChange), because every
- * member of a mixed cluster must reach the same decision. Kvorum adds two rules. A joint change, which etcd does not
- * accept, may name the voters that it expects. The last voter cannot be removed, which would crash etcd's members.
+ * member of a mixed cluster must reach the same decision. Kvorum adds two rules:
+ *
+ * - A joint change, which etcd does not accept, may list the expected voters in `among`. It is rejected if the current
+ *   voters differ.
+ * - The last voter cannot be removed. Removing it would crash etcd's members.
  */
 export function planConfChange(
   current: CurrentMembers,
@@ -72,7 +75,7 @@ function removesAllVoters(current: CurrentMembers, steps: readonly MemberStep[])
 class Planner {
   readonly #current: CurrentMembers;
   readonly #context: MemberContext | undefined;
-  /** The members that the same change removes. They do not conflict with their successor. */
+  /** The members that the same change removes. Their peer URLs may be reused by the member that replaces them. */
   readonly #leaving: readonly NodeId[];
   readonly #maxLearners: number;
   readonly #isV2: boolean;
@@ -121,7 +124,8 @@ class Planner {
   #promote(id: NodeId): MemberStep {
     const member = this.#requireMember(id);
     if (!member.isLearner) throw new DomainError("member-not-learner");
-    // A learner that shares its predecessor's URLs can be promoted only by the change that removes the predecessor.
+    // A learner that shares the URLs of the voter it replaces can be promoted only by the change that removes that
+    // voter.
     this.#requireFreeUrls(member.peerUrls, id, undefined);
     return { kind: "promote", id };
   }

@@ -2,13 +2,16 @@ import { isOlderVersion, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVe
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 
-/** The tag of the only request field that 3.6 added. Entries are searched for it before they are decoded. */
+/**
+ * The protobuf tag of `downgradeVersionTest`, the only request field that etcd 3.6 added. An entry is decoded only if
+ * it contains these bytes.
+ */
 const DOWNGRADE_TEST_TAG = [0xe2, 0xea, 0x04] as const;
 
 /**
- * Returns the newest release that any of these entries needs, or undefined if none needs one newer than 3.5. Only one
- * kind of request does. etcd's own tests use it to create a log that 3.5 cannot read (etcd storage/wal:
- * MinimalEtcdVersion).
+ * Returns the oldest etcd release that can read all of these entries, or undefined if 3.5 can. Only a
+ * `downgradeVersionTest` request needs a newer release. etcd's own tests use that request to create a log that 3.5
+ * cannot read (etcd storage/wal: MinimalEtcdVersion).
  */
 export function newestVersionIn(entries: readonly Entry[]): MinorVersion | undefined {
   let newest: MinorVersion | undefined;

@@ -7,8 +7,8 @@ export interface MemberContext {
   readonly member: Member;
   readonly isPromote: boolean;
   /**
-   * The voters that the change was validated against when it was proposed. Undefined if the change does not specify
-   * them.
+   * The IDs of the voters at the time the change was proposed. The change is rejected if the voters differ when it is
+   * applied. Undefined if the change does not list them. The name is that of the JSON field.
    */
   readonly among: readonly NodeId[] | undefined;
 }

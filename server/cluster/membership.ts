@@ -79,9 +79,9 @@ export class Membership implements CurrentMembers {
   }
 
   /**
-   * Applies a committed change atomically. A voter that a joint configuration removes stays a member until an empty
-   * change leaves the joint configuration. Its peers must still reach it, because its vote may be needed to commit that
-   * change.
+   * Applies a committed change atomically. A voter that a joint configuration removes stays a member until the cluster
+   * leaves that configuration, which it does by committing an empty change. Peers must be able to reach the voter until
+   * then, because its vote may be needed to commit the empty change.
    */
   apply<Change extends ConfChange | ConfChangeV2>(change: Change): AppliedConfChange<Change> {
     if (isConfChangeV2(change) && change.changes.length === 0) {

@@ -68,8 +68,8 @@ export class StorageVersion {
   }
 
   /**
-   * Checks whether the cluster version is older than the storage version. Only then does the version that the log needs
-   * matter.
+   * Checks whether the cluster version is older than the storage version. Only such a downgrade has to check which
+   * release the log entries need.
    */
   isDowngradeTo(clusterVersion: string | undefined): boolean {
     const target = clusterVersion === undefined ? undefined : parseStoredVersion(clusterVersion);
@@ -78,8 +78,8 @@ export class StorageVersion {
   }
 
   /**
-   * Updates the storage version to the cluster version, if this release supports that migration. `neededByLog` returns
-   * the newest release that the log entries since the last snapshot need.
+   * Updates the storage version to the cluster version, if this release supports that migration. `minVersionForLog`
+   * returns the oldest release that can read all log entries since the last snapshot.
    */
   updateToClusterVersion(
     clusterVersion: string | undefined,

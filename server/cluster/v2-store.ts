@@ -7,8 +7,8 @@ const decoder = new TextDecoder();
 
 /**
  * The membership in the format of etcd's v2 store, which a snapshot message carries in addition to the database. Kvorum
- * never reads it. etcd up to 3.6 also applies every membership change to that store, and panics if the member is
- * missing from it.
+ * never reads it, and writes it only for etcd peers. etcd up to 3.6 applies every membership change to its v2 store
+ * too, and panics if the member is missing there.
  */
 export class V2Store {
   readonly #members: Record<string, Tree> = {};

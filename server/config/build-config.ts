@@ -20,7 +20,10 @@ import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./values/tls-version.ts";
 import { buildTracingConfig } from "./features/tracing.ts";
 
-/** Builds the configuration from validated settings. It can still reject a value that has its own inner syntax. */
+/**
+ * Builds the configuration from validated settings. It can still fail, because the values of some flags, such as
+ * --auth-token and --initial-cluster, have their own syntax and are parsed here.
+ */
 export function buildConfig(settings: Settings, defaultHost: string | undefined): Parsed<Config> {
   const autoCompaction = parseAutoCompaction(
     settings.get("auto-compaction-mode"),
@@ -196,8 +199,8 @@ function advertisedUrls(
 }
 
 /**
- * Returns the value of --initial-cluster. If it has its default but --name does not, the cluster consists of this
- * member alone, under that name.
+ * Returns the value of --initial-cluster. If the user has changed --name but not --initial-cluster, returns a cluster
+ * that contains only this member, under its configured name.
  */
 function initialClusterText(settings: Settings, peerUrls: readonly ServerUrl[]): string {
   const text = settings.get("initial-cluster");

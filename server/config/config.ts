@@ -27,7 +27,7 @@ export interface TlsConfig {
   readonly allowedCommonNames: readonly string[];
   /** The other side's certificate must be valid for one of these hosts. An empty list allows any host. */
   readonly allowedHostnames: readonly string[];
-  /** Whether a caller's certificate must be valid for the address that it connects from. */
+  /** Whether a client's certificate must be valid for the address that the client connects from. */
   readonly checksCallerAddress: boolean;
   readonly minVersion: TlsVersion | undefined;
   readonly maxVersion: TlsVersion | undefined;
@@ -43,7 +43,10 @@ export interface Config {
   /** Whether to skip fsync. A power failure can then lose acknowledged writes. */
   readonly unsafeNoFsync: boolean;
   readonly compatibility: Compatibility;
-  /** 0 disables defragmentation at startup. */
+  /**
+   * The member defragments at startup if that frees at least this many megabytes. 0 disables defragmentation at
+   * startup.
+   */
   readonly bootstrapDefragThresholdMegabytes: number;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
@@ -53,7 +56,7 @@ export interface Config {
 
   readonly listenPeerUrls: readonly ServerUrl[];
   readonly listenClientUrls: readonly ServerUrl[];
-  /** If this is empty, `listenClientUrls` also serve HTTP. */
+  /** Separate URLs for HTTP clients. If this list is empty, `listenClientUrls` serve HTTP as well as gRPC. */
   readonly listenClientHttpUrls: readonly ServerUrl[];
   readonly listenMetricsUrls: readonly ServerUrl[];
   readonly advertiseClientUrls: readonly ServerUrl[];
@@ -76,7 +79,10 @@ export interface Config {
   readonly peerTls: TlsConfig;
   readonly selfSignedCertValidityYears: number;
 
-  /** The unmodified flag value. 0 means the default of 2 GiB, and a negative number means no limit. */
+  /**
+   * The database size quota, exactly as the flag sets it. 0 means the default of 2 GiB, and a negative number means no
+   * limit.
+   */
   readonly quotaBackendBytes: number;
   /** For this field and the next two, 0 selects the default. */
   readonly valueCacheBytes: number;

@@ -50,8 +50,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   if (file?.kind === "refused") return file;
   const source = file ? readConfigFile(file.path, file.text) : addEnvironment(parsed.rawSettings, sources.env);
   if (source.kind !== "parsed") return source;
-  // A file replaces all flags except --compatibility. That flag is the equivalent of choosing an etcd binary, and
-  // ignoring it would upgrade the data.
+  // A configuration file overrides all flags except --compatibility. That flag is the equivalent of choosing an etcd
+  // binary, so ignoring it could upgrade the data to a newer release.
   const rawSettings = release ? new Map([...source.rawSettings, ["compatibility", release]]) : source.rawSettings;
   const supported = filterFlagsForRelease(rawSettings, parsed.rawSettings);
   if (supported.kind !== "parsed") return supported;

@@ -1,7 +1,9 @@
 /**
- * The reason why the server refuses to start. Exit code 2 means a command-line syntax error, and the message is written
- * to stderr, followed by the usage. Exit code 1 means an invalid setting, and the message is logged as the error of
- * `failed to verify flags`.
+ * The reason why the server refuses to start.
+ *
+ * - Exit code 2 means a command-line syntax error. The message is written to stderr, followed by the usage text.
+ * - Exit code 1 means an invalid setting. The message is logged in the `error` field of a `failed to verify flags`
+ *   line.
  */
 export interface ConfigRefusal {
   readonly kind: "refused";

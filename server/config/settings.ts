@@ -18,8 +18,8 @@ export type SettingValue<Name extends OptionName> = ValueOfKind[Extract<
 >["kind"]];
 
 /**
- * The values of all options. Each is the value that the user set, under the current name or an alias, or else the
- * default.
+ * The values of all options. An option has the value that the user set, under its current name or an alias. Otherwise
+ * it has its default.
  */
 export class Settings {
   readonly #rawValues: ReadonlyMap<OptionName, string>;
@@ -68,8 +68,8 @@ export type ResolvedSettings =
   | ConfigRefusal;
 
 /**
- * Maps aliases to their current names. If both names of a flag are set, compatibility mode 3.6 refuses to start, and
- * 3.7 uses the current name.
+ * Maps aliases, which are the old `--experimental-*` names, to the current flag names. If both names of a flag are set,
+ * compatibility mode 3.6 refuses to start, and mode 3.7 uses the value of the current name.
  */
 export function resolveSettings(rawSettings: RawSettings): ResolvedSettings {
   const rawValues = new Map<OptionName, string>();

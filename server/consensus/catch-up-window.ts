@@ -7,19 +7,28 @@ import type { RawNode } from "../raft/raw-node.ts";
 
 /** The size of the window. It is full when the committed but unapplied entries reach this size. */
 const MAX_UNAPPLIED_BYTES = 16 * 1024 * 1024;
-/** Further appends are dropped, and Raft sends them again. A Kvorum leader's window is smaller. */
+/**
+ * The limits of the queue. Further appends are dropped, and Raft sends them again. A Kvorum leader's own flow control
+ * stays below these limits.
+ */
 const MAX_QUEUED_BYTES = 32 * 1024 * 1024;
 const MAX_QUEUED_APPENDS = 1024;
 
 type RaftPosition = Pick<RawNode, "commit" | "applied">;
 
 /**
- * Bounds a follower's memory while it replays entries that are already committed. The leader can send its backlog much
- * faster than the follower applies it. While the window is full, appends wait unacknowledged, which pauses the leader.
+ * Bounds a follower's memory while it catches up on entries that are already committed. The leader can send those
+ * entries much faster than the follower applies them.
+ *
+ * The window limits the size of the entries that are committed but not yet applied. While the window is full, append
+ * messages are queued and not acknowledged, which makes the leader stop sending entries.
  */
 export class CatchUpWindow {
   readonly #position: RaftPosition;
-  /** Counts only committed entries, so it drains without another message. Undefined once the follower has caught up. */
+  /**
+   * The last index and the size of each append in the window. Only committed entries count, so the window drains
+   * without another message from the leader. Undefined once the follower has caught up.
+   */
   #unapplied: { readonly index: Index; readonly bytes: number }[] | undefined;
   readonly #queue = new Fifo<Message>();
   #queuedBytes = 0;
@@ -28,7 +37,10 @@ export class CatchUpWindow {
     this.#position = position;
   }
 
-  /** Passes appends to `step` in order, as far as the window allows. A paused leader sends an empty one per heartbeat. */
+  /**
+   * Passes appends to `step` in order, as far as the window allows, and queues the rest. A leader that has stopped
+   * sending entries still sends an empty append per heartbeat, so the queue keeps moving.
+   */
   offer(append: Message, step: (append: Message) => void): void {
     if (!this.#unapplied) return this.#stepAndTrack(append, step);
     if (this.#queue.length < MAX_QUEUED_APPENDS && this.#queuedBytes < MAX_QUEUED_BYTES) {
@@ -42,7 +54,10 @@ export class CatchUpWindow {
     }
   }
 
-  /** An append that ends below the leader's commit index opens the window, and one that reaches it closes the window. */
+  /**
+   * Passes an append to Raft. If that advances the commit index, but not up to the leader's, the append is added to the
+   * window. If the commit index reaches the leader's, the follower has caught up and the window is disabled.
+   */
   #stepAndTrack(append: Message, step: (append: Message) => void): void {
     const previousCommit = this.#position.commit;
     step(append);

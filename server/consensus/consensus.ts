@@ -57,8 +57,9 @@ export interface ConsensusOptions extends LogStart {
 }
 
 /**
- * The replicated log and leader election. It connects the Raft algorithm to the WAL, the peers and the clock. It treats
- * entries as opaque bytes, and the state machine's side uses it only through `ports/log`.
+ * Implements the replicated log and leader election by connecting the Raft algorithm to the WAL, the peers and the
+ * clock. Entries are treated as opaque bytes. The state machine uses this class only through the interfaces in
+ * `ports/log`.
  */
 export class Consensus implements Log {
   readonly #options: ConsensusOptions;
@@ -209,7 +210,8 @@ export class Consensus implements Log {
 
   removeMember(id: NodeId): void {
     this.#members.remove(id);
-    // A removed member keeps its own connections, because its last acknowledgements may still be in flight.
+    // If this member itself is removed, it keeps its connections, because its last acknowledgements may still be in
+    // flight.
     if (id !== this.#options.selfId) this.#network.removePeer(id);
   }
 
@@ -246,17 +248,18 @@ export class Consensus implements Log {
     this.#olderCopyGuard.tick();
     this.#diskStallDetector.tick();
     this.#retention.tick();
-    // A leader ticks even if it may not campaign: it needs no election, and a removed one may still be transferring
+    // A leader ticks even if it may not campaign. It needs no election, and a removed leader may still be transferring
     // leadership.
     if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
-    // A leader sends its heartbeats now. Otherwise those that one long event-loop iteration delayed would wait for the
-    // next one too.
+    // A leader sends its heartbeats immediately. Otherwise, heartbeats that a long event-loop iteration has already
+    // delayed would wait for the next iteration too.
     if (this.#isLeader) this.#loop.runNow();
     else this.#loop.schedule();
   };
 
   /**
-   * Called when a peer connects. A peer that has just started needs a leader, and should not wait for the next tick.
+   * Called when a peer connects. A peer that has just started should not have to wait until the next tick for a
+   * heartbeat or an election.
    */
   readonly #onPeerConnected = (id: NodeId): void => {
     if (this.#isLeader) this.#raft.sendHeartbeat(id);

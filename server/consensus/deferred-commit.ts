@@ -20,7 +20,7 @@ export interface DeferredCommitOptions {
  */
 export class DeferredCommit {
   readonly #options: DeferredCommitOptions;
-  /** An index after which the log has no membership change. */
+  /** An upper bound on the index of the last membership change in the log. */
   #lastConfChangeIndex: Index;
   #timer: Timer | undefined;
 
@@ -34,7 +34,10 @@ export class DeferredCommit {
       if (type !== EntryType.Normal) this.#lastConfChangeIndex = Math.max(this.#lastConfChangeIndex, index);
   }
 
-  /** Checks whether the commit index that follows `previous` can be deferred. If so, it schedules the write. */
+  /**
+   * Checks whether writing a new commit index can be deferred, and schedules the write if so. It cannot be deferred if
+   * a membership change may follow `previousCommit`.
+   */
   tryDefer(previousCommit: Index): boolean {
     if (previousCommit < this.#lastConfChangeIndex) return false;
     this.#timer ??= this.#options.clock.after(DEFER_MS, () => this.flush());

@@ -6,11 +6,11 @@ export interface DiskStallDetectorOptions {
 }
 
 /**
- * Detects stalled WAL writes. A leader is only one vote, so the followers can commit while its disk hangs. However, it
- * cannot apply entries that it has not written, which blocks leases, reads and membership changes.
+ * Detects stalled WAL writes. A leader is only one vote, so the followers can commit while its disk hangs. However, the
+ * leader cannot apply entries that it has not written, which blocks leases, reads and membership changes.
  *
- * `onStuck` is called after each election timeout in which no write completes. It counts ticks instead of time, so that
- * a process pause does not count as waiting for the disk.
+ * `onStall` is called after each election timeout in which writes are pending and none completes. The detector counts
+ * ticks instead of time, so that a process pause does not count as waiting for the disk.
  */
 export class DiskStallDetector {
   readonly #options: DiskStallDetectorOptions;

@@ -4,11 +4,12 @@ import type { RawNode } from "../raft/raw-node.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 
 /**
- * The number of ticks for which the first member of a new cluster campaigns without waiting for an election timeout.
+ * The number of ticks during which the member with the smallest ID in a new cluster campaigns without waiting for an
+ * election timeout.
  */
 const FAST_BOOTSTRAP_TICKS = 20;
 
-/** How many times a restarted leader campaigns early, which shows its followers that it has lost leadership. */
+/** The maximum number of early campaigns by a restarted leader. They show its followers that it has lost leadership. */
 const MAX_RESTART_CAMPAIGNS = 3;
 
 /** The settings that determine the timing of the first election. */
@@ -19,7 +20,7 @@ export interface StartupTiming {
    */
   readonly preVote: boolean;
   readonly electionTicks: number;
-  /** The ticks within which every running peer will have dialed this member. */
+  /** The number of ticks within which every running peer will have dialed this member. */
   readonly peerDialWindowTicks: number;
 }
 
@@ -77,9 +78,9 @@ export class FirstElection {
   }
 
   /**
-   * Lets a sole voter campaign without the random timeout, which only serves to avoid split votes. It first waits for
-   * peers to dial it, because it may be running on an older copy from a time when it was alone (`OlderCopyGuard`).
-   * Returns true if Raft must skip this tick.
+   * Lets a sole voter campaign without the random timeout, which only serves to avoid split votes. The member first
+   * waits for peers to dial it, because its data directory may be an older copy from a time when it was the only voter
+   * (see `OlderCopyGuard`). Returns true if Raft must skip this tick.
    */
   #tickAsSoleVoter(): boolean {
     const { peerDialWindowTicks } = this.#timing;
@@ -89,11 +90,11 @@ export class FirstElection {
   }
 
   /**
-   * Lets a restarted leader campaign early. If it is back within an election timeout, its followers are still waiting
-   * for it. Its vote request ends that wait (`raft/election`), and they vote immediately.
+   * Lets a restarted leader campaign early. If it restarts within an election timeout, its followers still regard it as
+   * their leader. Its vote request shows them that it is not (see `raft/election`), and they vote immediately.
    *
-   * It therefore waits for the other voters first, because one of them may know that it runs on an older copy. Returns
-   * true if Raft must skip this tick.
+   * Before it campaigns, the member waits for the other voters to connect, because one of them may detect that the
+   * member's data directory is an older copy. Returns true if Raft must skip this tick.
    */
   #tickAsFormerLeader(): boolean {
     const { peerDialWindowTicks, preVote } = this.#timing;
@@ -103,7 +104,9 @@ export class FirstElection {
     return false;
   }
 
-  /** Checks whether this member may have been the leader before this start, and knows of no successor. */
+  /**
+   * Checks whether this member may have been the leader before this start, and has seen no leader or newer term since.
+   */
   #mayBeFormerLeader(): boolean {
     const { selfId, log } = this.#startupState;
     const { leader, term } = this.#raft.basicStatus();
@@ -122,7 +125,7 @@ export class FirstElection {
     if (leader === NO_NODE && term <= 1 && peers.every((peer) => peer.id >= selfId)) this.#raft.campaign();
   }
 
-  /** Checks whether this member is the only voter and knows no leader. */
+  /** Checks whether this member is the only voter and has no leader. */
   #isLeaderlessSoleVoter(): boolean {
     const { leader, configuration } = this.#raft.status();
     const voters = jointVoters(configuration);

@@ -3,10 +3,11 @@ import type { Clock } from "../ports/clock.ts";
 import type { Entry, Message } from "../proto/raft-message.ts";
 import type { StepResult } from "../raft/raw-node.ts";
 
-/** The interval at which queued proposals are offered to Raft again. */
+/** The interval at which queued proposals are submitted to Raft again. */
 const RETRY_MS = 10;
 /**
- * The limit of the queue. The proposal that exceeds it is the last one accepted. Later ones are dropped, as in etcd.
+ * The size limit of the queue. The proposal that exceeds the limit is the last one accepted. Later proposals are
+ * dropped, as in etcd.
  */
 const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
 
@@ -19,8 +20,8 @@ export interface ForwardedProposalsOptions {
   /** Returns the current term if this member is the leader, and otherwise undefined. */
   readonly leaderTerm: () => Term | undefined;
   /**
-   * Checks whether this member was paused long enough for another leader to be elected, and no quorum has confirmed the
-   * leader since.
+   * Checks whether this process was paused long enough for another leader to be elected, and no quorum has confirmed
+   * the leader since.
    */
   readonly mayHaveStaleLeader: () => boolean;
   /**
@@ -38,8 +39,8 @@ interface QueuedProposal {
 }
 
 /**
- * Queues proposals from followers that Raft cannot accept yet. A follower is not notified when its leader drops a
- * proposal, so it would wait for its whole timeout.
+ * Queues proposals that followers have forwarded and that Raft cannot accept yet. A follower is not notified when its
+ * leader drops a proposal, so without the queue the follower would wait for its whole timeout.
  *
  * A proposal stays queued during a leadership transfer, during another membership change, or while the log is full.
  * Raft then accepts it or forwards it to the new leader.
@@ -59,9 +60,9 @@ export class ForwardedProposals {
   }
 
   /**
-   * Queues a proposal that arrived while this leader was paused. It is submitted once a quorum has confirmed that no
-   * other member has led since. It is dropped if the follower disconnects, which is how a follower withdraws abandoned
-   * proposals.
+   * Queues a proposal that arrived while this leader's process was paused. The proposal is submitted once a quorum has
+   * confirmed that this member is still the leader of the same term. It is dropped if the follower disconnects, which
+   * is how a follower withdraws abandoned proposals.
    */
   submitAfterPause(message: Message): void {
     this.#enqueue(message, this.#options.leaderTerm());
@@ -88,7 +89,7 @@ export class ForwardedProposals {
       const { clock, leaderTerm, mayHaveStaleLeader } = this.#options;
       const nowMs = clock.monotonicMs();
       const term = leaderTerm();
-      // Drop older proposals, because their clients may have abandoned them.
+      // Drop proposals that have expired or may predate a leader change, because their clients may have abandoned them.
       const isStillValid = ({ deadlineMs, requiredTerm }: QueuedProposal): boolean =>
         deadlineMs > nowMs && (requiredTerm === undefined ? !mayHaveStaleLeader() : requiredTerm === term);
       this.#retain((proposal) => isStillValid(proposal) && !this.#trySubmit(proposal.message));

@@ -1,8 +1,8 @@
 import type { NodeId } from "../base/ids.ts";
 
 /**
- * The current and the removed members, as far as the state machine has applied the log. Incoming peer traffic is
- * checked against them.
+ * Tracks the current and the removed members, according to the entries that the state machine has applied. Incoming
+ * peer traffic is checked against these lists.
  */
 export class KnownMembers {
   readonly #current: Set<NodeId>;

@@ -7,13 +7,16 @@ import type { Status } from "../raft/status.ts";
 /**
  * Transfers leadership before a membership change removes the leader.
  *
- * Raft leaves a joint configuration as soon as the leader has applied it. If that removes the leader, the remaining
- * voters would have to wait for an election. Instead, the most advanced of them becomes the leader first, and then
- * leaves the joint configuration.
+ * Raft leaves a joint configuration as soon as the leader has applied it. If that step removes the leader, the
+ * remaining voters would have to wait for an election. Instead, the remaining voter with the longest log becomes the
+ * leader first, and then leaves the joint configuration.
  */
 export class LeavingLeader {
   readonly #raft: RawNode;
-  /** A transfer is attempted once per term. If it fails, the cluster falls back to an election. */
+  /**
+   * The term of the last transfer attempt. A leader that is being removed tries once per term. If the transfer fails,
+   * the cluster falls back to an election.
+   */
   #lastAttemptTerm: Term = 0;
 
   constructor(raft: RawNode) {
@@ -33,9 +36,9 @@ export class LeavingLeader {
   }
 
   /**
-   * Starts a transfer if the entries remove this leader, and returns whether they must wait for the next leader. An
-   * etcd member proposes such a change without a joint configuration, which would leave the others waiting for an
-   * election.
+   * Starts a transfer if the proposed entries remove this leader, and returns whether the entries must wait for the
+   * next leader. An etcd member proposes such a removal without a joint configuration, which would leave the other
+   * members waiting for an election.
    */
   transferBeforeRemoval(entries: readonly Entry[]): boolean {
     const removed = entries.flatMap(removedIds);

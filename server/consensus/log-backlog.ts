@@ -11,12 +11,12 @@ import { limitEntries } from "../raft/limit-entries.ts";
 import { makeMessage } from "../raft/make-message.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 
-/** Entries are written and read in chunks of this size, which is that of an append message. */
+/** Entries are written and read in chunks of this size, which equals the size limit of an append message. */
 const CHUNK_BYTES = 1024 * 1024;
 const READ_AHEAD_CHUNKS = 4;
-/** Enough for six followers at different positions. */
+/** The size of the read cache, which is enough for six followers at different positions. */
 const MAX_CACHED_CHUNKS = 6 * READ_AHEAD_CHUNKS;
-/** The backlog leaves this much disk space to the WAL and the store. */
+/** The backlog grows only while this much disk space is free, so that space remains for the WAL and the store. */
 const MIN_FREE_BYTES = 256 * 1024 * 1024;
 
 /** The location of the backlog's files. Leftover files are deleted at startup. */
@@ -29,11 +29,11 @@ export interface BacklogSpace {
 export interface LogBacklogOptions extends BacklogSpace {
   readonly log: MemoryStorage;
   readonly logger: Logger;
-  /** Called when entries that `entries` could not return have been read. */
+  /** Called when a read from disk has finished, so that the caller of `entries` can try again. */
   readonly onLoaded: () => void;
 }
 
-/** One file. It holds the entries in (`after`, `last`]. */
+/** One backlog file. It holds the entries from `after + 1` up to and including `last`. */
 interface Segment {
   readonly path: string;
   readonly after: Index;
@@ -52,12 +52,13 @@ interface Chunk {
 }
 
 /**
- * Applied entries that a leader has moved from memory to temporary files, for followers that are receiving a snapshot.
- * They directly precede the log in memory. The files are never synced, and a failure costs only another snapshot.
+ * Stores applied entries that a leader has moved from memory to temporary files, for followers that are receiving a
+ * snapshot. These entries directly precede the in-memory log. The files are never synced, because losing them only
+ * means that a follower needs another snapshot.
  */
 export class LogBacklog {
   readonly #options: LogBacklogOptions;
-  /** A chunk that is still being read has no entries. */
+  /** The entries of recently read chunks. A chunk that is still being read maps to an empty list. */
   readonly #cache = new Map<Chunk, readonly Entry[]>();
   #segments: readonly Segment[] = [];
 
@@ -65,7 +66,9 @@ export class LogBacklog {
     this.#options = options;
   }
 
-  /** Undefined if the backlog is empty, or if a gap separates it from the log in memory. */
+  /**
+   * The index of the first entry. Undefined if the backlog is empty, or if a gap separates it from the in-memory log.
+   */
   get firstIndex(): Index | undefined {
     const newest = this.#segments.at(-1);
     if (!newest || newest.last + 1 < this.#options.log.firstIndex()) return undefined;
@@ -80,7 +83,10 @@ export class LogBacklog {
     return this.#findSegment(index + 1)?.terms.findLast((start) => start.index <= index)?.term;
   }
 
-  /** Like `Storage.entries`. If the entries are not in memory, it starts to read them and returns none. */
+  /**
+   * Returns entries like `Storage.entries`. If they are not cached, it starts to read them from disk and returns an
+   * empty list.
+   */
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
     const segment = this.#findSegment(lo);
     if (!segment) return undefined;
@@ -92,7 +98,10 @@ export class LogBacklog {
     return limitEntries(cached.slice(lo - chunk.first, hi - chunk.first), maxSize);
   }
 
-  /** Copies the log in memory up to `last`, which the caller then compacts. Calls must not overlap. */
+  /**
+   * Copies the entries up to `last` from the in-memory log to a new file. The caller then compacts the in-memory log.
+   * Calls must not overlap.
+   */
   async extendTo(last: Index): Promise<void> {
     const { disk, folder, log, hasFreeSpace } = this.#options;
     if (this.firstIndex === undefined) this.dropUpTo(Infinity);
@@ -122,7 +131,10 @@ export class LogBacklog {
     return this.#segments.find(({ last }) => index <= last);
   }
 
-  /** Each write takes one chunk, or twice the entries that arrived during the previous one, so that it outpaces the clients. */
+  /**
+   * Writes a segment's entries in batches. Each batch is at least one chunk, and holds twice as many entries as were
+   * appended to the log during the previous write, so that copying is faster than the clients' writes.
+   */
   async #write(file: DiskFile, segment: Segment): Promise<void> {
     const { log } = this.#options;
     const { after, last, terms, chunks } = segment;

@@ -7,8 +7,8 @@ import type { Wal } from "../wal/wal.ts";
 import type { LogRetention } from "./log-retention.ts";
 
 /**
- * Entries that cannot be written to the backlog may use this multiple of `catchUpBytes` in memory, up to
- * `MAX_HELD_BYTES`.
+ * Entries that a follower needs after a snapshot are normally moved to temporary files (`LogBacklog`). If that fails,
+ * they may use this multiple of `catchUpBytes` in memory, up to `MAX_RETAINED_BYTES`.
  */
 const RETAINED_BYTES_FACTOR = 2;
 const MAX_RETAINED_BYTES = 128 * 1024 * 1024;
@@ -19,7 +19,7 @@ export interface LogCompactorOptions {
   readonly retention: Pick<LogRetention, "needsEntriesUpTo" | "retainUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The most entries, and bytes, that are kept in memory for slow followers. */
+  /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;
   /** Called when a snapshot marker has been synced to the WAL. */
@@ -62,7 +62,10 @@ export class LogCompactor {
     return bytes <= Math.min(MAX_RETAINED_BYTES, RETAINED_BYTES_FACTOR * catchUpBytes);
   }
 
-  /** Returns the newest entry up to `index` that is not kept for slow followers. */
+  /**
+   * Returns the highest index up to `index` that can be compacted without removing the entries that are kept for slow
+   * followers.
+   */
   #lastCompactableIndex(index: Index): Index {
     const { log, catchUpEntries, catchUpBytes } = this.#options;
     const from = Math.max(index - catchUpEntries + 1, log.firstIndex());

@@ -5,9 +5,15 @@ import type { Logger } from "../ports/logger.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
-/** How long a hold outlasts a follower that has caught up or fallen silent (etcd's releaseDelayAfterSnapshot). */
+/**
+ * How long entries are still retained for a follower after it has caught up or disconnected (etcd's
+ * releaseDelayAfterSnapshot).
+ */
 const RELEASE_DELAY_MS = 30_000;
-/** The backlog may reach this size, or that of the snapshot if it is larger. Beyond that, a new snapshot is cheaper. */
+/**
+ * The backlog stops growing at this size, or at the size of the snapshot if that is larger. Beyond that, sending a new
+ * snapshot is cheaper.
+ */
 const MAX_BACKLOG_BYTES = 1024 * 1024 * 1024;
 
 export interface LogRetentionOptions {
@@ -15,11 +21,14 @@ export interface LogRetentionOptions {
   readonly backlog: Pick<LogBacklog, "bytes" | "extendTo" | "dropUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The follower's match index. Undefined unless this member leads and is connected to the follower. */
+  /**
+   * Returns the follower's match index. Returns undefined unless this member is the leader and is connected to the
+   * follower.
+   */
   readonly matchIndex: (id: NodeId) => Index | undefined;
 }
 
-/** The state of a transfer, which its sender keeps up to date. */
+/** The state of a snapshot transfer for which entries are retained. The sender of the snapshot keeps it up to date. */
 export interface HeldTransfer {
   isSending: boolean;
   sizeBytes: number;
@@ -33,8 +42,10 @@ interface Hold extends HeldTransfer {
 }
 
 /**
- * Decides which compacted entries stay in the backlog. A follower needs every entry that is written while it receives,
- * imports and loads a snapshot. Without them it would need another snapshot, and might never catch up.
+ * Decides which compacted entries stay in the backlog, a set of temporary files that extends the leader's in-memory
+ * log. A follower needs every entry that is written while it receives, imports and loads a snapshot. Without those
+ * entries it would need another snapshot, and might never catch up. Each such follower therefore has a hold, which
+ * records the entries that it still needs.
  */
 export class LogRetention {
   readonly #options: LogRetentionOptions;
@@ -44,12 +55,18 @@ export class LogRetention {
     this.#options = options;
   }
 
-  /** Whether a follower that needs the entry `next` reads the backlog, or has just received a snapshot. */
+  /**
+   * Checks whether a follower is reading from the backlog or still has a hold. `next` is the index of the next entry
+   * that the follower needs.
+   */
   isCatchingUp(id: NodeId, next: Index): boolean {
     return next < this.#options.log.firstIndex() || this.#holds.has(id);
   }
 
-  /** Retains the log for a follower whose snapshot is about to be taken. It replaces that follower's earlier hold. */
+  /**
+   * Creates a hold for a follower, just before a snapshot is taken for it. The hold replaces any earlier hold of that
+   * follower.
+   */
   hold(id: NodeId): HeldTransfer {
     const { log, clock } = this.#options;
     const hold: Hold = {
@@ -76,14 +93,15 @@ export class LogRetention {
     this.#options.backlog.dropUpTo(this.#lastUnneededIndex);
   }
 
-  /** Whether a follower needs any entry up to `index`. */
+  /** Checks whether a follower needs any entry up to `index`. */
   needsEntriesUpTo(index: Index): boolean {
     return this.#lastUnneededIndex < index;
   }
 
   /**
    * Copies the entries up to `index` to the backlog, and returns whether they may be compacted. If they cannot be
-   * written to disk, they stay in memory as long as they fit. Otherwise all holds are dropped.
+   * written to disk, they stay in memory as long as they fit. If they do not fit, or if the backlog has reached its
+   * size limit, all holds are dropped.
    */
   async retainUpTo(index: Index, fitsInMemory: () => boolean): Promise<boolean> {
     const { backlog } = this.#options;

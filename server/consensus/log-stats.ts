@@ -3,7 +3,7 @@ import { Distribution, doublingBounds } from "../base/distribution.ts";
 /** etcd's histogram buckets for disk latency, from 1 millisecond to 8 seconds. */
 export const DISK_BOUNDS_S = doublingBounds(0.001, 14);
 
-/** Counters of the Raft log since the process started. They become metrics only at a scrape. */
+/** Statistics of the Raft log since the process started. They are converted to metrics at each scrape. */
 export class LogStats {
   readonly walSyncSeconds = new Distribution(DISK_BOUNDS_S);
   readonly walWriteSeconds = new Distribution(DISK_BOUNDS_S);

@@ -10,14 +10,18 @@ export interface MakeBacklogOptions extends BacklogSpace {
   readonly log: MemoryStorage;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** A function, because Raft is created from the backlog. */
+  /** Returns the Raft node. This is a function because the node is created later, and depends on the backlog. */
   readonly raft: () => Pick<RawNode, "status" | "sendHeartbeat">;
   readonly isConnected: (id: NodeId) => boolean;
   /** Called when Raft may have messages to send. */
   readonly onStepped: () => void;
 }
 
-/** Connects a leader's backlog, and the retention that fills and empties it, to the progress of the followers. */
+/**
+ * Creates a leader's backlog, which keeps compacted entries in temporary files for followers that are receiving a
+ * snapshot. Also creates the `LogRetention` that decides which entries to keep, and connects both to Raft's follower
+ * progress.
+ */
 export function makeBacklog(options: MakeBacklogOptions): {
   readonly backlog: LogBacklog;
   readonly retention: LogRetention;

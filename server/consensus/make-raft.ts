@@ -8,7 +8,10 @@ import type { LogBacklog } from "./log-backlog.ts";
 /** etcd's Raft limits: the bytes per append message, and the messages in flight to one follower. */
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
 const MAX_INFLIGHT_MESSAGES = 512;
-/** The most bytes of unapplied entries in a leader's log. Further proposals wait, subject to their deadlines. */
+/**
+ * The maximum total size of the unapplied entries in a leader's log. Further proposals wait, subject to their
+ * deadlines.
+ */
 const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
 
 /** Creates the Raft node with the settings that a member uses. */

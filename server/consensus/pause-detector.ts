@@ -11,10 +11,14 @@ export interface PauseDetectorOptions {
   readonly tickMs: number;
   /** Resolves when a quorum has confirmed the leader. */
   readonly confirmLeader: () => Promise<void>;
-  /** Called with the length of a detected pause, before the process has read any input that arrived during it. */
+  /**
+   * Called when a pause is detected, before the process has read any input that arrived during the pause. `pauseMs` is
+   * the time since the previous check on the monotonic clock.
+   */
   readonly onPause: (pauseMs: number) => void;
   /**
-   * Called when a quorum has confirmed the leader again. `sinceMs` is the monotonic time from which it was unconfirmed.
+   * Called when a quorum has confirmed the leader again. `sinceMs` is the monotonic time since which the leader had
+   * been unconfirmed.
    */
   readonly onLeaderConfirmed: (sinceMs: number) => void;
 }
@@ -23,20 +27,21 @@ export interface PauseDetectorOptions {
  * Detects process pauses, and postpones timed work until a quorum has confirmed the leader again.
  *
  * After a pause, such as a suspended machine or a long garbage collection, a member may have lost leadership without
- * knowing it, and lease renewals, heartbeats and votes wait unread in its sockets. Likewise, a new leader does not know
- * yet what its predecessors committed. Code that acts on a deadline must therefore check `isCurrent` first.
+ * knowing it. Lease renewals, heartbeats and votes may also be waiting unread in its sockets. Likewise, a new leader
+ * does not know yet what its predecessors committed. Code that acts on a deadline must therefore check
+ * `isLeaderConfirmed` first.
  */
 export class PauseDetector {
   readonly #options: PauseDetectorOptions;
   #lastCheckMs: number;
   #lastCheckUnixMs: number;
   #suspendedMs: number;
-  /** The time since which the leader has been unconfirmed, or undefined if this member is current. */
+  /** The time since which the leader has been unconfirmed, or undefined if no confirmation is pending. */
   #unconfirmedSinceMs: number | undefined;
   #longestPauseMs = 0;
   /**
-   * Counts the calls of `requireConfirmation`, so that a confirmation that started before the latest call does not
-   * count.
+   * The number of calls to `requireConfirmation`. It is used to ignore a confirmation that started before the latest
+   * call.
    */
   #generation = 0;
   #isStopped = false;
@@ -48,13 +53,13 @@ export class PauseDetector {
     this.#suspendedMs = options.clock.suspendedMs();
   }
 
-  /** Whether this member may act on deadlines. */
+  /** Whether no confirmation of the leader is pending, so that this member may act on deadlines. */
   get isLeaderConfirmed(): boolean {
     this.check();
     return this.#unconfirmedSinceMs === undefined;
   }
 
-  /** Checks whether the process was paused. Call it on every tick, and before comparing two times. */
+  /** Checks whether the process was paused. Call it on every tick, and before acting on elapsed time. */
   check(): void {
     const { clock, tickMs, onPause } = this.#options;
     const [nowMs, unixMs] = [clock.monotonicMs(), clock.unixMs()];
@@ -86,7 +91,7 @@ export class PauseDetector {
     return this.isLeaderConfirmed ? 0 : this.#longestPauseMs;
   }
 
-  /** Marks this member as not current from `sinceMs` on, until a quorum confirms the leader. */
+  /** Treats the leader as unconfirmed from `sinceMs` on, until a quorum confirms it. */
   requireConfirmation(sinceMs = this.#options.clock.monotonicMs()): void {
     const isConfirming = this.#unconfirmedSinceMs !== undefined;
     this.#unconfirmedSinceMs ??= sinceMs;

@@ -16,14 +16,14 @@ import type { RemovalReports } from "./safeguards/removal-reports.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 
 /**
- * The interval and the limit for polling whether this member has become a voter, which it must be to act on
+ * The interval and the maximum number of polls while waiting for this member to become a voter. Only a voter acts on
  * MsgTimeoutNow.
  */
 const VOTER_POLL_MS = 10;
 const MAX_VOTER_POLLS = 50;
 /**
- * The interval and the limit for polling whether there is a leader, which Raft needs before it can accept a received
- * snapshot.
+ * The interval and the maximum number of polls while waiting for a leader. Raft needs a leader before it can accept a
+ * received snapshot.
  */
 const LEADER_POLL_MS = 100;
 const MAX_LEADER_POLLS = 50;
@@ -51,9 +51,7 @@ export interface PeerMessagesOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/**
- * Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine's side.
- */
+/** Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
   const { selfId, clusterId, raft, members, pauseDetector, client, removalReports, olderCopyGuard } = options;
   const { clock, canPropose, onStepped } = options;
@@ -117,11 +115,13 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
 }
 
 /**
- * Submits a forwarded proposal, which may have been sent while this member was paused. Its client may have abandoned it
- * since, and there may be a new leader, to which it must not be forwarded.
+ * Submits a forwarded proposal, which may have been sent while this process was paused. The client may have abandoned
+ * the proposal in the meantime. There may also be a new leader, and the proposal must not be forwarded to that leader.
  *
- * After a pause of less than one election timeout, neither is the case. After two election timeouts, the proposal is
- * dropped: either there is a new leader, or all members were paused and no client is still waiting.
+ * After a pause of less than one election timeout, neither is the case, so the proposal is submitted. After a longer
+ * pause, a leader queues the proposal until a quorum confirms its leadership, and any other member drops it. After two
+ * election timeouts, the proposal is always dropped: either there is a new leader, or all members were paused and no
+ * client is still waiting.
  */
 function handleProposal(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
   const { pauseDetector, raft, electionTimeoutMs } = options;
@@ -131,16 +131,16 @@ function handleProposal(options: PeerMessagesOptions, proposals: ForwardedPropos
 }
 
 /**
- * Checks whether a leadership transfer is in progress. Raft would restart it for the latest request, and the two
- * candidates would split the vote.
+ * Checks whether a leadership transfer is in progress. Another transfer request would make Raft restart the transfer,
+ * and the two candidates would split the vote.
  */
 function isTransferringLeadership(raft: RawNode): boolean {
   return raft.basicStatus().leadTransferee !== NO_NODE;
 }
 
 /**
- * Passes MsgTimeoutNow to Raft once this member is a voter, or when the polls run out. The message can overtake the
- * commit that makes it a voter, because they use different streams.
+ * Passes MsgTimeoutNow to Raft once this member is a voter, or after the last poll. The message can overtake the commit
+ * that makes this member a voter, because the two use different streams.
  */
 function handleTimeoutNow(options: PeerMessagesOptions, message: Message, pollsLeft: number): void {
   const { raft, selfId, clock } = options;
@@ -169,12 +169,15 @@ function step({ raft, onStepped, onFailure }: PeerMessagesOptions, message: Mess
 }
 
 /**
- * Checks whether the incoming snapshot is still sufficient, so that an election does not restart a large transfer. It
- * is sufficient if the leader that offers a newer one has the entries that follow it. An etcd leader does not report
- * where its log begins.
+ * Checks whether the transfer of the `incoming` snapshot should continue although another member has started to send
+ * one (`offered`). This keeps an election from restarting a large transfer.
+ *
+ * The transfer continues if the second sender is a former leader, or has the entries that follow the incoming snapshot.
+ * An etcd leader does not report where its log begins, so it is not assumed to have those entries.
  */
 function isSnapshotStillUseful(raft: RawNode, incoming: Message, offered: Message): boolean {
-  // A member never sends two snapshots at once, so its first transfer has stopped, even if that was not noticed here.
+  // A member never sends two snapshots at once. If both have the same sender, the first transfer has stopped, even if
+  // this member has not detected that yet.
   if (incoming.from === offered.from || !raft.canAcceptSnapshot(incoming)) return false;
   const isFromEarlierLeader = offered.term < raft.basicStatus().term;
   const logBeginsAfter = offered.index;

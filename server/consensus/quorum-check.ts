@@ -3,8 +3,8 @@ import type { Clock } from "../ports/clock.ts";
 import { ReadBarrier, type RequestReadIndex } from "./read-barrier.ts";
 
 /**
- * A byte in front of the request ID. It distinguishes these ReadIndex contexts from those of client reads, which are
- * only an ID.
+ * A byte that precedes the request ID. It distinguishes these ReadIndex contexts from those of client reads, which
+ * consist of the ID alone.
  */
 const CONTEXT_PREFIX = 1;
 

@@ -10,8 +10,8 @@ export function buildInMemoryLog({ snapshot, entries, hardState, appliedIndex }:
   const log = new MemoryStorage();
   if (snapshot) log.applySnapshot({ data: undefined, metadata: snapshot });
   log.append(entries);
-  // Pack now, while no peer is waiting. Otherwise the first applied entry would cause all entries to be copied in one
-  // event-loop iteration.
+  // Move the applied entries into packed pages now, while no peer is waiting. Otherwise the next applied entry would
+  // cause all of them to be copied in one event-loop iteration.
   log.pack(appliedIndex);
   // Applied entries are committed, even if the commit index in the WAL is older.
   log.setHardState({ ...hardState, commit: Math.max(hardState.commit, appliedIndex) });
@@ -19,9 +19,9 @@ export function buildInMemoryLog({ snapshot, entries, hardState, appliedIndex }:
 }
 
 /**
- * Returns the storage that Raft reads, made of the log and its backlog. Raft resumes at the applied index, so it gets
- * the configuration as of that index. Earlier membership changes were validated when they were applied, and must not be
- * validated again.
+ * Returns the storage that Raft reads. It combines the in-memory log with the backlog, which holds older entries in
+ * temporary files. Raft resumes at the applied index, so it gets the configuration as of that index. Earlier membership
+ * changes were validated when they were applied, and must not be validated again.
  */
 export function raftStorage(log: MemoryStorage, backlog: LogBacklog, confState: ConfState | undefined): Storage {
   return {

@@ -3,16 +3,14 @@ import type { Index } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { ConsensusStats } from "./consensus-stats.ts";
 
-/**
- * The interval at which a ReadIndex request without a response is repeated with a new ID (etcd's readIndexRetryTime).
- */
+/** The interval at which an unanswered ReadIndex request is repeated with a new ID (etcd's readIndexRetryTime). */
 const RETRY_MS = 500;
-/** The most readers that may wait at once. Further reads are rejected, as excess proposals are. */
+/** The maximum number of readers that may wait at once. Further reads are rejected, like excess proposals. */
 export const MAX_READERS = 20_000;
 
 /**
- * The most readers that are released in one event-loop iteration. Thousands can share one request, and each may read a
- * megabyte.
+ * The maximum number of readers that are released in one event-loop iteration. Thousands of readers can share one
+ * request, and each of them may read a megabyte.
  */
 const MAX_RELEASED_PER_ITERATION = 32;
 

@@ -14,7 +14,7 @@ import type { HeartbeatMonitor } from "./heartbeat-monitor.ts";
 import { mergeMessages } from "./merge-messages.ts";
 import type { DiskStallDetector } from "./disk-stall-detector.ts";
 
-/** The most batches of proposals that are submitted in one event-loop iteration. */
+/** The maximum number of proposal batches that are submitted in one event-loop iteration. */
 const MAX_BATCHES_PER_ITERATION = 4;
 
 export interface ReadyLoopOptions {
@@ -28,7 +28,10 @@ export interface ReadyLoopOptions {
   readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
   readonly heartbeats?: HeartbeatMonitor | undefined;
   readonly diskStallDetector?: DiskStallDetector | undefined;
-  /** Whether a quorum has confirmed the leader since this member last paused or became leader (`pause-detector`). */
+  /**
+   * Checks whether a quorum has confirmed the leader since this process last paused or this member became leader (see
+   * `PauseDetector`).
+   */
   readonly isLeaderConfirmed: () => boolean;
   readonly onReadState: (context: Uint8Array, index: Index) => void;
   readonly onSoftState: (leader: NodeId, isLeader: boolean) => void;
@@ -40,12 +43,12 @@ export interface ReadyLoopOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** The delay before proposals that could not be submitted are offered again. */
+/** The delay before the loop retries proposals that could not be submitted. */
 const RETRY_MS = 10;
 
 /**
- * Carries out Raft's output (`Ready`): it sends messages, appends to the WAL and passes committed entries on to be
- * applied. No other code does so.
+ * Processes Raft's output (`Ready`): it sends messages, appends to the WAL and passes committed entries to the state
+ * machine. No other code processes that output.
  *
  * Everything that arrives in one event-loop iteration becomes one batch, with one write, one fdatasync and one message
  * per peer. Appending and applying are asynchronous and report back to Raft by messages, so the next batch fills while
@@ -87,7 +90,7 @@ export class ReadyLoop {
 
   /**
    * Runs the loop immediately, for output that must not wait behind this iteration's client requests. Call it only from
-   * an event-loop callback of its own.
+   * a separate event-loop callback, such as a timer.
    */
   runNow(): void {
     if (this.#isStopped) return;
@@ -107,8 +110,8 @@ export class ReadyLoop {
   }
 
   /**
-   * Whether a proposal would enter the leader's log now, or be sent to the leader immediately. If not, it stays in
-   * `replica/proposals`, which enforces its deadline.
+   * Checks whether a proposal would enter the leader's log now, or be sent to the leader immediately. If not, the
+   * proposal stays queued in `replica/proposals`, which enforces its deadline.
    */
   canPropose(): boolean {
     const { selfId, raft, network } = this.#options;
@@ -121,8 +124,8 @@ export class ReadyLoop {
   #run(): void {
     const { raft, client } = this.#options;
     if (client.proposals.hasQueued) {
-      // Report a leader change first. That cancels the proposals that only the previous leader may make, before they
-      // could be forwarded to the new one.
+      // Report a leader change first. The report cancels leader-only proposals before they can be forwarded to the new
+      // leader.
       if (raft.basicStatus().leader !== this.#leader) this.#dispatchAll();
       this.#propose();
     }
@@ -144,8 +147,8 @@ export class ReadyLoop {
       if (result) batch.settle(result);
       if (result !== "accepted") break;
     }
-    // No event signals that there is a leader, space in its log or a connection to it, so poll. Usually something else
-    // wakes the loop first.
+    // Proposals wait for a leader, for a connection to the leader, or for space in its log. No event signals these
+    // conditions, so poll. Usually another event wakes the loop first.
     if (!proposals.hasQueued) return;
     this.#retryTimer ??= clock.after(RETRY_MS, () => {
       this.#retryTimer = undefined;
@@ -153,7 +156,7 @@ export class ReadyLoop {
     });
   }
 
-  /** Carries out one Ready. Its messages are sent immediately, but acknowledgements and votes wait for the disk. */
+  /** Processes one Ready. Its messages are sent immediately, but acknowledgements and votes wait for the disk. */
   #dispatch(ready: Ready): void {
     const { clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
     if (ready.softState) {
@@ -205,7 +208,7 @@ export class ReadyLoop {
 
   /**
    * Reports finished appends to Raft in their original order. An append that waited for a snapshot can resolve after a
-   * later one that shared its sync.
+   * later append, if both were covered by the same fsync.
    */
   #completeAppends(): void {
     for (let first = this.#appends.peek(); first?.isWritten && !this.#isStopped; first = this.#appends.peek()) {
@@ -275,9 +278,9 @@ export class ReadyLoop {
   }
 
   /**
-   * Checks whether an acknowledgement is redundant. An append that only advances the commit index would repeat the
-   * acknowledgement that led to that commit. If the leader does need it, the leader sends another append after the next
-   * heartbeat. The commit index is not new then, so that append is acknowledged.
+   * Checks whether an acknowledgement is redundant. The response to an append that only advances the commit index would
+   * repeat the acknowledgement that led to that commit. If the leader does need the acknowledgement, it sends another
+   * append after the next heartbeat. That append carries no new commit index, so it is acknowledged.
    */
   #isRedundant({ type, to, term, index, reject }: Message, storageMessage: Message): boolean {
     const last = this.#lastAcknowledgement;

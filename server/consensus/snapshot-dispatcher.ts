@@ -27,8 +27,9 @@ export class SnapshotDispatcher {
   }
 
   /**
-   * Sends the current state instead of the snapshot in Raft's message, so that the follower has less to catch up on. A
-   * transfer that began before an election is not restarted, because the log is complete from that snapshot on.
+   * Sends a snapshot of the current state instead of the one in Raft's message, so that the follower has less to catch
+   * up on. A transfer that began before an election is not restarted, because the log still holds all entries after
+   * that snapshot.
    */
   async send(message: Message): Promise<void> {
     const { raft, log, retention, network, client, onStepped } = this.#options;

@@ -130,7 +130,8 @@ export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise
     }
     await writeDurableFile(disk, formatFile(folder), `${String(FORMAT_VERSION)}\n`);
   }
-  // This must follow the format file. Without that file, older releases mistake the guard for etcd's database.
+  // The guard is a directory at etcd's database path that stops etcd from starting here. It must be created after the
+  // format file, because without that file older releases mistake the guard for etcd's database.
   await ensureEtcdGuard(disk, folder);
 }
 

@@ -120,8 +120,8 @@ function membersAfter(
 }
 
 /**
- * Checks whether a change will be rejected when it is applied (`cluster/conf-change-plan`). Only the rules about voters
- * are considered.
+ * Checks whether a change will be rejected when it is applied (`cluster/conf-change-plan`). Only two rules are
+ * considered: the voters must be those that the change expects (`among`), and the change must not remove all voters.
  */
 function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean {
   const { changes } = change;

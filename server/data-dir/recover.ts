@@ -52,7 +52,8 @@ import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
 export async function recover(options: RecoverOptions): Promise<Recovered> {
   const { disk, folder, lock: acquireLock } = options;
   if (!(await disk.exists(folder.root))) {
-    // The volume may not be mounted. In that case a separate WAL has lost its store, and this check throws.
+    // The volume may not be mounted. If a separate --wal-dir still holds a used WAL, this check throws because the
+    // store is missing.
     await inspectData(disk, folder);
     await makeDurableFolder(disk, folder.root);
   }
@@ -63,7 +64,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   try {
     await checkDataFolder(disk, folder);
     if (!(await walExists(disk, folder.wal)) || !(await readLogIdentity(disk, folder.wal))) {
-      // Check first, so that no folder is created if the WAL is only missing or belongs to another member.
+      // Inspect the data first, so that no folder is created if an existing member's WAL is missing or the WAL belongs
+      // to another member.
       await inspectData(disk, folder);
       await makeDurableFolder(disk, folder.wal);
     }
@@ -75,7 +77,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
     const resumed = verdict.kind === "resume" ? await restart(options, verdict) : undefined;
     const member = resumed ?? (await firstStart(options));
-    // Earlier removal reports do not apply to a new member, and --force-new-cluster overrides them.
+    // The removal marker records that peers reported this member as removed. Such reports do not apply to a new member,
+    // and --force-new-cluster overrides them.
     if (member.isFresh || options.forcesNewCluster) await removalMarker.clear();
     await recordForceNewCluster(options);
     return { ...member, removalMarker, lock: { release } };
@@ -153,8 +156,8 @@ function checkStateUsable({ storageVersion, failedEntries }: StateMachine, folde
 }
 
 /**
- * Logs the lines that etcd 3.7 logs at a restart: the log begins at its snapshot marker, and Raft starts with the
- * members in the store.
+ * Logs the two lines that etcd 3.7 logs at a restart. They report the WAL's snapshot record, at which the log begins,
+ * and the members that Raft loads from the store.
  */
 function logRestartSnapshot(logger: Logger, { index, term }: WalSnapshot, state: RecoveredState): void {
   const { voters, learners } = state.confState ?? EMPTY_CONF_STATE;
@@ -197,8 +200,9 @@ async function openLog(
 }
 
 /**
- * Adds marker files to the WAL and the store of an earlier release, after they were found to match. If the WAL has
- * moved, it records the new location in the store's marker file.
+ * Writes the marker files that tie a store to its WAL if they are missing, as in the data of an earlier release. The
+ * WAL and the store must already have been checked against each other. If the WAL has moved, this also records its new
+ * location in the store's marker file.
  */
 async function updateMarkerFiles(
   disk: Disk,

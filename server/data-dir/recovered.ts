@@ -42,7 +42,10 @@ export interface RecoverOptions {
 export interface RecoveredMember {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
-  /** The identity of the log, which is written to every store that replaces this one. */
+  /**
+   * The identity of the WAL. It is recorded in every store that replaces the current store, to tie that store to the
+   * WAL.
+   */
   readonly logIdentity: LogIdentity;
   readonly replica: Replica;
   readonly wal: Wal;
@@ -53,7 +56,10 @@ export interface RecoveredMember {
   readonly isFresh: boolean;
 }
 
-/** A recovered member, with its removal marker and the lock on its data directory. */
+/**
+ * A recovered member, with the lock on its data directory and the marker file that records whether peers have reported
+ * it as removed.
+ */
 export interface Recovered extends RecoveredMember {
   readonly removalMarker: RemovalMarker;
   readonly lock: DiskLock;

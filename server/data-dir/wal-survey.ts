@@ -21,7 +21,7 @@ export function encodeWalMetadata({ selfId, clusterId }: WalIdentity): Uint8Arra
   return writer.buffer;
 }
 
-/** Reads what `encodeWalMetadata` wrote. */
+/** Decodes etcd's Metadata message, as written by `encodeWalMetadata`. */
 export function decodeWalMetadata(bytes: Uint8Array): WalIdentity {
   const reader = new WireReader(bytes);
   let selfId = 0n;
@@ -35,26 +35,26 @@ export function decodeWalMetadata(bytes: Uint8Array): WalIdentity {
   return { selfId, clusterId };
 }
 
-/** A valid snapshot marker. */
+/** A snapshot marker: a WAL record that states that the store holds all entries up to its index. */
 export type WalMarker = WalSnapshot;
 
 /** A summary of a WAL's contents. */
 export interface WalSurvey extends WalIdentity {
-  /** The valid snapshot markers, oldest first. */
+  /** The snapshot markers whose index is committed, oldest first. */
   readonly markers: readonly WalMarker[];
   /**
-   * Whether the WAL holds a term, so that the member may have voted or acknowledged entries. If not, its first start
-   * was interrupted before the first entries were written.
+   * Whether the WAL holds a nonzero Raft term, which means that the member may have voted or acknowledged entries. If
+   * it does not, the member's first start was interrupted before the first entries were written.
    */
   readonly hasTerm: boolean;
-  /** The first index of the oldest segment. Earlier entries have been released. */
+  /** The first index of the oldest segment. The segments with earlier entries have been deleted. */
   readonly firstIndex: Index;
   readonly lastIndex: Index;
   /** Returns the term of an entry, or undefined if the index is outside the log. */
   readonly termAt: (index: Index) => Term | undefined;
 }
 
-/** Reads a WAL and returns its owner and its extent. */
+/** Reads a WAL and returns a summary: the member that wrote it, its index range, its terms and its snapshot markers. */
 export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> {
   const [firstSegment] = await existingSegments(disk, folder);
   const markers: WalSnapshot[] = [];
@@ -82,7 +82,7 @@ export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> 
   };
 }
 
-/** Returns the `hasBegun` of `surveyWal`, but reads only as far as necessary. */
+/** Checks whether the WAL holds a nonzero Raft term. Unlike `surveyWal`, it stops reading as soon as it finds one. */
 export async function walHasTerm(disk: Disk, folder: string): Promise<boolean> {
   let hasTerm = false;
   await readWal(disk, folder, (item) => {

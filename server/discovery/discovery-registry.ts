@@ -39,8 +39,8 @@ export function parseClusterSize(text: string): number | undefined {
 }
 
 /**
- * Returns the valid member entries in order of registration. If too many members register, only the earliest ones
- * count.
+ * Returns the valid member entries in order of registration. The order matters because only the earliest members join
+ * the cluster if too many register.
  */
 export function sortByRegistration(entries: readonly RegisteredMember[]): readonly RegisteredMember[] {
   const members = entries.filter(({ peers }) => peers.includes("="));

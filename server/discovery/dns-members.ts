@@ -14,7 +14,8 @@ export interface DnsDiscoveryOptions {
   readonly domain: string;
   readonly serviceName: string | undefined;
   /**
-   * This member's name and its advertised peer URLs. A record that resolves to the same address belongs to this member.
+   * This member's name. It is assigned to the SRV record that resolves to the same address as one of the `advertised`
+   * peer URLs.
    */
   readonly selfName: string;
   readonly advertised: readonly ServerUrl[];

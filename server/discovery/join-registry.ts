@@ -15,7 +15,10 @@ export interface Registry {
   readValue(key: string): Promise<string | undefined>;
   listMembers(prefix: string): Promise<{ readonly members: readonly RegisteredMember[]; readonly revision: bigint }>;
   write(key: string, value: string): Promise<void>;
-  /** Resolves once a key under the prefix is written at or after `fromRevision`. */
+  /**
+   * Resolves once a key under the prefix is written at or after `fromRevision`. It also resolves if the watch ends
+   * first.
+   */
   waitForChange(prefix: string, fromRevision: bigint): Promise<void>;
 }
 
@@ -32,7 +35,7 @@ export interface JoiningMember {
 /**
  * Registers this member and waits until the expected number of members have registered (etcd's
  * v3discovery.JoinCluster). Returns them in the format of `--initial-cluster`. It retries forever while the registry is
- * unreachable, and rejects if the cluster is full or its size is not configured.
+ * unreachable, and rejects if the cluster is full or its size is missing or invalid.
  */
 export async function joinRegistry(member: JoiningMember): Promise<string> {
   const { registry, keys, peers, logger } = member;

@@ -32,8 +32,9 @@ export interface JoiningMember {
  * Registers this member under the token and waits until the expected number of members have registered (etcd's
  * v2discovery.JoinCluster). Returns them in the format of `--initial-cluster`.
  *
- * It retries while the service is unreachable. It rejects if the cluster is full, its size is not configured, this
- * member is already registered, or a request times out.
+ * Reads are retried while the service is unavailable, but the registration is not. Any other failure rejects, for
+ * example if the cluster is full, its size is not configured, this member is already registered, or a request times
+ * out.
  */
 export async function joinV2Discovery(member: JoiningMember): Promise<string> {
   const retries = new RetryBackoff(member);
@@ -107,8 +108,8 @@ async function register(member: JoiningMember): Promise<void> {
     }
     return throwFatal(error);
   });
-  // Wait until the key is visible, because the folder is listed next, possibly by another member of the discovery
-  // service.
+  // Wait until the key is visible. The next request lists the folder, and a different member of the discovery cluster
+  // may serve it.
   await keys.waitForChange(node.createdIndex - 1, path, "key").catch(throwFatal);
 }
 
@@ -169,7 +170,7 @@ function throwFatal(error: unknown): never {
   throw discoveryFailure(messageOf(error));
 }
 
-/** The backoff between attempts. It keeps growing across all steps of one start. */
+/** The exponential backoff between attempts. All steps of discovery share it, so the delay is never reset. */
 class RetryBackoff {
   readonly #member: JoiningMember;
   #count = 0;

@@ -7,7 +7,7 @@ import { trustSystemCAs } from "../host/x509/system-cas.ts";
 import type { Registry } from "./join-registry.ts";
 import type { RegisteredMember } from "./discovery-registry.ts";
 
-/** The registry behind --discovery-endpoints. */
+/** A client for the etcd cluster at --discovery-endpoints, where members register for v3 discovery. */
 export class RegistryClient implements Registry {
   readonly #client: Client;
   readonly #options: V3DiscoveryConfig;
@@ -69,8 +69,9 @@ export class RegistryClient implements Registry {
 }
 
 /**
- * Chooses TLS by the first endpoint, as etcd's client does. An https endpoint always uses TLS, and an http endpoint
- * never does. An endpoint without a scheme uses TLS if it is configured.
+ * Chooses the TLS options by the first endpoint, as etcd's client does. An http or unix endpoint never uses TLS. Any
+ * other endpoint gets the configured options. Without such options, the result is undefined, and the client uses TLS
+ * only if the scheme requires it.
  */
 function chooseTls([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined): ClientTls | undefined {
   if (first.startsWith("http://") || first.startsWith("unix://")) return undefined;

@@ -21,7 +21,9 @@ const MAX_REDIRECTS = 10;
 /** The maximum size of a response. It is enough for a thousand members. */
 const MAX_RESPONSE_BYTES = 1 << 20;
 
-/** An HTTP client for the v2 keys API, for the folder at a discovery URL. */
+/**
+ * An HTTP client for etcd's v2 keys API. The discovery URL names the server and the folder in which members register.
+ */
 export class V2KeysClient implements V2Keys {
   /** The path of the folder. */
   readonly folder: string;

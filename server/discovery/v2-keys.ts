@@ -46,7 +46,7 @@ export class NoV2KeysError extends Error {
   override readonly name = "NoV2KeysError";
 }
 
-/** Thrown if the service is unreachable or currently has no leader. */
+/** Thrown if a retry may succeed, for example because the service is unreachable or has no leader. */
 export class UnavailableError extends Error {
   override readonly name = "UnavailableError";
 }

@@ -7,8 +7,8 @@ export interface AccessControlOptions {
   /** The host names that requests without TLS may address. An empty list or `*` allows all hosts. */
   readonly hostWhitelist: readonly string[];
   /**
-   * Whether the gateway must refuse a client certificate that names a user, because the gateway would ignore that
-   * identity.
+   * Whether the gateway must refuse a client certificate that has a common name. The common name identifies a user, and
+   * the gateway would ignore that identity.
    */
   readonly refusesNamedCertificates: () => boolean;
   readonly onRefusedHost: (host: string) => void;
@@ -19,7 +19,7 @@ const CORS_HEADERS = {
   "Access-Control-Allow-Headers": "accept, content-type, authorization",
 } as const;
 
-/** Handles an HTTP request. A rejection is treated as a bug. */
+/** Handles an HTTP request. A rejected promise is treated as a bug. */
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 /**
@@ -50,7 +50,8 @@ export function accessControl(options: AccessControlOptions, next: HttpHandler):
 }
 
 /**
- * Checks whether a connection may be upgraded to a WebSocket. Browsers allow such requests from pages of any origin.
+ * Checks whether a connection may be upgraded to a WebSocket: it must use TLS or address an allowed host. Browsers
+ * allow WebSocket requests from pages of any origin.
  */
 export function mayUpgrade({ hostWhitelist }: AccessControlOptions, request: IncomingMessage): boolean {
   return isSecure(request.socket) || isAllowed(hostWhitelist, hostOf(request));

@@ -7,7 +7,7 @@ import { formatRemoteAddress } from "../ports/guard-socket.ts";
 import type { CallContext } from "../rpc/service.ts";
 import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
-/** A method sees standard HTTP headers as metadata with this prefix, as in grpc-gateway. */
+/** As in grpc-gateway, standard HTTP headers are passed to the gRPC method as metadata whose keys have this prefix. */
 const FORWARDED_PREFIX = "grpcgateway-";
 const FORWARDED_HEADERS = new Set([
   "accept",
@@ -28,9 +28,15 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   readonly remote: string;
   readonly connection: object;
   readonly memory: CallAccount;
-  /** Always false, because a connection carries one response at a time. */
+  /**
+   * Whether the connection has a backlog of unsent responses. Always false, because an HTTP/1.1 connection carries one
+   * response at a time.
+   */
   readonly hasSendBacklog = false;
-  /** The JSON string and its bytes. The records and the encoded message are reserved separately. */
+  /**
+   * The number of copies of a response that the gateway keeps in memory: the JSON string and its bytes. Memory for the
+   * key-value records and for the protobuf encoding is reserved separately.
+   */
   readonly copies = 2;
   readonly #headers: IncomingHttpHeaders;
   readonly #onCancelled: (() => void)[] = [];
@@ -83,7 +89,10 @@ export class GatewayCall implements CallContext, ResponseConsumer {
     return this.#header(`${METADATA_PREFIX}${key}`);
   }
 
-  /** Gateway clients authenticate with a token. etcd's gateway does not pass on the client's certificate either. */
+  /**
+   * Returns undefined, because gateway clients authenticate with a token. etcd's gateway does not pass on the client's
+   * certificate either.
+   */
   peerCommonName(): undefined {
     return undefined;
   }

@@ -12,19 +12,19 @@ import { splitJsonStream } from "./split-json-stream.ts";
 import { httpStatusOf, statusJson } from "./status-json.ts";
 import { acceptWebSocket, webSocketCallHeaders, type WebSocketConnection } from "./websocket.ts";
 
-/** The headers that grpc-gateway sets on the response of every call that reached a method. */
+/** The headers of a successful response, as grpc-gateway sets them. */
 const RESPONSE_HEADERS = {
   "Content-Type": "application/json",
   "Grpc-Metadata-Content-Type": "application/grpc",
 } as const;
 const NOT_FOUND = { code: Code.NOT_FOUND, message: "Not Found" } as const;
 const WRONG_METHOD = { code: Code.UNIMPLEMENTED, message: "Method Not Allowed" } as const;
-/** The most bytes of chunked-encoding overhead for one piece of a body. */
+/** The maximum number of bytes that chunked transfer encoding adds to one piece of a body. */
 const FRAMING_BYTES = 32;
 
 /**
- * Serves the gRPC methods as JSON over HTTP under `/v3/`, and streams also over WebSockets. The methods are independent
- * of the transport.
+ * Serves the gRPC methods as JSON over HTTP under `/v3/`, and also over WebSockets. The methods themselves do not
+ * depend on the transport.
  */
 export class Gateway {
   readonly #options: JsonCallOptions;
@@ -42,7 +42,7 @@ export class Gateway {
     return path.startsWith("/v3/");
   }
 
-  /** Handles an HTTP request. A rejection indicates a bug. */
+  /** Handles an HTTP request. A rejected promise indicates a bug. */
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const method = this.#methods.get(pathOf(request));
     if (!method) return sendStatus(response, NOT_FOUND);
@@ -94,8 +94,8 @@ export class Gateway {
   }
 
   /**
-   * Opens the call's memory account. The headers are charged both here and to the connection, because a handler can
-   * hold them after its client has disconnected.
+   * Opens the account that tracks a call's memory usage. The request headers are counted both in this account and in
+   * the connection's, because a handler can keep them in memory after its client has disconnected.
    */
   #openAccount(request: IncomingMessage): CallAccount {
     const memory = this.#options.accounts.openCall(request.socket);
@@ -103,7 +103,10 @@ export class Gateway {
     return memory;
   }
 
-  /** Splits a body into requests. As the body is read, its bytes move from the socket's account to the call's. */
+  /**
+   * Splits a body into JSON requests. As the body is read, its bytes stop counting toward the socket's memory usage and
+   * start counting toward the call's.
+   */
   #splitRequests(body: AsyncIterable<string>, socket: Socket, call: GatewayCall): AsyncIterable<string> {
     const { accounts, maxReceiveBytes } = this.#options;
     async function* pieces(): AsyncGenerator<string> {

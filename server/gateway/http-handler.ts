@@ -24,7 +24,7 @@ export interface HttpSources extends ProbeSources {
   readonly debugVariables?: () => Readonly<Record<string, unknown>>;
 }
 
-/** An endpoint without a source returns 404. */
+/** The data sources, some of which are optional. An endpoint whose source is missing returns 404. */
 type Sources = Omit<ProbeSources, "metrics"> & Partial<HttpSources>;
 
 /**
@@ -57,7 +57,8 @@ async function route(sources: Sources, request: IncomingMessage, response: Serve
       if (!sources.metrics) return notFound(response);
       if (!requireGet(request, response)) return;
       const { contentType, text } = await sources.metrics();
-      // All concurrent scrapes get the result at the same time, so spread their responses over time slices.
+      // Concurrent scrapes all receive the result at the same time, so spread their responses over event-loop
+      // iterations.
       await requestWork.next();
       send(response, 200, contentType, text);
       return;

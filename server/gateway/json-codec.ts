@@ -7,24 +7,28 @@ import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import { JsonThread, type JsonJobContext } from "./json-thread.ts";
 
 /**
- * The most characters of JSON, or bytes of a response, that are converted on the main thread. This takes a few
- * milliseconds.
+ * The maximum size of a message that is converted on the main thread, in JSON characters for a request and in protobuf
+ * bytes for a response. Converting this much takes a few milliseconds.
  */
 const MAX_INLINE_LENGTH = 16 * 1024;
-/** The most JSON objects that are parsed on the main thread. Each takes a few microseconds. */
+/**
+ * The maximum number of JSON objects in a request that is parsed on the main thread. Each object takes a few
+ * microseconds.
+ */
 const MAX_INLINE_OBJECTS = 512;
-/** The largest response whose JSON, which is a third longer, still fits in a V8 string. */
+/** The maximum protobuf size of a response. Its JSON is a third longer, and must still fit in a V8 string. */
 const MAX_JSON_RESPONSE_BYTES = 384 * 1024 * 1024;
 /**
- * Conversions of at least this length wait for a time slice, because many connections may need one at the same time.
+ * Main-thread conversions of at least this length wait in the shared work queue, because many connections may need a
+ * conversion at the same time.
  */
 const MIN_QUEUED_LENGTH = 1024;
 
 const thread = new JsonThread();
 
 /**
- * Decodes a request from JSON, and passes the memory size of its objects to `onDecoded`. Fault: the text is not a valid
- * request, or is too large.
+ * Decodes a request from JSON, and passes the estimated memory size of the decoded objects to `onDecoded`. Fault: the
+ * text is not a valid request, or is too large.
  */
 export async function decodeRequest(
   { input, decode }: BoundMethod,
@@ -47,8 +51,8 @@ export async function decodeRequest(
 }
 
 /**
- * Converts a response to JSON by way of its protobuf encoding, because some responses exist only as bytes. The caller
- * may modify the response as soon as this returns.
+ * Converts a response to JSON by first encoding it as protobuf, because some responses exist only as bytes. The caller
+ * may modify the response as soon as this function returns.
  */
 export function responseToJson(
   method: BoundMethod,

@@ -14,11 +14,13 @@ import { decodeRequest, encodedResponseToJson } from "./json-codec.ts";
 import { statusJson } from "./status-json.ts";
 
 /**
- * The most request characters that a stream may process in one event-loop iteration. One packet may hold thousands of
- * small requests.
+ * A stream yields to the event loop after it has processed this many characters of requests. One packet may hold
+ * thousands of small requests.
  */
 const MAX_LENGTH_PER_ITERATION = 16 * 1024;
-/** The fixed cost of a request, in characters, in addition to its length. */
+/**
+ * The number of characters that each request counts toward `MAX_LENGTH_PER_ITERATION` in addition to its own length.
+ */
 const REQUEST_OVERHEAD_LENGTH = 256;
 
 /** The input and output of a JSON call, independent of whether HTTP or a WebSocket carries it. */
@@ -58,7 +60,8 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     [record.request, record.requestBytes] = [request, text.length];
     await memory.reserveForHandler(method);
     const response = await memory.runHandler(() => method.handle(request, call));
-    // Do not yield if the budget has space. This response must be charged before the next one checks the budget.
+    // Await only if the call has to wait for memory. Otherwise another call could check the memory budget before this
+    // response is counted in it.
     const encodingReservation = memory.reserveForEncoding(method);
     if (encodingReservation) await encodingReservation;
     requireOpen(memory);
@@ -103,7 +106,7 @@ function requireOpen(memory: CallAccount): void {
   if (memory.isClosed) throw new DomainError("canceled");
 }
 
-/** Returns the first text. An empty body stands for the empty request. */
+/** Returns the first JSON value. If the body is empty, returns an empty string, which decodes to an empty request. */
 async function firstText(texts: AsyncIterable<string>): Promise<string> {
   for await (const text of texts) return text;
   return "";
@@ -119,7 +122,8 @@ async function* decodeRequests(
   { maxReceiveBytes, clock }: JsonCallOptions,
 ): AsyncGenerator<unknown> {
   let largestBytes = 0;
-  // The largest request stays charged, because a loop over the requests keeps the last one alive.
+  // The largest request so far keeps counting toward the call's memory usage, because the handler's loop still
+  // references its last request.
   const chargeRequestMemory = (bytes: number): void => {
     call.memory.charge(Math.max(0, bytes - largestBytes));
     largestBytes = Math.max(bytes, largestBytes);
@@ -160,7 +164,8 @@ async function runCall<T>(
     timedOut.reject(new RpcError(Code.DEADLINE_EXCEEDED, "context deadline exceeded"));
   }
   try {
-    // Timers cannot fire this soon, and a read may complete within the same event-loop iteration.
+    // Time out immediately, because a timer cannot fire in under a millisecond and a read may complete within this
+    // event-loop iteration.
     if (timeoutMs !== undefined && timeoutMs < 1) timeOut();
     const result = await (deadline === undefined ? run() : Promise.race([timedOut.promise, run()]));
     end(Code.OK);

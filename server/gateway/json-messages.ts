@@ -2,8 +2,8 @@ import { create, type DescMessage, fromBinary, fromJson, toBinary, toJson, type 
 import { checkMessage, checkStructure } from "./strict-json.ts";
 
 /**
- * The recursion limit for nested transactions. etcd's operation limit allows 128 levels, and each level takes three
- * messages and lists.
+ * The recursion limit for nested transactions. etcd's operation limit allows 128 nested transactions, and each one adds
+ * three levels of messages and lists.
  */
 const MAX_DEPTH = 1000;
 
@@ -27,7 +27,10 @@ export function protobufToJson(type: DescMessage, bytes: Uint8Array): string {
   );
 }
 
-/** Parses JSON, keeping integers that a `number` would round as strings. A 64-bit field accepts either form. */
+/**
+ * Parses JSON. An integer that is too large for a `number` to hold exactly is returned as a string. A 64-bit field
+ * accepts both numbers and strings.
+ */
 function parseWithExactIntegers(text: string): JsonValue {
   const json = JSON.parse(text) as JsonValue;
   // Check the nesting depth before the reviver runs, because the reviver is recursive.

@@ -4,9 +4,9 @@ import { Code, RpcError } from "../rpc/status.ts";
 const WHITESPACE: ReadonlySet<string> = new Set(" \t\r\n");
 const QUOTE_OR_ESCAPE = /["\\]/g;
 /**
- * The most opening brackets and commas in one value. The parser creates an object for each before the message's own
- * object limit can be checked (`proto/message-scan`), and three million of them use 600 MiB. A transaction with 50,000
- * operations needs half of this limit.
+ * The maximum number of opening brackets and commas in one value. The JSON parser creates an object for each of them
+ * before the protobuf object limit (`proto/message-scan`) can be checked, and three million objects use 600 MiB. A
+ * transaction with 50,000 operations needs half of this limit.
  */
 const MAX_DELIMITERS = 500_000;
 
@@ -70,8 +70,8 @@ export class JsonSplitter {
   }
 
   /**
-   * Returns the buffered text. At the end of the input, this is either an unterminated value, such as a number, or a
-   * truncated one.
+   * Returns the buffered text. At the end of the input, this is either a value that has no closing delimiter, such as a
+   * number, or a truncated value.
    */
   bufferedText(): string {
     return this.#parts.join("").trim();

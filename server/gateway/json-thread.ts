@@ -4,7 +4,7 @@ import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Heap } from "../base/heap.ts";
 
-/** The same module is TypeScript in the repository and JavaScript when built. */
+/** The worker's module, which is a TypeScript file in the repository and a JavaScript file in the build. */
 const WORKER_FILE = new URL(
   import.meta.url.endsWith(".ts") ? "./json-thread-worker.ts" : "./json-thread-worker.js",
   import.meta.url,
@@ -28,12 +28,16 @@ interface QueuedJob {
   readonly context: JsonJobContext | undefined;
   readonly job: JsonJob;
   readonly completion: PromiseWithResolvers<JsonResult>;
-  /** The job with the earliest due time runs next. */
+  /**
+   * The job's priority: the time at which it was queued, plus a delay that grows with its size. The job with the
+   * earliest value runs next.
+   */
   readonly dueMs: number;
 }
 
 /**
- * How far each byte or character postpones a job's due time. This is about fifty times as long as its conversion takes.
+ * The delay that each byte or character adds to a job's `dueMs`. It is about fifty times the time needed to convert
+ * that byte.
  */
 const DELAY_PER_BYTE_MS = 1 / 1000;
 
@@ -89,7 +93,8 @@ export class JsonThread {
     worker.on("message", (result: JsonResult) => {
       this.#finishCurrent().resolve(result);
     });
-    // The worker ran out of memory. The current job fails, and the next job starts a new worker.
+    // The worker has failed, typically because it ran out of memory. The current job fails, and the next job starts a
+    // new worker.
     worker.on("error", (error) => {
       this.#worker = undefined;
       this.#finishCurrent().reject(error);

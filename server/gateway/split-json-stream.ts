@@ -8,8 +8,8 @@ import { JsonSplitter } from "./json-splitter.ts";
  */
 const JSON_EXPANSION_FACTOR = 4;
 /**
- * Pieces of at least this length wait for a time slice, because hundreds of connections may each deliver megabytes at
- * once.
+ * Pieces of at least this length wait in the shared work queue before they are scanned, because hundreds of connections
+ * may each deliver megabytes at once.
  */
 const MIN_QUEUED_LENGTH = 4 * 1024;
 /** The characters that are scanned in one time slice. A WebSocket message arrives as one piece, however long it is. */
@@ -18,8 +18,11 @@ const SLICE_LENGTH = 16 * 1024;
 const STRING_OVERHEAD_BYTES = 64;
 
 /**
- * Yields the JSON values in a text that arrives in pieces. The peak memory stays charged, because loops keep their last
- * piece and value alive, and a substring keeps its whole string alive. Fault: a value is too long.
+ * Yields the JSON values in a text that arrives in pieces. Fault: a value is too long or has too many elements.
+ *
+ * The peak size of the buffered text counts toward the call's memory usage until the call finishes. It is not released
+ * earlier, because loops still reference their last piece and value, and a substring keeps its whole parent string in
+ * memory.
  */
 export async function* splitJsonStream(
   pieces: AsyncIterable<string>,

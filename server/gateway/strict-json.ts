@@ -33,8 +33,8 @@ export function checkStructure(text: string): void {
 }
 
 /**
- * Returns the position after the string that begins at `start`. A regular expression would use stack space for every
- * character or escape.
+ * Returns the position after the string that begins at `start`. It avoids a regular expression, which would use stack
+ * space for every character or escape.
  */
 function stringEnd(text: string, start: number): number {
   for (let quote = text.indexOf('"', start + 1); quote >= 0; quote = text.indexOf('"', quote + 1)) {

@@ -7,7 +7,10 @@ const MAX_CONTROL_BYTES = 125;
 const FIN = 0x80;
 const RESERVED = 0x70;
 const MASKED = 0x80;
-/** The first two bytes hold the payload length, or indicate the size of the extended length field. */
+/**
+ * The size of the shortest frame header. These two bytes hold the payload length, or indicate the size of the extended
+ * length field.
+ */
 const MIN_FRAME_BYTES = 2;
 
 /** A message from the client. */
@@ -32,7 +35,7 @@ export class FrameReader {
   #chunks: Buffer[] = [];
   #length = 0;
   #neededBytes = MIN_FRAME_BYTES;
-  /** The payload so far of a fragmented message. */
+  /** The payload received so far for a fragmented message. */
   #fragments: Buffer | undefined;
   #fragmentBytes = 0;
 

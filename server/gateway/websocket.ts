@@ -48,7 +48,8 @@ export function acceptWebSocket(
 }
 
 /**
- * Returns the headers that a method may see: the origin, the referer, and a token from the cookie or the subprotocol.
+ * Returns the headers that are passed to the gRPC method: the origin, the referer, and a token from the cookie or the
+ * subprotocol.
  */
 export function webSocketCallHeaders({ headers }: IncomingMessage): IncomingHttpHeaders {
   const { origin, referer, cookie = "", "sec-websocket-protocol": protocol } = headers;
@@ -68,7 +69,7 @@ class Connection implements WebSocketConnection {
   readonly #frames: FrameReader;
   readonly #onOverhead: WebSocketOptions["onOverhead"];
   #isClosed = false;
-  /** Whether the method has fallen behind in reading the received messages. */
+  /** Whether the queue of received messages is full, because the gRPC method reads them too slowly. */
   #isQueueFull = false;
 
   constructor(socket: Duplex, head: Buffer, { maxMessageBytes, onOverhead }: WebSocketOptions) {
@@ -80,8 +81,8 @@ class Connection implements WebSocketConnection {
       this.#updateBackpressure();
     };
     this.texts = new Readable({ objectMode: true, read: resumeReading });
-    // The method has stopped reading. Keep reading the socket and drop further messages, so that pings and the client's
-    // disconnect are still seen.
+    // When `texts` closes, the gRPC method has stopped reading. Keep reading the socket and drop further messages, so
+    // that pings and the client's disconnect are still detected.
     this.texts.once("close", resumeReading);
     socket.on("drain", () => {
       this.#updateBackpressure();
@@ -95,7 +96,7 @@ class Connection implements WebSocketConnection {
     socket.once("close", () => {
       this.texts.push(null);
     });
-    // An earlier GET on this connection may have enabled `allowHalfOpen`.
+    // Close explicitly when the input ends, because an earlier GET on this connection may have enabled `allowHalfOpen`.
     socket.once("end", () => this.close());
     if (head.length > 0) this.#onData(head);
   }
@@ -133,7 +134,10 @@ class Connection implements WebSocketConnection {
     else this.#socket.once("close", run);
   }
 
-  /** Pauses the socket while the method is behind or the client is not reading its output, such as pongs. */
+  /**
+   * Pauses the socket while the queue of received messages is full, or while the client is not reading the server's
+   * output, such as pongs.
+   */
   #updateBackpressure(): void {
     if (this.#isQueueFull || this.#socket.writableNeedDrain) this.#socket.pause();
     else this.#socket.resume();

@@ -5,14 +5,14 @@ import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
 const GRPC_CONTENT_TYPE = "application/grpc";
 /**
- * The most characters of a header that an error message quotes. With HPACK, one byte on the wire can stand for
- * thousands.
+ * The maximum number of characters of a header value that an error message quotes. With HPACK, one byte on the wire can
+ * expand to thousands of characters.
  */
 const MAX_QUOTED_LENGTH = 256;
 
 /**
- * Checks whether a request is a gRPC call. A suffix of the content type names a codec, and is ignored because there is
- * only one.
+ * Checks whether a request is a gRPC call. A content type suffix such as `+proto` names a codec. The suffix is ignored,
+ * because the server has only one codec.
  */
 export function isGrpcRequest(headers: RequestHeaders): boolean {
   const type = headers.get("content-type") ?? "";
@@ -24,7 +24,10 @@ export function isGrpcRequest(headers: RequestHeaders): boolean {
   );
 }
 
-/** The method that a client requests, or a refusal with grpc-go's message and HTTP status. */
+/**
+ * The result of parsing a call's headers: either the requested method and timeout, or a refusal with grpc-go's error
+ * message and HTTP status.
+ */
 export type CallRequest =
   | { readonly method: BoundMethod; readonly timeoutMs: number | undefined }
   | { readonly refusal: Status; readonly httpStatus: number };

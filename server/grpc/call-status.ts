@@ -12,14 +12,14 @@ export const RESPONSE_HEADERS: readonly HeaderField[] = frequentFields(headerFie
 const OK_TRAILERS: readonly HeaderField[] = frequentFields(OK);
 
 /**
- * The longest status message that is sent. A message may quote the request, and clients accept only a few kilobytes of
- * trailers.
+ * The maximum number of characters of a status message that are sent. A message may quote the request, and clients
+ * accept only a few kilobytes of trailers.
  */
 const MAX_MESSAGE_LENGTH = 4096;
 
 const utf8 = new TextEncoder();
 
-/** The HTTP/2 trailers that carry a call's final status. */
+/** Returns the HTTP/2 trailers that carry a call's final status. */
 export function trailersOf({ code, message }: Status): readonly HeaderField[] {
   if (code === Code.OK) return OK_TRAILERS;
   return [

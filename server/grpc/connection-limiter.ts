@@ -5,14 +5,15 @@ import { underlyingSocket } from "./underlying-socket.ts";
 export class ConnectionLimiter {
   readonly max: number;
   readonly #onFull: () => void;
-  /** The connections that are not trusted yet, oldest first. Set only with `prefersTrusted`. */
+  /** The connections that have not been passed to `trust`, oldest first. Undefined unless `prefersTrusted` is set. */
   readonly #untrusted: Set<Socket> | undefined;
   #openCount = 0;
   #isFull = false;
 
   /**
-   * `onFull` runs for the first of a series of rejected connections. With `prefersTrusted`, the limiter closes the
-   * oldest untrusted connection instead of the new one, so that idle unauthenticated clients cannot lock others out.
+   * `onFull` runs when a new connection first exceeds the limit. It can run again once fewer than half of the slots
+   * have been in use. With `prefersTrusted`, the limiter closes the oldest untrusted connection instead of the new one,
+   * so that idle unauthenticated clients cannot lock others out.
    */
   constructor(max: number, onFull: () => void, { prefersTrusted = false } = {}) {
     this.max = max;

@@ -4,8 +4,8 @@ import { plainBytes } from "../base/bytes.ts";
 import { Semaphore } from "../scheduling/semaphore.ts";
 
 /**
- * How many messages are decompressed at a time, for all clients together. A message may grow a thousandfold, and zlib
- * uses the same thread pool as the WAL.
+ * The maximum number of messages that are decompressed at a time, across all clients. A message may grow a
+ * thousandfold, and zlib uses the same thread pool as the WAL.
  */
 const MAX_CONCURRENT = 2;
 

@@ -10,8 +10,8 @@ import { after } from "../timers/after.ts";
 const FIRST_BYTES_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * The error message for a client that closes a new TLS connection. Members do this when they reject the names in a
- * certificate, because they cannot send an alert.
+ * The error message for a client that closes a new TLS connection before sending data. A cluster member does this when
+ * it rejects the names in the server's certificate, because it cannot send a TLS alert.
  */
 export const TLS_CLOSED_MESSAGE =
   "the connection was closed during or right after the TLS handshake without any data; " +
@@ -19,8 +19,9 @@ export const TLS_CLOSED_MESSAGE =
   "that it does not accept this server's certificate";
 
 /**
- * Reads a connection's first bytes until `isEnough` accepts them, and then puts them back. Resolves to undefined if the
- * connection closes or times out. Rejects if the connection fails, or if a TLS connection closes before sending them.
+ * Reads a connection's first bytes until `isEnough` returns true, and then pushes them back into the stream. Resolves
+ * to undefined on a timeout, or if a plaintext connection closes first. Rejects if the connection fails, or if a TLS
+ * connection closes first.
  */
 export function peekFirstBytes(
   socket: Socket,

@@ -17,7 +17,10 @@ import type { HandledStream } from "./request-handler.ts";
 /** The metadata key under which etcd clients send their API version with every call. */
 const CLIENT_VERSION_KEY = "client-api-version";
 
-/** Once a connection has more unsent bytes than this, even its small responses are charged to the memory budget. */
+/**
+ * A connection with more unsent response bytes than this is behind (see `hasSendBacklog`). Even its small responses then
+ * count toward the server's memory budget for responses.
+ */
 const MAX_BACKLOG_BYTES = 256 * 1024;
 
 const DEADLINE_EXCEEDED_STATUS: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
@@ -42,7 +45,10 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   isCancelled = false;
   protected readonly caller: Caller;
   protected readonly stream: HandledStream;
-  /** Set only for a unary call, from the arrival of its request until it ends. */
+  /**
+   * The request and response details that are passed to `onCallEnd`. Set only for a unary call, from the arrival of its
+   * request until the call ends.
+   */
   protected record: CallRecord | undefined;
   readonly #headers: RequestHeaders;
   readonly #deadline: RunningTimer | undefined;
@@ -56,7 +62,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
 
   protected abstract readonly method: BoundMethod;
 
-  /** `ownBytes` is the fixed memory cost of an open call of this kind. */
+  /** `overheadBytes` is the fixed amount of memory that an open call of this kind uses. */
   constructor({ caller, stream, headers, timeoutMs }: IncomingCall, overheadBytes: number) {
     this.memory = caller.session.openCall(overheadBytes + headers.size);
     this.caller = caller;
@@ -123,7 +129,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   }
 
   /**
-   * Discards request messages that are still queued, because no account would cover their memory once the call has
+   * Discards request messages that are still queued, because their memory would not be tracked once the call has
    * finished.
    */
   protected abstract dropInput(): void;
@@ -131,7 +137,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   #finish(): void {
     this.#isFinished = true;
     this.dropInput();
-    // An aborted call stays in memory until its last responses have been sent.
+    // If responses are still queued, the call's memory account stays open until they have been sent.
     if (this.stream.queuedBytes === 0) this.memory.close();
     const callbacks = this.#onFinished ?? [];
     this.#onFinished = undefined;
@@ -159,7 +165,10 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.cancelWithStatus(statusOf(error) ?? decodeErrorStatus);
   }
 
-  /** Runs the handler under the client guard, so that a bug in it or in its asynchronous work ends only this call. */
+  /**
+   * Runs the handler inside an error boundary (`guard`), so that a bug in the handler or in its asynchronous work fails
+   * only this call.
+   */
   protected begin(handle: () => void | Promise<void>): void {
     if (this.isCancelled || this.#isEnded) return;
     this.#startMs = performance.now();
@@ -187,7 +196,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     session.flushSoon();
   }
 
-  /** Ends the call with a status. Only the first status counts. */
+  /** Ends the call with a status. Does nothing if the call has already ended. */
   protected end(status: Status): void {
     if (this.#isEnded) return;
     this.#isEnded = true;

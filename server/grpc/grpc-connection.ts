@@ -21,7 +21,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   readonly options: GrpcServerOptions;
   readonly host: string;
   readonly remote: string;
-  /** Runs a task under the client guard, so that a bug in it closes only this connection. */
+  /** Runs a task inside an error boundary (`options.guard`), so that a bug in the task closes only this connection. */
   readonly guarded: (task: () => void) => void;
   readonly #calls: CallTable;
   #commonName: string | undefined;

@@ -24,13 +24,15 @@ export interface GrpcServerOptions {
   readonly accounts?: SocketAccounts | undefined;
   /** Reports bugs, and confines each one to the call in which it occurred. */
   readonly guard: ClientGuard;
-  /** `clientVersion` is the API version in the client's metadata, if there is one. */
+  /**
+   * Called when a call's handler starts. `clientVersion` is the API version in the client's metadata, if there is one.
+   */
   readonly onCallStart?: (method: BoundMethod, clientVersion: string | undefined) => void;
   readonly onCallEnd?: (method: BoundMethod, code: Code, durationMs: number, record?: CallRecord) => void;
   /** Called when a request message has arrived. */
   readonly onReceived?: (method: BoundMethod, bytes: number) => void;
-  /** Called when a response message is sent. The objects that it was encoded from will soon be garbage. */
+  /** Called when a response message is sent. The objects from which it was encoded can soon be garbage collected. */
   readonly onSent?: (method: BoundMethod, bytes: number) => void;
-  /** Called with the size of a response buffer that will not be reused. */
+  /** Called with the size of a response buffer that will not be reused and is left to the garbage collector. */
   readonly onGarbage?: (bytes: number) => void;
 }

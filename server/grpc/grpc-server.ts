@@ -10,7 +10,9 @@ import { SocketAccounts } from "./socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes, which applies to etcd's client port with TLS. */
 const MAX_HEADER_LIST_BYTES = 1024 * 1024;
-/** The flow-control window of a stream: how far a client may send ahead of the method that reads its requests. */
+/**
+ * The flow-control window of a stream: the number of bytes that a client may send before the method has consumed them.
+ */
 const STREAM_WINDOW_BYTES = 256 * 1024;
 
 /** Serves gRPC methods over HTTP/2, on sockets that a listener provides. */
@@ -25,7 +27,7 @@ export class GrpcServer {
   readonly #accounts: SocketAccounts;
   readonly #calls: CallTable;
   readonly #connections = new Set<GrpcConnection>();
-  /** Runs while there are connections. */
+  /** The one-second timer that drives the connections' timeouts. It runs only while there are connections. */
   #tickTimer: RunningTimer | undefined;
   #isStopping = false;
   #onAllClosed: () => void = () => undefined;

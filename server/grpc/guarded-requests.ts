@@ -5,8 +5,8 @@ import type { ClientGuard } from "../ports/client-guard.ts";
 export type HttpResponder = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
 /**
- * Wraps a handler in the client guard. A bug results in a 500 response. Errors from a client that disconnects are
- * ignored.
+ * Wraps a handler in an error boundary (`guard`). If the handler throws, the client gets a 500 response, or the
+ * response is aborted if its headers were already sent. Errors caused by a client that disconnects are ignored.
  */
 export function guardRequests(guard: ClientGuard, respond: HttpResponder): RequestListener {
   return (request, response) => {

@@ -12,8 +12,8 @@ import type { SocketAccounts } from "./socket-accounts.ts";
 /** Go's DefaultMaxHeaderBytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
 /**
- * Requests with more headers are refused. A megabyte of empty headers would use ten times that on the heap and take 100
- * ms.
+ * Requests with more headers than this are refused. A megabyte of empty headers would use ten megabytes of heap and
+ * take 100 ms to parse.
  */
 const MAX_HEADERS = 4096;
 /** A client may take this long to send its headers (etcd's ReadHeaderTimeout). */
@@ -57,7 +57,7 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
   http1.maxHeadersCount = MAX_HEADERS;
   enableTimeoutChecks(http1);
   http1.prependListener("connection", paceInput);
-  // Without a `data` listener, Node's parser bypasses the stream, and therefore the pacing.
+  // Without a `data` listener, Node's parser reads directly from the socket's handle, which would bypass `paceInput`.
   http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
   if (accounts) trackRequestMemory(http1, accounts);
   const http2 = new GrpcServer([], {
@@ -73,8 +73,8 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
 }
 
 /**
- * Lets a GET complete after its client has half-closed the connection, as `nc` does in a probe. For any other method, a
- * half-close counts as a disconnect and cancels the call, as in etcd.
+ * Lets a GET complete after its client has half-closed the connection, as `nc` does in a health probe. For any other
+ * method, a half-close counts as a disconnect and cancels the call, as in etcd.
  */
 function withHalfClose(handler: RequestListener): SerialRequestHandler {
   return (request, response, hasNext) => {
@@ -87,12 +87,16 @@ function withHalfClose(handler: RequestListener): SerialRequestHandler {
   };
 }
 
-/** Charges input to the client's memory account from when it is read until its response is complete. */
+/**
+ * Counts each request's bytes toward its client's memory usage, from the time they are read until the response is
+ * complete.
+ */
 function trackRequestMemory(server: HttpServer, accounts: SocketAccounts): void {
   server.on("connection", (socket: Socket) => accounts.trackHttp1Buffers(socket));
   server.on("request", (request, response) => {
     const { socket } = request;
-    // The headers need their own account, because the end of the previous request clears the socket's count.
+    // The headers are counted separately, because the socket's count of buffered input is reset when the previous
+    // request ends.
     const headerAccount = accounts.openCall(socket);
     headerAccount.charge(estimateHeaderBytes(request) + UNARY_CALL_BYTES);
     response.once("close", () => {

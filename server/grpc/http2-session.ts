@@ -13,7 +13,10 @@ import { after } from "../timers/after.ts";
 import { eventLoop } from "../timers/event-loop.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
-/** The most requests, or parts of requests, that one connection may process in one event-loop iteration. */
+/**
+ * The maximum number of requests, or parts of requests, that one connection processes before it yields to other
+ * connections.
+ */
 const MAX_EVENTS_PER_ITERATION = 64;
 /**
  * How long a ping's ACK may wait, so that it can share a write with a response. grpc-go pings after every response to
@@ -32,8 +35,8 @@ export interface Http2SessionOptions<Owner> {
   readonly limits: ConnectionLimits;
   readonly events: RequestEvents<Owner>;
   /**
-   * Runs a task under the client guard, so that a bug in it closes only this connection, regardless of what triggered
-   * the task.
+   * Runs a task inside an error boundary, so that a bug in the task closes only this connection, regardless of what
+   * triggered the task.
    */
   readonly guarded: (task: () => void) => void;
   readonly accounts: SocketAccounts;
@@ -73,7 +76,8 @@ export class Http2Session<Owner> implements ScheduledConnection {
     this.#account = accounts.forSocket(socket);
     this.streams.sender.maxCountedBytes = accounts.memory.maxBytesCountedPerResponse;
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    // Deferred, because a client that reads quickly would otherwise keep this event-loop iteration from ending.
+    // The flush is deferred, because a client that reads quickly would otherwise keep this event-loop iteration from
+    // ending.
     socket.on("drain", () => this.flushSoon());
     // As in Go, a client that half-closes its socket gets no more responses.
     socket.on("end", () => this.#close());
@@ -86,14 +90,16 @@ export class Http2Session<Owner> implements ScheduledConnection {
     return this.streams.sender.queuedBytes;
   }
 
-  /** Opens the memory account of a request, with an initial charge of `bytes`. */
+  /**
+   * Opens an account that tracks one request's memory as part of the connection's total. The account starts at `bytes`.
+   */
   openCall(bytes: number): CallAccount {
     const account = new CallAccount(this.#memory, this.#account);
     account.charge(bytes);
     return account;
   }
 
-  /** Call this after writing to `streams`. The output is sent at the end of this event-loop iteration. */
+  /** Schedules a flush at the end of this event-loop iteration. Call this after writing to `streams`. */
   flushSoon(): void {
     if (this.streams.sender.queueMemoryBytes > this.#account.unsentBytes) this.#updateAccount();
     if (this.#isFlushScheduled) return;
@@ -101,7 +107,7 @@ export class Http2Session<Owner> implements ScheduledConnection {
     setImmediate(flush, this);
   }
 
-  /** Called once a second. */
+  /** Advances the connection's timeouts. Call this once a second. */
   tick(): void {
     this.#connection.tick();
     if (this.#connection.hasOutput || this.#connection.isFinished) this.flushSoon();
@@ -151,7 +157,10 @@ export class Http2Session<Owner> implements ScheduledConnection {
     else if (this.#connection.hasOutput) this.flushSoon();
   }
 
-  /** Processes this connection's share of input for one event-loop iteration. Returns true if input remains. */
+  /**
+   * Processes input until it is used up, or until the connection reaches its event limit or time limit. Returns true if
+   * input may remain.
+   */
   #processInput(startMs: number): boolean {
     this.isExpensive = false;
     for (let events = 0; events < MAX_EVENTS_PER_ITERATION && !this.isExpensive; events++) {
@@ -162,8 +171,8 @@ export class Http2Session<Owner> implements ScheduledConnection {
   }
 
   /**
-   * Schedules a flush for output that can wait. Usually a response is sent first, but the timer is not canceled then,
-   * because that would cost as much as it saves.
+   * Schedules a delayed flush for a ping ACK. Usually a response flushes the ACK earlier. The timer is not canceled in
+   * that case, because canceling it costs as much as letting it fire.
    */
   #flushLater(): void {
     if (this.#isDelayedFlushScheduled) return;
@@ -191,8 +200,9 @@ export class Http2Session<Owner> implements ScheduledConnection {
   };
 
   /**
-   * Updates the connection's memory account. The unsent bytes in a full socket may be the end of a large response, and
-   * they keep all of that response in memory.
+   * Reports the connection's buffered input and output to its memory account. While the socket's buffer is full, the
+   * reported output does not decrease: the unsent bytes may be the end of a large response, and they keep that whole
+   * response in memory.
    */
   #updateAccount(): void {
     const { socket } = this;
@@ -239,8 +249,8 @@ export class Http2Session<Owner> implements ScheduledConnection {
 }
 
 /**
- * The callback of the last write that references pooled buffers: it returns them to the pool. After a failed write they
- * are not returned, because they may still be in use.
+ * Creates the callback for the last write that references pooled buffers. The callback returns the buffers to the pool.
+ * After a failed write it does not, because they may still be in use.
  */
 function releaseAfterWrite(pooledBuffers: readonly Uint8Array[]): (error?: Error | null) => void {
   return (error) => {
@@ -248,7 +258,7 @@ function releaseAfterWrite(pooledBuffers: readonly Uint8Array[]): (error?: Error
   };
 }
 
-/** Shared by all sessions, so that scheduling a flush allocates no closure. */
+/** Flushes a session. All sessions share this function, so that scheduling a flush allocates no closure. */
 function flush(session: { flushNow(): void }): void {
   session.flushNow();
 }

@@ -1,6 +1,6 @@
 import net, { type BoundSocket } from "node:net";
 
-/** Where a listener binds: a port of an address, or a socket in the file system. */
+/** The address that a listener binds to: a host and port, or the path of a Unix socket. */
 export type ListenTarget =
   { readonly host: string; readonly port: number; readonly reusePort?: boolean } | { readonly path: string };
 
@@ -17,8 +17,9 @@ export function listenTarget(
 }
 
 /**
- * Returns the argument for `listen`. An IPv4 address is bound here, because `listen` would first look it up and compile
- * its IPv6 pattern, which adds 12 ms to startup. Node versions other than the pinned one may lack `BoundSocket`.
+ * Returns the argument for `listen`. An IPv4 address is bound here, because `listen` would first look up the address
+ * and compile Node's regular expression for IPv6, which adds 12 ms to startup. Node versions other than the pinned one
+ * may lack `BoundSocket`.
  */
 export function bindIfIpv4(target: ListenTarget): ListenTarget | BoundSocket {
   if (!("host" in target && net.isIPv4(target.host) && "BoundSocket" in net)) return target;

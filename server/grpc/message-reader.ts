@@ -3,7 +3,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 
 /** The size of a gRPC message prefix: one byte for the compression flag and four for the length. */
 export const PREFIX_BYTES = 5;
-/** Shorter parts are copied, because a view would keep its whole chunk in memory. */
+/** Parts shorter than this are copied, because a view would keep the whole chunk of socket input in memory. */
 const MIN_VIEW_BYTES = 4096;
 /**
  * Copied parts share buffers of up to this size. A one-byte part in its own buffer would use a hundred times its size.
@@ -63,8 +63,8 @@ export class MessageReader {
   }
 
   /**
-   * Copies a part to the end of the last buffer, or into a new one. A new buffer is sized by the data held so far,
-   * because more small parts may follow.
+   * Copies a part to the end of the last buffer, or into a new buffer if it does not fit. The size of a new buffer
+   * grows with the amount of buffered data, because more small parts may follow.
    */
   #appendCopy(part: Uint8Array): void {
     const last = this.#parts.at(-1);
@@ -82,8 +82,8 @@ export class MessageReader {
   }
 
   /**
-   * Returns the bytes needed to complete the current message, including its prefix, or the prefix size if the length is
-   * not known yet.
+   * Returns the total size of the current message, including its prefix. Returns the size of the prefix if the message
+   * length is not known yet.
    */
   #neededBytes(): number {
     const [first] = this.#parts;

@@ -3,29 +3,38 @@ import { Fifo } from "../base/fifo.ts";
 import { bufferedInput } from "../ports/buffered-input.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 
-/** The input that is delivered without delay in one event-loop iteration, per socket and for all sockets together. */
+/**
+ * The number of input bytes that are delivered without delay in one event-loop iteration, for each socket and for all
+ * sockets together. Input beyond these budgets is delayed.
+ */
 const SOCKET_BUDGET_BYTES = 4096;
 const TOTAL_BUDGET_BYTES = 64 * 1024;
 /** The size of each slice of delayed input. */
 const SLICE_BYTES = 8192;
-/** The minimum cost of a chunk. With TLS, every byte can arrive as its own chunk. */
+/**
+ * Each chunk counts as at least this many bytes toward the budgets. With TLS, every byte can arrive as its own chunk.
+ */
 const MIN_CHUNK_COST_BYTES = 256;
 
 const usedBytesBySocket = new Map<Readable, number>();
 let totalUsedBytes = 0;
 
 /**
- * Delivers a socket's input in slices, spread over event-loop iterations. Node reads up to 2 MiB from a socket at a
- * time, and an HTTP/1.1 or WebSocket parser cannot stop within a chunk. With six-byte chunks or pings, that takes a
- * second. The pacing sits below the stream, because Node's server resumes a paused stream at will. Call this before any
- * `data` listener is added.
+ * Delivers a socket's input in slices, spread over event-loop iterations. Call this before any `data` listener is
+ * added.
+ *
+ * Node reads up to 2 MiB from a socket at a time, and an HTTP/1.1 or WebSocket parser cannot stop in the middle of a
+ * chunk. If that input consists of six-byte body chunks or pings, parsing it blocks the event loop for a second.
+ *
+ * This function overrides the stream's `push` and `_read` instead of pausing the stream, because Node's HTTP server can
+ * resume a paused stream at any time.
  */
 export function paceInput(socket: Readable): void {
   const unread = takeUnread(socket);
   const push = socket.push.bind(socket);
   // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
   const read = socket._read.bind(socket);
-  /** Null is the end of the input. */
+  /** The chunks that have not been delivered yet. A `rest` of null marks the end of the input. */
   const delayedChunks = new Fifo<{ rest: Uint8Array | null }>();
   let isScheduled = false;
 
@@ -58,8 +67,8 @@ export function paceInput(socket: Readable): void {
 }
 
 /**
- * Removes and returns the input that was buffered during protocol detection. If the input has ended, it is left in
- * place, because it could not be pushed again.
+ * Removes and returns the input that was buffered during protocol detection, if it exceeds the socket's budget. If the
+ * stream has ended, the input is left in place, because it could not be pushed again.
  */
 function takeUnread(socket: Readable): Uint8Array | null {
   // oxlint-disable-next-line no-underscore-dangle -- `readableEnded` is true only once all has been read

@@ -7,7 +7,7 @@ import { decompress } from "./decompress.ts";
 
 /** The receiver of a call's request messages. */
 export interface MessageEvents {
-  /** The account that the body is charged to until its messages are delivered. */
+  /** Tracks the call's memory usage. The bytes of the body are counted there until their messages are delivered. */
   readonly memory: Pick<CallMemory, "charge">;
   readonly onMessage: (message: Uint8Array) => void;
   /** Called after the last message. `error` is set if the body ended because of an invalid message. */
@@ -23,7 +23,9 @@ const SLICE_BYTES = 8 * 1024;
 /** The memory overhead of a queued message. */
 export const MESSAGE_OVERHEAD_BYTES = 256;
 
-/** The memory overhead of a queued step. Even a one-byte frame creates one. */
+/**
+ * The memory overhead of a step, which is a callback queued in `#pendingSteps`. Even a one-byte frame can add a step.
+ */
 const STEP_OVERHEAD_BYTES = 512;
 
 /** Splits a call's body into messages, and decompresses those that are compressed. */
@@ -33,14 +35,14 @@ export class RequestMessages {
   readonly #events: MessageEvents;
   readonly #reader: MessageReader;
   /**
-   * The chain of queued steps, which keeps events in order while one of them waits. If it is undefined, events are
-   * delivered synchronously, within the connection's time budget.
+   * The promise chain of queued steps. It keeps the callbacks in order while a message waits for decompression or for a
+   * time slice. If it is undefined, the callbacks run synchronously, as part of the connection's own input processing.
    */
   #pendingSteps: Promise<void> | undefined;
   #sliceBytes = 0;
   #hasEnded = false;
   #cancelWait: (() => void) | undefined;
-  /** After an error, the rest of the body cannot be split into messages. */
+  /** Whether a message prefix was invalid. After that, the rest of the body cannot be split into messages. */
   #hasFramingError = false;
 
   /** `encoding` is the value of the `grpc-encoding` header. */
@@ -72,7 +74,7 @@ export class RequestMessages {
     this.#runInOrder(() => this.#end(truncationError));
   }
 
-  /** Drops the queued messages when the call finishes, because no account covers their memory after that. */
+  /** Drops the queued messages. Call this when the call finishes, because their memory is not tracked after that. */
   close(): void {
     this.#hasEnded = true;
     this.#cancelWait?.();
@@ -110,7 +112,10 @@ export class RequestMessages {
     this.#events.onMessage(message);
   }
 
-  /** Returns errors instead of throwing them, so that they are reported in order with the messages. */
+  /**
+   * Decompresses a message. Errors are returned instead of thrown, so that they are reported in order with the
+   * messages.
+   */
   async #decompress(message: Uint8Array): Promise<Uint8Array | RpcError | undefined> {
     const encoding = this.#encoding;
     if (encoding === "identity")

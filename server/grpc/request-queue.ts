@@ -4,7 +4,8 @@ import { Fifo } from "../base/fifo.ts";
 /** The number of queued requests at which backpressure is applied to the client. */
 const MAX_QUEUED_REQUESTS = 64;
 /**
- * The most requests that a handler receives in one event-loop iteration. One frame may hold thousands of small ones.
+ * The maximum number of requests that a handler receives in one event-loop iteration. One frame may hold thousands of
+ * small requests.
  */
 const MAX_REQUESTS_PER_ITERATION = 64;
 

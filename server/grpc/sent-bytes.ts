@@ -5,7 +5,10 @@ interface WithHandle {
   readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
 }
 
-/** The bytes that the kernel has accepted. A socket's public counters advance only when a whole write is done. */
+/**
+ * Returns the number of bytes that the kernel has accepted for sending. It reads the socket's internal handle, because
+ * the public counters advance only when a whole write is done.
+ */
 export function sentBytes(socket: Socket): number {
   const { _handle: handle } = underlyingSocket(socket) as WithHandle;
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;

@@ -7,8 +7,8 @@ import { sentBytes } from "./sent-bytes.ts";
 /** When this many requests are queued on a connection, the server stops reading from it. */
 const MAX_QUEUED_REQUESTS = 64;
 /**
- * A paused connection is closed if it sends nothing for this long. While it is paused, a disconnect cannot be detected,
- * and a queue behind a watch never advances.
+ * A paused connection is closed if the server has sent nothing on it for this long. The server cannot detect a
+ * disconnect while the connection is paused, and requests that are queued behind a watch would wait forever.
  */
 const STALL_TIMEOUT_MS = 5 * 60 * 1000;
 
@@ -19,8 +19,8 @@ const STALL_TIMEOUT_MS = 5 * 60 * 1000;
 export type SerialRequestHandler = (request: IncomingMessage, response: ServerResponse, hasNext: () => boolean) => void;
 
 /**
- * Handles pipelined HTTP/1.1 requests one at a time, as Go's server does. It yields to the event loop between them,
- * because one packet may hold a thousand.
+ * Handles pipelined HTTP/1.1 requests one at a time, as Go's server does. It yields to the event loop between requests,
+ * because one packet may hold a thousand of them.
  */
 export function serializeRequests(handler: SerialRequestHandler): RequestListener {
   const queues = new WeakMap<Socket, PipelineQueue>();

@@ -16,14 +16,17 @@ const BACKLOG = 4096;
 const HTTP2_PREFACE_START = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE_RECORD = 0x16;
-/** The measured number of copies of each byte of an unfinished handshake, in our buffers and in OpenSSL's. */
+/**
+ * Each byte of an unfinished handshake is kept in memory this many times, in this server's buffers and in OpenSSL's.
+ * The number was measured.
+ */
 const HANDSHAKE_COPIES = 4;
 
 /** The listening side of TLS. */
 export interface ListenerTls {
   /**
-   * Starts a handshake. Each later chunk of handshake input waits for `waitForTimeSlice`, which receives its size. The
-   * returned socket emits "secure" when the handshake is complete.
+   * Starts a handshake. Before each later chunk of handshake input is processed, `waitForTimeSlice` is called with the
+   * chunk's size and awaited. The returned socket emits "secure" when the handshake is complete.
    */
   accept(
     rawSocket: Socket,
@@ -38,8 +41,8 @@ export interface ListenerTls {
 }
 
 /**
- * The handlers that a connection is passed to once its protocol is known. The bytes read for detection are put back
- * first.
+ * The handlers that receive a connection once its protocol is known. The bytes that were read to detect the protocol
+ * are first pushed back into the socket.
  */
 export interface Protocols {
   /** Confines a bug to the connection whose work caused it. */
@@ -64,7 +67,10 @@ export class SharedListener {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();
   readonly #handshakeQueue = new WorkQueue(eventLoop, HANDSHAKES);
-  /** New connections do not wait in `requestWork`, so that a flood of requests cannot keep peers or clients from connecting. */
+  /**
+   * Spreads the setup of new connections over event-loop iterations. This queue is separate from `requestWork`, the
+   * queue for requests, so that a flood of requests cannot keep peers or clients from connecting.
+   */
   readonly #newConnectionQueue = new WorkQueue(eventLoop, SHORT_WORK);
   #isStopped = false;
 
@@ -107,8 +113,8 @@ export class SharedListener {
   }
 
   /**
-   * Performs the TLS handshake and then serves the connection. With `alsoPlain`, a plaintext connection is served
-   * directly.
+   * Performs the TLS handshake and then serves the connection. With `acceptsPlaintext`, a plaintext connection is
+   * served directly.
    */
   async #serveTls(rawSocket: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
     const first = await peekFirstBytes(rawSocket).catch(() => undefined);
@@ -148,9 +154,9 @@ export class SharedListener {
   }
 
   /**
-   * Passes a connection to its protocol's handler once it has sent data. The names in its certificate are checked only
-   * then. A client that rejects this server's certificate disconnects before sending anything, and the log should
-   * report that cause.
+   * Passes a connection to its protocol's handler once the client has sent data. The names in the client's certificate
+   * are not checked before then, because a client that rejects this server's certificate disconnects without sending
+   * anything, and the log should report that cause.
    */
   async #serve(socket: Socket, protocols: Protocols, tls: ListenerTls | undefined): Promise<void> {
     socket.setNoDelay(true);
@@ -191,9 +197,9 @@ function translateTlsAlert(error: Error): Error {
 }
 
 /**
- * Detects a connection's protocol from its first bytes. The HTTP/2 preface begins with `PRI`, which no HTTP/1 method
- * does. Resolves to undefined if the connection closes or times out. Rejects if the connection fails, or if a TLS
- * connection closes before sending them.
+ * Detects a connection's protocol from its first bytes. The HTTP/2 preface begins with `PRI`, and no HTTP/1 method
+ * does. Resolves to undefined on a timeout, or if a plaintext connection closes first. Rejects if the connection fails,
+ * or if a TLS connection closes first.
  */
 async function detectProtocol(socket: Socket): Promise<"http1" | "http2" | undefined> {
   const first = await peekFirstBytes(socket, canDetectProtocol);

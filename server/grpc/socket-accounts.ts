@@ -9,11 +9,14 @@ import { sentBytes } from "./sent-bytes.ts";
 
 const UNLIMITED = { responseBudgetBytes: Infinity, maxClientBytes: Infinity };
 
-/** Keeps an account in `ClientMemory` for each open client socket. */
+/**
+ * Tracks the memory that each open client socket uses. Each socket has an account, which is a running total of bytes.
+ * `ClientMemory` adds up the accounts and enforces the server's memory limits for clients.
+ */
 export class SocketAccounts {
   readonly memory: ClientMemory;
   readonly #accounts = new Map<Socket, ConnectionAccount>();
-  /** The HTTP/1.1 sockets, and how much of their input has been parsed. */
+  /** The number of input bytes that have been processed on each HTTP/1.1 socket. */
   readonly #parsedBytes = new Map<Socket, number>();
 
   constructor(memory = new ClientMemory(UNLIMITED, { every, nextIteration: setImmediate })) {
@@ -24,12 +27,12 @@ export class SocketAccounts {
     return this.#accounts.get(socket) ?? this.#open(socket);
   }
 
-  /** Counts the fixed cost of an open connection. */
+  /** Adds the fixed memory overhead of an open connection to the socket's account. */
   chargeSocketOverhead(socket: Socket): void {
     this.forSocket(socket).add(SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0), 0);
   }
 
-  /** Releases everything that is counted for a socket. */
+  /** Closes a socket's account, which releases all bytes that were counted in it. */
   release(socket: Socket): void {
     const account = this.#accounts.get(socket);
     if (account) this.#close(socket, account);
@@ -39,14 +42,20 @@ export class SocketAccounts {
     return new CallAccount(this.memory, this.forSocket(socket));
   }
 
-  /** Node's HTTP server does not report what it buffers, so the socket's counters are read after each chunk and at each poll. */
+  /**
+   * Starts tracking the buffered input and output of an HTTP/1.1 socket. Node's HTTP server does not report what it
+   * buffers, so the socket's counters are read after each chunk, and whenever `ClientMemory` polls the connection.
+   */
   trackHttp1Buffers(socket: Socket): void {
     if (this.forSocket(socket).isClosed) return;
     this.#parsedBytes.set(socket, 0);
     socket.on("data", () => this.onParsed(socket, 0));
   }
 
-  /** Records that up to `bytes` more of an HTTP/1.1 socket's input have been processed, or are counted by a call. */
+  /**
+   * Records that up to `bytes` more of an HTTP/1.1 socket's input have been processed or moved to a call's account, and
+   * updates the socket's account.
+   */
   onParsed(socket: Socket, bytes: number): void {
     const previousBytes = this.#parsedBytes.get(socket);
     if (previousBytes === undefined) return;

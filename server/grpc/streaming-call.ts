@@ -17,11 +17,15 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   readonly requests: RequestQueue<object>;
   protected readonly method: StreamingMethod;
   readonly #messages: RequestMessages;
-  /** The memory cost of each queued request. */
+  /**
+   * The estimated memory size of each queued request. It counts toward the call's memory usage until the handler has
+   * read the request.
+   */
   readonly #requestSizes = new Fifo<{ readonly bytes: number }>();
   /**
-   * The largest request stays charged. A loop over the requests keeps the last one alive, and that one may be a view of
-   * an earlier request's buffer.
+   * The size of the largest request that the handler has read. This amount keeps counting toward the call's memory
+   * usage, because the handler's loop still references its last request, which may be a view of an earlier request's
+   * buffer.
    */
   #largestRequestBytes = 0;
   /** Flow-control credit that is withheld from the client until the handler catches up with the queued requests. */

@@ -10,9 +10,15 @@ import { LARGE_MESSAGE_BYTES, RequestMessages } from "./request-messages.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
-/** `UNARY_CALL_BYTES` already covers the memory of a request up to this size. */
+/**
+ * A decoded request up to this size is not added to the call's memory usage, because the fixed overhead of a call,
+ * `UNARY_CALL_BYTES`, already covers it.
+ */
 const SMALL_REQUEST_BYTES = 1024;
-/** A request this small cannot decode to much more than that, so most reads skip the size estimate. */
+/**
+ * An encoded request up to this size cannot decode to much more than `SMALL_REQUEST_BYTES`, so its decoded size is not
+ * estimated. Most read requests are this small.
+ */
 const TINY_REQUEST_BYTES = 48;
 
 const OK = { code: Code.OK, message: "" } as const;
@@ -20,7 +26,7 @@ const OK = { code: Code.OK, message: "" } as const;
 /** A unary gRPC call: decodes one request, runs the method's handler, and sends one response. */
 export class UnaryCall extends GrpcCall implements RequestHandler {
   protected readonly method: UnaryMethod;
-  /** Reassembles the request. Created only if the request does not arrive in one piece. */
+  /** Reassembles the request. Created only if the request does not arrive as one complete, uncompressed message. */
   #messages: RequestMessages | undefined;
   #hasRequest = false;
 
@@ -66,7 +72,10 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     this.#startHandler(request, bytes.length);
   }
 
-  /** Decodes a large request in time slices. Its decoded size is charged to the client before the first yield. */
+  /**
+   * Decodes a large request in time slices, so that other work can run in between. Its decoded size is added to the
+   * call's memory usage before the first slice.
+   */
   async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => PendingDecode): Promise<void> {
     this.caller.options.onReceived?.(this.method, bytes.length);
     let step: IteratorResult<undefined, unknown> | undefined;

@@ -2,8 +2,8 @@ import { createRequire } from "node:module";
 import { accelerateCrc32c, type NativeCrc32c } from "../base/crc32c.ts";
 
 /**
- * Makes checksums use the processor's CRC instructions, and returns whether that worked. The binary is an optional
- * package for one platform. Where it is missing, checksums are computed in JavaScript.
+ * Switches checksums to the processor's CRC instructions, and returns whether that worked. The native binary comes in
+ * an optional, platform-specific package. If the package is missing, checksums are computed in JavaScript.
  */
 export function useNativeCrc32c(): boolean {
   try {

@@ -6,8 +6,8 @@ const DEFAULT_LIMIT = 1024;
 const UNLIMITED_FALLBACK = 1_048_576;
 
 /**
- * Returns how many files and connections this process may have open at a time. Node has already raised the limit as far
- * as it is allowed to.
+ * Returns the maximum number of files and connections that this process may have open. Node has already raised the soft
+ * limit as far as the hard limit allows.
  */
 export function openFilesMax(): number {
   try {

@@ -3,22 +3,28 @@ import { messageOf } from "../base/message-of.ts";
 import type { ClientGuard, ClientWork } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 
-/** The client work that is currently running. Node propagates it through promises, timers and callbacks. */
+/**
+ * The client work (a connection, request or stream) that is currently running. Node propagates it through promises,
+ * timers and callbacks.
+ */
 const currentWork = new AsyncLocalStorage<ClientWork>();
 
 /**
- * Calls a function outside any client's context. Use it for work that serves many clients, regardless of which one
- * triggered it.
+ * Calls a function outside any client's async context. Use it for work that serves many clients, regardless of which
+ * client triggered it.
  */
 export const outsideClientWork = AsyncLocalStorage.snapshot();
 
 /**
- * The scope from which client work is entered. Node restores the previous context on leaving it. `currentWork.run`
- * would copy the context twice, at five times the cost.
+ * The async scope in which all client work starts. Node restores the previous context when it leaves this scope. Using
+ * `currentWork.run` instead would copy the context twice, at five times the cost.
  */
 const rootScope = new AsyncResource("ClientWork");
 
-/** Confines a bug to the client work that hit it. It also attributes uncaught exceptions to that work. */
+/**
+ * An error boundary around client work: a connection, request or stream. An unexpected error, even an uncaught one, is
+ * logged and aborts only the work in which it occurred.
+ */
 export class ProcessGuard implements ClientGuard {
   readonly #logger: Logger;
   #bugCount = 0;
@@ -27,7 +33,7 @@ export class ProcessGuard implements ClientGuard {
     this.#logger = logger;
   }
 
-  /** The number of bugs that client work has hit since the process started. */
+  /** The number of unexpected errors in client work since the process started. */
   get bugs(): number {
     return this.#bugCount;
   }
@@ -50,8 +56,8 @@ export class ProcessGuard implements ClientGuard {
   };
 
   /**
-   * Fails the client work that an uncaught exception belongs to. Returns false if it belongs to no client, in which
-   * case the process must exit.
+   * Aborts the client work that an uncaught exception belongs to. Returns false if the exception belongs to no client,
+   * in which case the process must exit.
    */
   failCurrentWork(error: unknown): boolean {
     const work = currentWork.getStore();

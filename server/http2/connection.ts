@@ -24,12 +24,15 @@ import type { RequestHeaders } from "./request-headers.ts";
 import type { Stream } from "./stream.ts";
 import { Streams } from "./streams.ts";
 
-/** The limits that a client must observe, and the timeouts after which it is considered dead. */
+/** The limits that a client must observe, and the timeouts after which the client is considered dead. */
 export interface ConnectionLimits {
   readonly maxConcurrentStreams: number;
   /** The maximum size of a request's headers, as HPACK counts it. */
   readonly maxHeaderListBytes: number;
-  /** The flow-control window of a stream: how far a client may send ahead of the request's handler. */
+  /**
+   * The flow-control window of a stream: the number of bytes that a client may send before the request's handler has
+   * consumed them.
+   */
   readonly streamWindowBytes: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -49,20 +52,20 @@ const MAX_UNSENT_BYTES = 256 * 1024;
  */
 const HEADER_BYTES_PER_EVENT = 1024;
 /**
- * The fraction of an event that a frame without request data costs. It is not free, because its stream ID may have been
- * chosen to be slow to look up.
+ * The fraction of an event that an overhead frame counts as. An overhead frame, such as a ping or a window update, does
+ * not advance a request. It is still counted, because a client can choose stream IDs that are slow to look up.
  */
 const EVENTS_PER_OVERHEAD_FRAME = 1 / 4;
 /**
- * A change of the initial window size updates every open stream, so it is charged as one extra frame for this many
- * streams.
+ * A change of the initial window size updates every open stream. The frame rate limiter therefore counts one extra
+ * frame for each group of this many open streams.
  */
 const STREAMS_PER_EXTRA_FRAME = 100;
-/** The most requests of a closed connection that are canceled in one event-loop iteration. */
+/** The maximum number of requests to cancel in one event-loop iteration after the connection has closed. */
 const MAX_CANCELS_PER_ITERATION = 64;
 /** How many seconds a client has to send its preface and settings (grpc-go's connectionTimeout). */
 const MAX_HANDSHAKE_TICKS = 120;
-/** How many seconds a client has to acknowledge a graceful shutdown. grpc-go waits equally long. */
+/** How many seconds a client has to acknowledge a graceful shutdown. grpc-go uses the same timeout. */
 const DRAIN_TICKS = 5;
 
 const PING_FRAME_BYTES = FRAME_HEADER_BYTES + 8;
@@ -72,8 +75,9 @@ const KEEPALIVE_PING_DATA = new Uint8Array(8);
 const DRAIN_PING_DATA = Uint8Array.of(0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67);
 
 /**
- * The server side of an HTTP/2 connection (RFC 9113), without I/O. It consumes bytes and time, and produces bytes and
- * events. It accepts what Go's servers accept.
+ * The server side of an HTTP/2 connection (RFC 9113), as a state machine without I/O. The caller supplies the received
+ * bytes and the time. The connection produces the bytes to send, and reports requests through `RequestEvents`. It
+ * accepts the same input as Go's servers.
  *
  * The socket's owner calls `receive` and `advance` when input arrives, `takeOutput` when the socket is writable, `tick`
  * every second, and `close` when the socket closes.
@@ -99,7 +103,7 @@ export class Connection<Owner> {
   #hasUnsentPingAck = false;
   #isRefusingNewStreams = false;
   #isClosed = false;
-  /** The events handled by the current `advance` call. Large headers count as several. */
+  /** The number of events that the current `advance` call has handled. A large header list counts as several events. */
   #eventCount = 0;
   #nowMs = 0;
 
@@ -135,9 +139,11 @@ export class Connection<Owner> {
   }
 
   /**
-   * Processes received input. It handles at most `maxEvents` requests or parts of requests, so that one connection
-   * cannot monopolize an event-loop iteration. Returns true if input may remain. In that case, call it again in the
-   * next iteration, or after `takeOutput` if the client reads too slowly.
+   * Processes received input. Stops once it has handled `maxEvents` events (requests or parts of requests), so that one
+   * connection cannot monopolize an event-loop iteration. Also stops while too much output is unsent.
+   *
+   * Returns true if input may remain. In that case, call it again in the next iteration, or after `takeOutput` if the
+   * client reads too slowly.
    */
   advance(nowMs: number, maxEvents: number): boolean {
     this.#nowMs = nowMs;
@@ -162,7 +168,10 @@ export class Connection<Owner> {
     return this.#output.length > 0 || this.streams.sender.isReady;
   }
 
-  /** Whether the only output is one ping ACK, which could be sent together with the response to an open request. */
+  /**
+   * Whether the only pending output is one ping ACK and a request is open. The ACK can then be delayed and sent
+   * together with the response.
+   */
   get canDelayOutput(): boolean {
     const { streams } = this;
     return (
@@ -210,8 +219,8 @@ export class Connection<Owner> {
   }
 
   /**
-   * Cancels the next batch of a closed connection's requests, of which there may be tens of thousands. Returns true if
-   * it must be called again in the next event-loop iteration.
+   * Cancels the next batch of requests after the connection has closed. A connection may have tens of thousands of open
+   * requests. Returns true if this method must be called again in the next event-loop iteration.
    */
   cancelNextBatch(): boolean {
     return this.streams.cancelClosed(MAX_CANCELS_PER_ITERATION);

@@ -7,12 +7,12 @@ import type { Output } from "./output.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * The most response bytes that are passed to the socket at a time. This bounds how long a watch event waits behind a
- * large response on the same connection.
+ * Response data is added to one socket write only until the output reaches this size. This bounds how long a watch
+ * event waits behind a large response on the same connection.
  */
 const OUTPUT_BATCH_BYTES = 128 * 1024;
 
-/** The memory overhead of a queued part. */
+/** The memory that each queued part of a response body uses in addition to its bytes. */
 const PART_OVERHEAD_BYTES = 200;
 
 const EMPTY = new Uint8Array(0);
@@ -28,9 +28,12 @@ export class DataSender<Owner> {
   frameCount = 0;
   /** The unsent bytes queued on all streams. */
   queuedBytes = 0;
-  /** The memory that queued parts use. A part counts in full until its last byte is sent. */
+  /** The estimated memory that the queued parts use. A part counts in full until its last byte is sent. */
   queueMemoryBytes = 0;
-  /** The most that one part adds to `heldBytes`. Set this before sending anything. */
+  /**
+   * An upper limit on the length of a single part as it is counted in `queueMemoryBytes`. Set this before sending
+   * anything.
+   */
   maxCountedBytes = Infinity;
   readonly #output: Output;
   readonly #encoder: HeaderEncoder;
@@ -122,8 +125,8 @@ export class DataSender<Owner> {
   }
 
   /**
-   * Returns the pooled buffers whose last frame was written since the previous call. The output references them until
-   * it has been sent.
+   * Returns the pooled buffers that have been completely written to the output since the previous call, or undefined if
+   * there are none. The output still references these buffers until it has been sent.
    */
   takeSentPooledBuffers(): readonly Uint8Array[] | undefined {
     return this.#sentPooledBuffers.length === 0 ? undefined : this.#sentPooledBuffers.splice(0);

@@ -13,7 +13,7 @@ export class FrameReader {
   type = 0;
   flags = 0;
   streamId = 0;
-  /** The payload is [from, to) of `bytes`. */
+  /** The buffer that holds the current frame's payload, in the range [from, to). */
   bytes: Uint8Array = EMPTY;
   from = 0;
   to = 0;
@@ -21,10 +21,10 @@ export class FrameReader {
   readonly #maxPayloadBytes: number;
   #chunk: Uint8Array = EMPTY;
   #offset = 0;
-  /** The start of a frame header that spans chunks. */
+  /** The bytes received so far of a frame header that spans chunks. */
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
   #headerLength = 0;
-  /** The start of a payload that spans chunks. */
+  /** The buffer that collects a payload that spans chunks. */
   #payload: Uint8Array | undefined;
   #payloadLength = 0;
 

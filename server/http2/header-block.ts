@@ -7,7 +7,10 @@ export class HeaderBlock {
   readonly streamId: number;
   readonly isEnd: boolean;
   readonly #maxBytes: number;
-  /** One buffer rather than a list of parts, because even an empty part would use about a hundred bytes. */
+  /**
+   * The bytes received so far. They are kept in one buffer rather than in a list of parts, because even an empty part
+   * would use about a hundred bytes.
+   */
   #bytes = new Uint8Array(0);
   #length = 0;
 

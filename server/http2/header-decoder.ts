@@ -5,7 +5,7 @@ import { HeaderTable, MAX_TABLE_BYTES } from "./header-table.ts";
 import { maxDecodedBytes, decodeHuffman } from "./huffman.ts";
 import { RequestHeaders } from "./request-headers.ts";
 
-/** The most header blocks that are cached. */
+/** The maximum number of cached header blocks. */
 const MAX_CACHED_BLOCKS = 64;
 /** The size of the largest block that is cached. */
 const MAX_CACHED_BLOCK_BYTES = 32;
@@ -18,11 +18,11 @@ interface CachedBlock {
 }
 
 /**
- * Decodes header blocks (HPACK, RFC 7541). Blocks must be decoded in arrival order, because each can change the meaning
- * of later ones.
+ * Decodes header blocks (HPACK, RFC 7541). Blocks must be decoded in arrival order, because each block can change the
+ * meaning of later ones.
  *
- * From its second call on, an etcd client without deadlines sends only indexed fields, and the same ones each time. A
- * block that holds only indexes is therefore cached by its bytes until the table changes.
+ * After its first call, an etcd client that sets no deadlines sends only indexed fields, and the same ones each time. A
+ * short block that holds only indexes is therefore cached, keyed by its bytes, until the dynamic table changes.
  */
 export class HeaderDecoder {
   readonly #maxListBytes: number;
@@ -40,8 +40,8 @@ export class HeaderDecoder {
   }
 
   /**
-   * Decodes the block at [from, to). Errors are thrown as `ConnectionError`, because the two sides' tables may differ
-   * afterwards.
+   * Decodes the block in the range [from, to) of `bytes`. Every error is thrown as a `ConnectionError`, because the
+   * client's and the server's dynamic tables may differ afterwards.
    */
   decode(bytes: Uint8Array, from: number, to: number): RequestHeaders {
     const hash = hashOfIndexes(bytes, from, to);
@@ -69,7 +69,8 @@ export class HeaderDecoder {
       const field = this.#readField(fields.length === 0);
       if (!field) continue;
       remainingBytes -= field.size;
-      // Go's servers also limit how much they decode beyond the size that they keep.
+      // Fields beyond the size limit are decoded and dropped, but only up to twice the limit. Go's servers also bound
+      // this work.
       if (remainingBytes < -this.#maxListBytes)
         throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header list too large");
       if (remainingBytes >= 0) fields.push(field);

@@ -26,7 +26,7 @@ export function frequentFields(...fields: readonly HeaderField[]): readonly Head
 }
 
 const staticIndexes = new Map(STATIC_HEADERS.map(({ name, value }, i) => [`${name}\n${value}`, i + 1]));
-/** The first index of each name. */
+/** The first index of each header name in the static table. */
 const staticNameIndexes = new Map(STATIC_HEADERS.map(({ name }, i) => [name, i + 1] as const).toReversed());
 
 /** Encodes header blocks (HPACK, RFC 7541). The blocks must be sent in the order in which they were encoded. */
@@ -106,8 +106,8 @@ function writeInteger(bytes: number[], highBits: number, prefixMask: number, val
 }
 
 /**
- * Writes a string without Huffman coding. Frequent fields are sent by index, and for the rest the coding is not worth
- * the time.
+ * Writes a string without Huffman coding. Frequent fields are sent by index, and compressing the other fields is not
+ * worth the CPU time.
  */
 function writeString(bytes: number[], text: string): void {
   writeInteger(bytes, 0x00, 0x7f, text.length);

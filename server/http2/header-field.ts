@@ -22,7 +22,7 @@ export function headerField(name: string, value: string): HeaderField {
 }
 
 /**
- * Returns the reason why a field is invalid, if it is. It rejects only what Go's servers reject
+ * Returns the reason why a field is invalid, or undefined if it is valid. It rejects only what Go's servers reject
  * (golang.org/x/net/http/httpguts), because etcd clients have sent values that stricter rules forbid, such as
  * `:authority: #initially=[127.0.0.1:2379]`.
  */

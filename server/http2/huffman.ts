@@ -1,9 +1,9 @@
 import { assert } from "../base/assert.ts";
 
 /**
- * HPACK's Huffman code (RFC 7541, appendix B), given as the code length of each byte and of the EOS symbol, which must
- * never appear. The code is canonical, so the lengths define it completely: codes of equal length are consecutive
- * numbers in symbol order.
+ * HPACK's Huffman code (RFC 7541, appendix B), given as the code length of each byte value and of the EOS symbol. EOS
+ * must never appear in the input. The code is canonical, so the lengths define it completely: codes of equal length are
+ * consecutive numbers in symbol order.
  */
 // prettier-ignore
 const CODE_BITS = [
@@ -53,7 +53,7 @@ function insertCode(tables: number[], symbol: number, code: number, bits: number
   tables.fill((symbol << 4) | remainingBits, first, first + (1 << (8 - remainingBits)));
 }
 
-/** Returns the largest size that `encoded` bytes can decode to. */
+/** Returns the maximum decoded size of a Huffman-coded string of `encodedLength` bytes. */
 export function maxDecodedBytes(encodedLength: number): number {
   return Math.floor((encodedLength * 8) / 5);
 }
@@ -87,7 +87,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number, targe
   return decodeRest(table, pending, bits, target, length);
 }
 
-/** Decodes the final bits: any complete symbols, followed by less than one byte of padding with ones. */
+/** Decodes the final bits: any complete symbols, followed by less than one byte of padding in which every bit is 1. */
 function decodeRest(table: number, pending: number, bits: number, target: Uint8Array, length: number): number {
   let end = length;
   let remainingBits = bits;

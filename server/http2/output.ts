@@ -7,7 +7,7 @@ const MAX_COPIED_BYTES = 4096;
 const INITIAL_BUFFER_BYTES = 256;
 const EMPTY = new Uint8Array(0);
 
-/** Collects outgoing frames for one socket write. */
+/** Collects outgoing frames for one socket write, as a list of buffers called parts. */
 export class Output {
   /** The number of bytes that `take` would return. */
   length = 0;
@@ -18,12 +18,14 @@ export class Output {
   /** The stream ID and offset of the last frame, if it is a DATA frame that can still be extended. */
   #dataStreamId = 0;
   #dataFrameOffset = 0;
-  /** The size of the previous part. The next one is often just as large. */
+  /**
+   * The size of the previous part. It is used to size the next buffer, because the next part is often just as large.
+   */
   #expectedBytes = INITIAL_BUFFER_BYTES;
 
   /**
-   * Writes a part of a body. Consecutive small parts of a stream share a frame, because each frame costs the client
-   * time.
+   * Writes a chunk of a response body. Consecutive small chunks of one stream are merged into one DATA frame, because
+   * the client spends time on each frame.
    */
   data(streamId: number, payload: Uint8Array): void {
     const { length } = payload;
@@ -103,8 +105,8 @@ export class Output {
   }
 
   /**
-   * Finishes the current part. A small part is copied out so that the buffer can be reused. A large part takes the
-   * buffer with it.
+   * Finishes the current part. A small part is copied, so that the buffer can be reused. A large part is a view of the
+   * buffer, so the next part gets a new buffer.
    */
   #finishPart(): void {
     this.#dataStreamId = 0;

@@ -1,4 +1,7 @@
-/** The number of early pings that are tolerated before the connection is closed (grpc-go's maxPingStrikes). */
+/**
+ * The number of strikes that are tolerated before the connection is closed (grpc-go's maxPingStrikes). A strike is a
+ * ping that arrives too soon after the previous one.
+ */
 const MAX_STRIKES = 2;
 /** The minimum interval between pings while no call is open (grpc-go's defaultPingTimeout). */
 const IDLE_INTERVAL_MS = 2 * 60 * 60 * 1000;
@@ -16,8 +19,9 @@ export class PingEnforcer {
   }
 
   /**
-   * Records a ping, and returns true if the connection must be closed for too many pings. Any progress since the
-   * previous ping resets the strikes.
+   * Records a ping, and returns true if the connection must be closed for too many pings. `activityCount` is the total
+   * number of requests and response frames on the connection. If it has changed since the previous ping, the strikes
+   * are reset.
    */
   recordPing(atMs: number, hasOpenCalls: boolean, activityCount: number): boolean {
     if (this.#minIntervalMs === 0) return false;

@@ -1,13 +1,15 @@
 import { ChurnMap } from "../base/churn-map.ts";
 import type { Stream } from "./stream.ts";
 
-/** Must be a power of two. Most connections have fewer open streams than this. */
+/** The size of the slot array, which must be a power of two. Most connections have fewer open streams than this. */
 const SLOT_COUNT = 32;
 
 /**
- * Maps IDs to streams. IDs are sequential, so a stream's slot is almost always free, and only collisions go into a map.
- * This avoids a garbage collection problem: on a connection with occasional requests, a map is promoted to the old
- * generation, and its discarded hash tables keep finished calls alive.
+ * Maps IDs to streams. Each stream is stored in a fixed array, in a slot that is derived from its ID. IDs are
+ * sequential, so that slot is almost always free. A stream whose slot is occupied goes into an overflow map.
+ *
+ * Using only a map would cause a garbage collection problem. On a connection with occasional requests, the map is
+ * promoted to V8's old generation, where its discarded hash tables keep finished calls in memory.
  */
 export class StreamTable<Owner> {
   readonly #slots = Array.from<Stream<Owner> | undefined>({ length: SLOT_COUNT });
@@ -48,7 +50,7 @@ export class StreamTable<Owner> {
   }
 }
 
-/** Drops the lowest bit, because a client's stream IDs are always odd. */
+/** Returns the slot for a stream ID. The lowest bit is dropped, because a client's stream IDs are always odd. */
 function slotOf(id: number): number {
   return (id >>> 1) & (SLOT_COUNT - 1);
 }

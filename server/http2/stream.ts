@@ -10,19 +10,19 @@ export class Stream<Owner> {
   /** Whether the handler has finished the response. Some of it may still be queued. */
   isResponseEnded = false;
   /**
-   * The bytes that may be sent before the client must enlarge the window. Negative if the client shrank the window
-   * below what was already sent.
+   * The number of bytes that the server may send before it needs a WINDOW_UPDATE from the client. It is negative if the
+   * client has shrunk the window below the amount that was already sent.
    */
   sendWindow: number;
   /** Bytes that the client may still send. */
   receiveWindow: number;
-  /** Bytes that have been consumed but not yet returned to the client in a WINDOW_UPDATE. */
+  /** Request bytes that have been consumed but not yet acknowledged to the client in a WINDOW_UPDATE. */
   unacknowledgedBytes = 0;
 
   /** Data that is waiting for flow control or for other streams. Only `DataSender` accesses it. */
   queuedParts: Uint8Array[] | undefined;
   queuedBytes = 0;
-  /** The bytes of the first queued part that have been sent. */
+  /** The number of bytes of the first queued part that have already been sent. */
   firstPartOffset = 0;
   /** The trailers to send after the queued data, or undefined if none are pending. */
   trailers: readonly HeaderField[] | undefined;

@@ -9,8 +9,8 @@ import { Stream } from "./stream.ts";
 import { StreamTable } from "./stream-table.ts";
 
 /**
- * How many streams that this side has reset are remembered. The client may not have seen the reset yet, so late frames
- * for them are ignored.
+ * The maximum number of stream IDs that are remembered after the server has reset their streams. Late frames for these
+ * streams are ignored, because the client may not have seen the reset yet.
  */
 const MAX_RECENTLY_RESET = 1000;
 
@@ -22,7 +22,10 @@ export class Streams<Owner> {
   readonly encoder = new HeaderEncoder();
   readonly #output: Output;
   readonly #events: RequestEvents<Owner>;
-  /** The receive window of a stream: how far a client may send ahead of the request's handler. */
+  /**
+   * The receive window of a stream: the number of bytes that a client may send before the request's handler has
+   * consumed them.
+   */
   readonly #windowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
   #requestCount = 0;
@@ -160,7 +163,8 @@ export class Streams<Owner> {
   }
 
   /**
-   * Closes a stream after its last response frame is written. If the client is still sending, a reset makes it stop.
+   * Closes a stream after its last response frame is written. If the client is still sending its request, the stream is
+   * reset so that the client stops.
    */
   #onResponseWritten(stream: Stream<Owner>): void {
     if (stream.isRequestEnded) this.#open.delete(stream.id);

@@ -2,7 +2,8 @@
  * A priority queue of items, ordered by due time. Adding, scheduling and removing an item cost O(log n).
  *
  * One array holds a binary heap of the scheduled items, followed by the items that have no due time yet. Unscheduling
- * all items therefore only moves the boundary. Each item keeps its position in the array in its property `Field`.
+ * all items therefore only moves the boundary between the two parts. Each item stores its own position in the array, in
+ * the property that `Field` names.
  */
 export class ExpiryQueue<Field extends string, T extends Record<Field, number>> {
   readonly #field: Field;
@@ -67,7 +68,10 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
     return due;
   }
 
-  /** Moves a gap in the heap up or down to where the item belongs, and puts the item there. */
+  /**
+   * Puts an item into the heap. `gap` is a vacant position, which is moved up or down until the item's due time fits
+   * there.
+   */
   #sift(item: T, dueMs: number, gap: number): void {
     const times = this.#dueMs;
     let position = gap;
@@ -82,7 +86,7 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
     this.#place(item, position);
   }
 
-  /** Fills a gap with another item, and returns the new gap. */
+  /** Moves the item at `from` into the vacant position `gap`. Returns `from`, which is then vacant. */
   #fill(gap: number, from: number): number {
     this.#dueMs[gap] = this.#dueMs[from] as number;
     this.#place(this.#items[from] as T, gap);

@@ -1,18 +1,22 @@
 /**
- * The maximum number of leases that may expire within one second after a leader change. It is three quarters of the
- * revoke rate.
+ * The maximum number of inherited leases that are scheduled to expire in the same second. It is three quarters of the
+ * rate at which the leader revokes expired leases.
  */
 const EXPIRIES_PER_SECOND = 750;
 
 /**
- * Chooses the expiries of the leases that a new leader inherits. They all restart at the same moment, so some get more
- * time: no second may hold more expiries than the cluster can revoke.
+ * Chooses the expiry times of the leases that a new leader inherits. Their TTLs all restart at the same moment, so many
+ * leases could expire together. Some are therefore extended, so that leases do not expire faster than the cluster can
+ * revoke them.
  */
 export class ExpirySpreader {
   readonly #startMs: number;
   /** The number of expiries in each second after the start. */
   readonly #counts = new Map<number, number>();
-  /** For each second that is full, the later second at which the last search for a free one ended. */
+  /**
+   * Maps a second that is full to the later second that was last used in its place, so that the next search starts
+   * there.
+   */
   readonly #overflows = new Map<number, number>();
 
   constructor(startMs: number) {
@@ -22,7 +26,7 @@ export class ExpirySpreader {
   /** Returns the expiry for one more lease with this TTL. */
   nextExpiryMs(ttlSeconds: number): number {
     let second = this.#overflows.get(ttlSeconds) ?? ttlSeconds;
-    // A checkpoint may hold a number so large that adding one does not change it.
+    // A checkpointed TTL may be so large that adding one does not change it, which would make this loop infinite.
     while (this.#counts.get(second) === EXPIRIES_PER_SECOND && Number.isSafeInteger(second)) second++;
     if (second > ttlSeconds) this.#overflows.set(ttlSeconds, second);
     this.#counts.set(second, (this.#counts.get(second) ?? 0) + 1);

@@ -1,14 +1,17 @@
 /**
- * The V8 heap usage of a lease, of its key set, and of an attached key apart from its name. The figures assume that the
- * maps have just grown.
+ * The V8 heap usage of a lease, of a lease's key set, and of an attached key excluding the key's own bytes. The figures
+ * assume that the maps have just grown, which is when they have the most unused capacity.
  */
 const LEASE_BYTES = 288;
 const KEY_SET_BYTES = 320;
 export const ATTACHED_KEY_BYTES = 144;
-/** The number of keys per lease for which no memory is reserved for the lease's revocation. */
+/** The number of keys that a lease may have before memory is reserved for deleting its keys. See `reservedKeys`. */
 const UNRESERVED_KEYS = 10_000;
 
-/** Estimates the memory of the leases and their keys. Each method takes 1 for an addition, and -1 for a removal. */
+/**
+ * Estimates the memory of the leases and their keys. In each `count` method, `change` is 1 for an addition and -1 for a
+ * removal.
+ */
 export class LeaseMemory {
   #objectBytes = 0;
   #keys = 0;
@@ -20,8 +23,9 @@ export class LeaseMemory {
   }
 
   /**
-   * The number of keys on large leases for which memory is reserved. Revoking a lease deletes all its keys at once, and
-   * its expiry cannot be prevented.
+   * The number of attached keys beyond the first `UNRESERVED_KEYS` of each lease. `IndexMemory` reserves the memory
+   * needed to delete these keys, because revoking a lease deletes all its keys at once, and an expiry cannot be
+   * rejected.
    */
   get reservedKeys(): number {
     return this.#reservedKeys;
@@ -39,7 +43,10 @@ export class LeaseMemory {
     this.#objectBytes += change * KEY_SET_BYTES;
   }
 
-  /** `otherKeys` is the number of other keys on the same lease. */
+  /**
+   * Records that a key of `length` bytes was attached or detached. `otherKeys` is the number of other keys on the same
+   * lease.
+   */
   countKey(change: 1 | -1, length: number, otherKeys: number): void {
     this.#keys += change;
     this.#keyBytes += change * length;

@@ -3,8 +3,8 @@ import type { ByteString } from "../base/byte-string.ts";
 /** The maximum number of cache entries for one lease. Adding one more clears the cache. */
 const MAX_CACHE_ENTRIES = 8;
 /**
- * The maximum number of keys that are tracked as attached since an entry's last check. Beyond it, all keys are checked
- * again.
+ * The maximum number of newly attached keys that a cache entry tracks. If more are attached before the entry's next
+ * check, that check examines all keys again.
  */
 const MAX_UNCHECKED_KEYS = 10_000;
 
@@ -35,8 +35,8 @@ export class LeasePermissionCache {
   }
 
   /**
-   * Runs `check` on the keys that have not passed it yet, and propagates its error. `cacheKey` identifies the check, so
-   * equal cache keys must give equal results.
+   * Runs `check` on the keys that have not passed it yet, and propagates its error. `cacheKey` identifies the
+   * permission being checked. Calls with the same `cacheKey` must pass equivalent `check` functions.
    */
   check(keys: AttachedKeys, cacheKey: string, check: (key: ByteString) => void): void {
     const entry = this.#getOrCreateEntry(cacheKey);

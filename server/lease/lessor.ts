@@ -23,14 +23,17 @@ export const MAX_TTL_SECONDS = 9_000_000_000;
 const REVOKE_RETRY_MS = 3000;
 /** The interval at which the remaining TTL of a long lease is checkpointed. */
 const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000;
-/** How many inherited leases a new primary schedules in one slice. */
+/** The number of existing leases whose expiry a new primary schedules in one time slice. */
 const SLICE_LEASES = 1000;
 
 interface Lease {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   remainingTtlSeconds: number;
-  /** The expiry time on the lease clock. Valid only while the lease is scheduled, so read it through `#expiryMs`. */
+  /**
+   * The expiry time on the lease clock (see `#pausedMs`). It is valid only while the lease is scheduled, so read it
+   * through `#expiryMs`.
+   */
   expiryMs: number;
   expiryPosition: number;
   checkpointPosition: number;
@@ -42,14 +45,17 @@ interface Lease {
 
 /** The result of a keep-alive. */
 export type LeaseRenewalResult =
-  /** If `hadCheckpoint` is true, the caller must reset the checkpoint to 0 through the log. */
+  /**
+   * The lease was renewed. If `hadCheckpoint` is true, the caller must propose a checkpoint of 0 to clear the saved
+   * remaining TTL.
+   */
   | { readonly kind: "renewed"; readonly ttlSeconds: number; readonly hadCheckpoint: boolean }
   /** The lease has expired but is not revoked yet. The caller should wait for the revocation or for a new leader. */
   | { readonly kind: "expired" }
   | { readonly kind: "unknown" }
   | { readonly kind: "not-primary" };
 
-/** The remaining TTL of a lease. */
+/** A checkpoint records the remaining TTL of a lease, so that a new leader does not restart the full TTL. */
 export type Checkpoint = Pick<LeaseRecord, "id" | "remainingTtlSeconds">;
 
 export interface LessorOptions {
@@ -74,7 +80,10 @@ export class Lessor {
   readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
   #spreader = new ExpirySpreader(0);
   #promotedMs = 0;
-  /** How far the lease clock is behind the monotonic clock. It stops while the primary cannot receive renewals. */
+  /**
+   * The total time for which the lease clock has been stopped. Expiry times use the lease clock, which is the monotonic
+   * clock minus this value. It is stopped for periods in which the primary cannot receive renewals.
+   */
   #pausedMs = 0;
   #isPrimary = false;
   #isChanging = false;
@@ -205,8 +214,8 @@ export class Lessor {
   }
 
   /**
-   * Attaches a key to a lease, and detaches it from its previous one. An attachment to a lease that does not exist is
-   * recorded, but never expires.
+   * Attaches a key to a lease, and detaches it from its previous lease. If the lease does not exist, the attachment is
+   * still recorded, but the key never expires.
    */
   attach(key: ByteString, id: LeaseId): void {
     this.detach(key);
@@ -236,8 +245,9 @@ export class Lessor {
   }
 
   /**
-   * Makes this member the primary. Every lease restarts, and gets `extendMs` more for the election. A lease cannot expire
-   * until it is scheduled, so the caller must call `scheduleSlice` for as long as `hasUnscheduled` is true.
+   * Makes this member the primary. The TTL of every lease restarts, and is extended by `extendMs` to allow for the
+   * election. A lease cannot expire until it is scheduled, so the caller must call `scheduleSlice` for as long as
+   * `hasUnscheduled` is true.
    */
   promote(nowMs: number, extendMs: number): void {
     this.demote();
@@ -252,7 +262,7 @@ export class Lessor {
     return this.#isPrimary && this.#expiries.nextUnscheduled !== undefined;
   }
 
-  /** Schedules some of the leases that existed at the promotion. */
+  /** Schedules the expiry of up to `SLICE_LEASES` leases that existed when this member became the primary. */
   scheduleSlice(): void {
     for (let i = 0; i < SLICE_LEASES && this.hasUnscheduled; i++)
       this.#scheduleInherited(must(this.#expiries.nextUnscheduled));
@@ -325,7 +335,10 @@ export class Lessor {
     return lease.expiryMs + this.#pausedMs;
   }
 
-  /** Schedules a lease that existed at the promotion, unless that has been done. */
+  /**
+   * Schedules the expiry and the first checkpoint of a lease that existed when this member became the primary. Does
+   * nothing if the lease is already scheduled.
+   */
   #scheduleInherited(lease: Lease): void {
     if (this.#expiries.isScheduled(lease)) return;
     lease.expiryMs = this.#spreader.nextExpiryMs(effectiveTtlSeconds(lease));

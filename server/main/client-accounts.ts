@@ -5,7 +5,10 @@ import { ClientMemory } from "../memory/client-memory.ts";
 import { memoryLimits } from "../memory/limits.ts";
 import type { Logger } from "../ports/logger.ts";
 
-/** Creates the memory accounts that all client ports of a member share, with the limits for this machine. */
+/**
+ * Creates the accounts that track how much memory each client connection uses. All client ports of a member share them.
+ * The limits depend on this machine's memory, and a warning is logged when a connection is closed to enforce them.
+ */
 export function clientAccounts(logger: Logger): SocketAccounts {
   const memory = new ClientMemory(memoryLimits(machineMemoryBytes()), nodeClock, ({ link, ledger }, reason) => {
     const fields = { "remote-host": link.host, reason, "held-bytes": ledger.chargedBytes };

@@ -24,7 +24,7 @@ async function createTokenProvider({ authToken }: Config, logger: Logger): Promi
       logger.warn("simple token is not cryptographically signed");
       return { kind: "simple" };
     case "jwt": {
-      // Imported lazily, because only JWT tokens need its library.
+      // Imported lazily, so that the JWT library is loaded only if it is needed.
       const { JwtSigner } = await import("../host/credentials/token-signer.ts");
       return { kind: "signed", signer: await JwtSigner.open(authToken, nodeClock) };
     }

@@ -8,11 +8,17 @@ import { RemovedError } from "./removed-error.ts";
 export interface FailureHandling {
   /** Exits the process, for example after a disk failure or a broken invariant of the replicated state. */
   readonly onFatal: (error: unknown) => void;
-  /** Fails the work of one client and keeps the process running. */
+  /**
+   * The error boundary for client connections and requests. It aborts only the affected work and keeps the process
+   * running.
+   */
   readonly guard: ProcessGuard;
 }
 
-/** Handles every unexpected failure in this process, caught or not. */
+/**
+ * Installs the process's handlers for uncaught errors, and returns the handlers for errors that callers catch
+ * themselves.
+ */
 export function handleFailures(logger: Logger): FailureHandling {
   const guard = new ProcessGuard(logger);
   const onFatal = (error: unknown): void => {

@@ -6,8 +6,8 @@ import { flushLimits } from "../replica/store/flush-limits.ts";
 import { peerDialWindowMs } from "./listeners/early-peers.ts";
 
 /**
- * The minimum number of records before the key index is saved in the store. Reading this many records adds more than a
- * second to a start.
+ * The key index is saved in the store only if there are at least this many records. Rebuilding the index from that many
+ * records adds more than a second to startup.
  */
 const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 const MEGABYTE = 1024 * 1024;

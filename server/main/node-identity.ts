@@ -5,7 +5,8 @@ import { FEATURE_GATE_NAMES, FEATURE_GATES, STAGE_GATES } from "../config/flags/
 /** Describes this process for the metrics: its runtime, and which feature gates are enabled. */
 export function nodeIdentity({ featureGates, compatibility }: Config): NodeIdentity {
   const knownGates = FEATURE_GATE_NAMES.filter((name) => !compatibility.unsupportedFeatureGates.includes(name));
-  // A switch for a whole stage has already been applied to the stage's gates, so its value is derived from them.
+  // AllAlpha and AllBeta have already been applied to the individual gates of their stage, so their values are derived
+  // from those gates.
   const stages = Object.entries(STAGE_GATES).map(([name, stage]) => {
     const gates = knownGates.filter((gate) => FEATURE_GATES[gate].stage === stage);
     const isEnabled = gates.every((gate) => featureGates[gate] && !FEATURE_GATES[gate].default);

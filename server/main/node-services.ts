@@ -14,7 +14,7 @@ import type { BoundMethod } from "../rpc/service.ts";
 import { maxMessageBytes } from "./listeners/client-port.ts";
 import { slowCallFields } from "./slow-requests.ts";
 
-/** All gRPC methods of a member. */
+/** Returns all gRPC methods of a member, with tracing if there is a tracer. */
 export function nodeMethods(
   node: Node,
   config: Config,

@@ -4,7 +4,7 @@
  */
 const SIGHUP_VARIABLE = "KVORUM_SIGHUP";
 
-/** Whether the process is known to have been started with SIGHUP ignored. */
+/** Checks whether the launcher reported that the process was started with SIGHUP ignored. */
 export function isUnderNohup(): boolean {
   return process.env[SIGHUP_VARIABLE] === "ignored";
 }
@@ -12,8 +12,9 @@ export function isUnderNohup(): boolean {
 /**
  * Calls `stop` once on SIGTERM or SIGINT, and then raises the signal again with its default action.
  *
- * As in Go, a process that was started with SIGHUP ignored, as by `nohup`, outlives its terminal. Without the launcher,
- * the inherited disposition is unknown. SIGHUP is then ignored too, because a member that keeps running does less harm.
+ * As in Go, a process that was started with SIGHUP ignored, for example by `nohup`, keeps running after its terminal
+ * closes. Without the launcher, the inherited disposition is unknown. SIGHUP is then ignored too, because a member that
+ * keeps running does less harm than one that exits unexpectedly.
  */
 export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
   if (process.env[SIGHUP_VARIABLE] !== "default") process.on("SIGHUP", () => undefined);

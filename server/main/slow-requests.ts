@@ -15,7 +15,10 @@ import type { BoundMethod } from "../rpc/service.ts";
 
 type CountFunction = (request: unknown, response: unknown) => readonly [request: number, response: number];
 
-/** The methods whose requests are logged, with what etcd counts for each. The response of a failed call is undefined. */
+/**
+ * The methods whose request content is logged. Each function returns the "request count" and "response count" fields as
+ * etcd computes them. `response` is undefined if the call failed.
+ */
 const COUNT_FUNCTIONS: Readonly<Record<string, CountFunction>> = {
   "/etcdserverpb.KV/Range": (_, response) => [0, Number((response as RangeResponse | undefined)?.count ?? 0)],
   "/etcdserverpb.KV/Put": () => [1, 0],
@@ -33,8 +36,8 @@ const COUNT_FUNCTIONS: Readonly<Record<string, CountFunction>> = {
 const LOGGABLE_ENTRY_KINDS = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;
 
 /**
- * Returns the fields of etcd's "request stats" log line. As in etcd, methods that are not in `COUNTS` get counts of -1
- * and no content.
+ * Returns the fields of etcd's "request stats" log line. As in etcd, methods that are not in `COUNT_FUNCTIONS` get
+ * counts of -1 and no content.
  */
 export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs: number): LogFields {
   const { remote, request, response } = call;
@@ -52,7 +55,10 @@ export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs
   };
 }
 
-/** Describes a read or an entry for the line "apply request took too long". Undefined if it could hold a secret. */
+/**
+ * Describes a read or a Raft entry for the log line "apply request took too long". Returns undefined if the kind of
+ * entry is not in `LOGGABLE_ENTRY_KINDS`, because the entry could contain a secret.
+ */
 export function slowApplyText(request: InternalRaftRequest | RangeRequest): string | undefined {
   if (request.$typeName === "etcdserverpb.RangeRequest") return requestText(RangeRequestSchema, request);
   const field = LOGGABLE_ENTRY_KINDS.find((name) => request[name] !== undefined);

@@ -68,7 +68,8 @@ export async function startMember({
 }: MemberOptions): Promise<Node> {
   const clock = memberClock;
   const folder = resolveDataFolder(providedConfig);
-  // Check this before discovery announces a new member, because an existing member's WAL may just be missing.
+  // Check for stored data before discovery registers a new member, because this may be an existing member whose WAL is
+  // missing.
   const isBootstrapped = await hasStoredMembership(nodeDisk, folder);
   const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock, logger });
   const config = isBootstrapped
@@ -113,7 +114,8 @@ export async function startMember({
       openStore: (path) => openLeveldownStore(path, path.startsWith(folder.snapshots) ? undefined : storeOptions),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
-      // Under the operator, the permit decides whether a cluster may be bootstrapped.
+      // An operator-managed member skips the search for running peers, because the operator decides whether it may
+      // bootstrap a cluster.
       findEarlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
       createPeerCalls: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
       openLog: await peerServer.prepare(settings),
@@ -132,7 +134,7 @@ export async function startMember({
   return node;
 }
 
-/** The member's folders as absolute paths, because they are stored and appear in messages. */
+/** Returns the member's folders as absolute paths, because the paths are stored and appear in messages. */
 export function resolveDataFolder({ dataDir, walDir }: Config): DataFolder {
   return dataFolder(resolve(dataDir), walDir && resolve(walDir));
 }
@@ -145,7 +147,7 @@ export async function lockFolder(folder: string, logger: Logger): Promise<DiskLo
   const acquire = (): Promise<DiskLock> => nodeDisk.lock(join(folder, "lock"));
   const releaseReserve = (): Promise<void> => releaseReservedSpace(nodeDisk, [join(folder, "member"), folder], logger);
   const lock = await acquire().catch(async (error: unknown) => {
-    // A full-disk error occurs only after the lock was acquired, so no other process is using the reserve.
+    // A full-disk error can occur only after the lock was acquired, so no other process is using the reserved space.
     if (!(error instanceof DiskError && error.isFull)) throw error;
     await releaseReserve();
     return acquire();

@@ -2,8 +2,8 @@ import { hexId, type NodeId } from "../base/ids.ts";
 import type { RemoteMember } from "../ports/network.ts";
 
 /**
- * Returns advice if this member was started at another member's peer URLs, and undefined otherwise. The usual cause is
- * swapped or copied data directories. That is not certain, because addresses can also change.
+ * Returns advice if this member was started at another voter's peer URL and at none of its own. Returns undefined
+ * otherwise. The usual cause is swapped or copied data directories, but the members' addresses may also have changed.
  */
 export function swappedDataAdvice(
   members: readonly RemoteMember[],

@@ -1,6 +1,8 @@
 /**
- * Counts the requests that clients have canceled while their handlers still wait, for example for a leader or for the password
- * hasher. They belong to no connection, so closing one would not free them. Instead, a host that abandons too many is refused.
+ * Tracks the memory of abandoned requests by client host. A request is abandoned if the client has canceled it while
+ * its handler is still waiting, for example for a leader or for the password hasher. Such a request belongs to no
+ * connection, so closing a connection would not free it. Instead, the member rejects new requests from a host that has
+ * abandoned too many.
  */
 export class AbandonedRequests {
   readonly #maxBytes: number;
@@ -19,7 +21,7 @@ export class AbandonedRequests {
     else this.#byHost.delete(host);
   }
 
-  /** Whether the limit is exceeded and the host uses at least an equal share of it. */
+  /** Checks whether the total exceeds the limit, and this host uses at least an equal share of the limit. */
   isOverLimit(host: string): boolean {
     return this.#bytes > this.#maxBytes && (this.#byHost.get(host) ?? 0) >= this.#maxBytes / this.#byHost.size;
   }

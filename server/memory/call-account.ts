@@ -11,13 +11,26 @@ interface Method {
   readonly name: string;
 }
 
-/** The size of a response is known only after it is encoded, so the method's largest response so far serves as the estimate. */
+/**
+ * The largest response of each method so far, if it was not a small one. It serves as the estimate for the method's
+ * next response, because the size of a response is known only after encoding.
+ */
 const largestResponses = new WeakMap<Method, number>();
 
-/** These responses never wait for memory. If the call timed out meanwhile, its client would hold a lock without knowing it. */
+/**
+ * The methods whose responses never wait for memory. If such a call timed out during the wait, its client would hold a
+ * lock without knowing it.
+ */
 const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
 
-/** Tracks one call's part of its connection's account. The transport closes it when the call finishes. */
+/**
+ * Tracks the memory of one call, and adds it to the account of the call's connection. The transport closes this account
+ * when the call finishes.
+ *
+ * There are two totals. Charged bytes are already allocated, and count against the limit on all client memory. Reserved
+ * bytes are set aside for a response that has not reached the transport yet, and count against the budget for
+ * responses. A call waits if that budget has no space for its response.
+ */
 export class CallAccount implements CallMemory {
   readonly #clientMemory: ClientMemory;
   readonly #connection: ConnectionAccount;
@@ -88,9 +101,9 @@ export class CallAccount implements CallMemory {
   }
 
   /**
-   * Reserves memory before a unary call's handler runs, and returns a promise if the call must wait for it. Reads of
-   * keys encode their own responses, so they first reserve enough for a small one. A large one also waits in
-   * `ResponseBudget`.
+   * Reserves memory before a unary call's handler runs, and returns a promise if the call must wait for the memory.
+   * Only Range and Txn reserve at this point, because they encode their own responses. They reserve enough for a small
+   * response. A large read additionally waits in `ResponseBudget`.
    */
   reserveForHandler(method: Method): Promise<void> | undefined {
     return method.name === "Range" || method.name === "Txn"
@@ -98,7 +111,10 @@ export class CallAccount implements CallMemory {
       : undefined;
   }
 
-  /** Runs a handler between `beginHandling` and `endHandling`, at the cost of one more promise. */
+  /**
+   * Runs a handler between `beginHandling` and `endHandling`. This allocates one more promise than calling the two
+   * directly.
+   */
   async runHandler<T>(handle: () => T | Promise<T>): Promise<T> {
     this.beginHandling();
     try {
@@ -108,7 +124,10 @@ export class CallAccount implements CallMemory {
     }
   }
 
-  /** Marks the start of the handler. Throws if the call has finished, or if its host has abandoned too many requests. */
+  /**
+   * Records that the handler starts. Throws if the call has finished, or if the client's host has abandoned too many
+   * requests by canceling them while their handlers were running.
+   */
   beginHandling(): void {
     if (this.isClosed) throw new DomainError("canceled");
     if (this.#clientMemory.abandoned.isOverLimit(this.#connection.link.host))
@@ -116,7 +135,7 @@ export class CallAccount implements CallMemory {
     this.#isHandlerRunning = true;
   }
 
-  /** Marks that the handler has returned or thrown, and has released the request. */
+  /** Records that the handler has returned or thrown, so that it does not hold the request in memory anymore. */
   endHandling(): void {
     this.#isHandlerRunning = false;
     if (this.#abandonedBytes > 0) this.#clientMemory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
@@ -124,8 +143,9 @@ export class CallAccount implements CallMemory {
   }
 
   /**
-   * Reserves memory before a call outside the KV service encodes a response that may be large. Returns a promise if the
-   * call must wait for it.
+   * Reserves memory before a call encodes a response that may be large, and returns a promise if the call must wait for
+   * the memory. Does nothing for the KV service, for methods that grant a lock, and for methods that have only had
+   * small responses.
    */
   reserveForEncoding(method: Method): Promise<void> | undefined {
     const bytes = largestResponses.get(method);
@@ -134,7 +154,10 @@ export class CallAccount implements CallMemory {
       : this.#reserveOrWaitForBudget(bytes);
   }
 
-  /** Releases what was counted for a unary response. The transport counts the encoded bytes instead. */
+  /**
+   * Releases the memory that was charged and reserved for a unary response, and records the size of a large response.
+   * From here on, the transport accounts for the encoded bytes.
+   */
   onEncoded(method: Method, bytes: number): void {
     if (bytes > SMALL_RESPONSE_BYTES) largestResponses.set(method, Math.max(bytes, largestResponses.get(method) ?? 0));
     if (this.#unencodedBytes > 0) this.charge(-this.#unencodedBytes);
@@ -145,7 +168,8 @@ export class CallAccount implements CallMemory {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // Not `-bytes`: a negative zero would turn all the sums into floats, which V8 allocates.
+    // `0 - x` avoids the negative zero that `-x` can produce. A negative zero would turn all the sums into floats,
+    // which V8 allocates on the heap.
     this.#connection.add(0 - this.#chargedBytes, 0 - this.#reservedBytes);
     if (this.#isHandlerRunning) {
       this.#abandonedBytes = this.#chargedBytes;

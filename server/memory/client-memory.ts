@@ -18,7 +18,7 @@ type Limits = Pick<MemoryLimits, "responseBudgetBytes" | "maxClientBytes">;
 type EvictionReason = "the client does not read its responses" | "the client's host uses the most memory";
 type EvictionListener = (account: ConnectionAccount, reason: EvictionReason) => void;
 
-/** A call that waits for memory. */
+/** A call that waits until the response budget has space for its response. */
 export interface WaitingCall extends Origin {
   readonly connection: ConnectionAccount;
   readonly bytes: number;
@@ -27,14 +27,27 @@ export interface WaitingCall extends Origin {
 }
 
 /**
- * Accounts for everything that a member holds for its clients, by host, connection and call. Three rules bound it:
+ * Limits the memory that a member uses for its clients. It keeps two totals for each connection, for each client host
+ * and for the member:
  *
- * 1. While the response budget is full, a response waits before it is built, unless its host or connection is within an equal share.
- * 2. While the budget is full, a connection that exceeds its share and reads nothing for several seconds is closed.
- * 3. Memory that cannot wait counts toward `maxClientBytes`. Above that limit, the host that uses the most loses connections immediately.
+ * - Response bytes are unsent responses, and memory reserved for responses that are being built. They count against the
+ *   response budget, `responseBudgetBytes`.
+ * - Charged bytes are everything that is already allocated, such as requests, watchers and unsent responses. They count
+ *   against `maxClientBytes`.
  *
- * It closes connections instead of canceling calls, because clients then see UNAVAILABLE and resume their watches.
- * Large reads also pass through `ResponseBudget`, whose comment explains why the two are separate.
+ * The response budget is divided into equal shares among the hosts that have responses, and a host's share is divided
+ * among its connections in the same way. Three rules apply:
+ *
+ * 1. While the budget is full, a response waits before it is built, unless its host or its connection is within its
+ *    share.
+ * 2. While the budget is full, a connection is closed if it exceeds its share and its client reads nothing for several
+ *    seconds.
+ * 3. When the charged bytes exceed `maxClientBytes`, connections of the host that uses the most memory are closed
+ *    immediately.
+ *
+ * The member closes (evicts) connections instead of canceling calls, because clients then see UNAVAILABLE and resume
+ * their watches. Large reads also pass through `ResponseBudget`, whose comment explains why the two classes are
+ * separate.
  */
 export class ClientMemory {
   readonly limits: Limits;
@@ -44,7 +57,7 @@ export class ClientMemory {
   readonly #hosts = new Map<string, { readonly ledger: Ledger; readonly accounts: Set<ConnectionAccount> }>();
   readonly #clock: Pick<Clock, "every" | "nextIteration">;
   readonly #onEviction: EvictionListener | undefined;
-  /** Runs while there are connections. */
+  /** The poll timer, which runs while there are connections. */
   #timer: Timer | undefined;
   #isAdmitScheduled = false;
 
@@ -74,12 +87,18 @@ export class ClientMemory {
     this.#timer = undefined;
   }
 
-  /** The most that is counted for one response, so that a huge one neither blocks nor closes its own connection. */
+  /**
+   * The maximum number of bytes that are counted for one response. The cap keeps a huge response from blocking its own
+   * connection, or from causing that connection to be closed.
+   */
   get maxBytesCountedPerResponse(): number {
     return Math.floor(this.limits.responseBudgetBytes / 2);
   }
 
-  /** Whether a call that is not queued may proceed. On its own connection, it may overtake only a larger response. */
+  /**
+   * Checks whether a call that is not queued may build a response of this size now. If other calls are queued on the
+   * same connection, the call may overtake them only if its response is smaller than that of the first queued call.
+   */
   hasBudget(account: ConnectionAccount, bytes: number): boolean {
     if (this.waiting.isEmpty && !this.#isBudgetFull()) return true;
     const firstWaiter = this.waiting.firstOf(account.link.host, account);
@@ -92,7 +111,10 @@ export class ClientMemory {
     this.#scheduleAdmit();
   }
 
-  /** Stalls are measured in polls instead of elapsed time, so that a pause of this process does not count against a client. */
+  /**
+   * Updates the progress of every connection, and closes stalled connections if the budget is full. Stalls are measured
+   * in polls instead of elapsed time, so that a pause of this process does not count against a client.
+   */
   #poll(): void {
     const accounts = [...this.#hosts.values()].flatMap((host) => Array.from(host.accounts));
     for (const account of accounts) account.link.refresh?.();
@@ -103,7 +125,8 @@ export class ClientMemory {
       (account) => account.stalledPolls >= maxPolls && !this.#isWithinShare(account, SMALL_RESPONSE_BYTES),
     );
     for (const account of stalled) this.#evict(account, "the client does not read its responses");
-    // Slow readers can keep the budget full forever. Admitting one call per poll lets a response that exceeds its share through.
+    // Slow readers can keep the budget full forever. One waiting call is therefore admitted per poll, so that a
+    // response that is larger than its share does not starve.
     this.waiting.take(({ connection }) => connection.ledger.responseBytes === 0 && this.#isBelowTwiceBudget)?.admit();
   }
 

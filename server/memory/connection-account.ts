@@ -1,18 +1,22 @@
 import { Ledger } from "./ledger.ts";
 import { MAX_IDLE_WEIGHT, MIN_PROGRESS_BYTES } from "./limits.ts";
 
-/** The view of a connection that its account needs. */
+/** The parts of a client connection that memory accounting uses. */
 export interface ClientLink {
   readonly host: string;
-  /** The total bytes received from the client, and sent to it. */
+  /** Returns the total number of bytes received from the client. `sentBytes` returns the total sent to it. */
   receivedBytes(): number;
   sentBytes(): number;
-  /** Runs before each poll. A transport that does not report changes of its buffers calls `setBuffered` here. */
+  /** Called before each poll. A transport that does not report every change of its buffers calls `setBuffered` here. */
   refresh?(): void;
   close(): void;
 }
 
-/** Tracks the memory that a member holds for one connection, and whether the client makes progress. */
+/**
+ * Tracks the memory that a member uses for one connection, and whether the client is sending and reading data.
+ * `ClientMemory` polls the account periodically, and uses it to choose which connections to close (evict) when memory
+ * is short.
+ */
 export class ConnectionAccount {
   readonly link: ClientLink;
   readonly ledger: Ledger;
@@ -36,7 +40,10 @@ export class ConnectionAccount {
     this.#onChange = onChange;
   }
 
-  /** Among the connections of a host, the one with the highest score is evicted first. */
+  /**
+   * The connection's allocated bytes, weighted by how long the client has been idle. Among the connections of a host,
+   * the one with the highest score is evicted first.
+   */
   get evictionScore(): number {
     const isSending = this.link.receivedBytes() - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
     return this.ledger.chargedBytes * (isSending ? 1 : Math.min(1 + this.#idlePolls, MAX_IDLE_WEIGHT));
@@ -52,7 +59,7 @@ export class ConnectionAccount {
     this.#onChange(chargedBytes, responseBytes);
   }
 
-  /** Sets what the transport buffers: unsent responses, and input that does not belong to a call yet. */
+  /** Sets the sizes of the transport's buffers: unsent responses, and input that does not belong to a call yet. */
   setBuffered(unsentBytes: number, unparsedBytes: number): void {
     const unsentDelta = unsentBytes - this.unsentBytes;
     const unparsedDelta = unparsedBytes - this.#unparsedBytes;
@@ -61,7 +68,10 @@ export class ConnectionAccount {
     this.add(unsentDelta + unparsedDelta, unsentDelta);
   }
 
-  /** Checks whether the client has made progress since the last poll. */
+  /**
+   * Updates the counts of stalled and idle polls, depending on whether the client has read or sent enough data to count
+   * as progress.
+   */
   poll(): void {
     const [sentBytes, receivedBytes] = [this.link.sentBytes(), this.link.receivedBytes()];
     const isReading = sentBytes - this.#sentBytesAtLastProgress >= MIN_PROGRESS_BYTES;
@@ -72,7 +82,7 @@ export class ConnectionAccount {
     this.#idlePolls = isReading || isSending ? 0 : this.#idlePolls + 1;
   }
 
-  /** Releases everything. A closed account ignores further changes. */
+  /** Releases all memory that is counted for the connection. A closed account ignores further changes. */
   close(): void {
     this.add(0 - this.ledger.chargedBytes, 0 - this.ledger.responseBytes);
     this.isClosed = true;

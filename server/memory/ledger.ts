@@ -1,8 +1,11 @@
-/** The bytes that a connection, a host or the whole member uses. Every change is also added to the parent ledger. */
+/**
+ * The memory totals of a connection, a client host or the whole member. Ledgers form a tree of those three levels, and
+ * every change is also added to the parent ledger.
+ */
 export class Ledger {
-  /** Everything that is allocated. */
+  /** All bytes that are already allocated, including unsent responses. */
   chargedBytes = 0;
-  /** Responses that are unsent, and reservations for responses. */
+  /** The bytes of unsent responses, plus the bytes reserved for responses that are being built. */
   responseBytes = 0;
   readonly #parent: Ledger | undefined;
   #childrenWithResponses = 0;
@@ -20,7 +23,10 @@ export class Ledger {
     this.#parent.add(chargedBytes, responseBytes);
   }
 
-  /** Divides `bytes` equally among this ledger and those of its siblings that hold responses. */
+  /**
+   * Returns this ledger's share when `bytes` are divided equally among this ledger and those of its siblings that have
+   * response bytes.
+   */
   shareOf(bytes: number): number {
     return this.#parent ? bytes / (this.#parent.#childrenWithResponses + (this.responseBytes > 0 ? 0 : 1)) : bytes;
   }

@@ -1,13 +1,15 @@
-// The limits on a member's memory. `response-budget` and `client-memory` enforce those that concern clients.
+// The limits on a member's memory. `ResponseBudget` and `ClientMemory` enforce the limits that concern clients.
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The limits that depend on the size of the machine or container. */
 export interface MemoryLimits {
-  /** Further responses wait once responses use this much. */
+  /**
+   * The budget for responses that are being built or are unsent. Once they use this many bytes, further responses wait.
+   */
   readonly responseBudgetBytes: number;
-  /** A response that needs more than this is refused. */
+  /** The maximum memory for one response. A request whose response needs more is rejected. */
   readonly maxResponseBytes: number;
   /** Connections are closed once responses, requests, calls and watchers together use more than this. */
   readonly maxClientBytes: number;
@@ -25,8 +27,8 @@ export function memoryLimits(memoryBytes: number): MemoryLimits {
 }
 
 /**
- * The memory that a member needs besides the value cache while it writes large values at full speed. Much of it is
- * garbage.
+ * The memory that a member needs, apart from the value cache, while it writes large values at full speed. Much of that
+ * memory is garbage that has not been collected yet.
  */
 const PEAK_LOAD_BYTES = 416 * MIB;
 const MIN_VALUE_CACHE_BYTES = 16 * MIB;
@@ -39,18 +41,20 @@ const BASE_BYTES = 96 * MIB;
 /** The limits on the memory for the data and the log. */
 export interface StoreLimits {
   /**
-   * How large the value cache may grow unless `--value-cache-bytes` is set. A small member gives it only half of what a
-   * heavy load leaves, because evicted values stay in memory until the next full collection.
+   * The maximum size of the value cache, unless `--value-cache-bytes` is set. On a small member, the cache gets only
+   * half of the memory that is free under heavy load, because evicted values stay in memory until the next full garbage
+   * collection.
    */
   readonly valueCacheBytes: number;
   /**
-   * How much the Raft entries since the last snapshot may use, and also those that are kept for slow followers. A member
-   * without a limit shares its machine, so it keeps as much as it would with a limit of 512 MiB.
+   * The maximum size of the Raft entries since the last snapshot. The same limit applies to the entries that are kept
+   * for slow followers. A member without a memory limit shares its machine, so it keeps at most as much as it would
+   * with a limit of 512 MiB.
    */
   readonly logBytes: number;
   /**
-   * How much applied data may wait for LevelDB. A flush needs several times as much, because LevelDB copies the rows into
-   * a batch that grows by doubling, and then into its write buffer.
+   * The maximum size of the applied data that waits to be written to LevelDB. A flush needs several times this much
+   * memory, because LevelDB copies the rows into a batch that grows by doubling, and then into its write buffer.
    */
   readonly maxBufferedBytes: number;
   /**
@@ -60,7 +64,10 @@ export interface StoreLimits {
   readonly dataMemoryBytes: number;
 }
 
-/** Returns the limits for a member that may use `memoryBytes`, which are its container's if `hasMemoryLimit` is true. */
+/**
+ * Returns the store limits for a member that may use `memoryBytes`. `hasMemoryLimit` is true if that number is the
+ * memory limit of the member's container.
+ */
 export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): StoreLimits {
   const spareBytes = Math.max(MIN_VALUE_CACHE_BYTES, (memoryBytes - PEAK_LOAD_BYTES) / 2);
   const logBytes = Math.min(memoryBytes / 16, hasMemoryLimit ? Infinity : 32 * MIB);
@@ -73,13 +80,17 @@ export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): Store
 }
 
 /**
- * The part of the memory for data at which the index raises NOSPACE. Deletions need the rest, because they make the index
- * grow until the next compaction. A follower also holds two indexes while it installs a snapshot.
+ * The fraction of `dataMemoryBytes` that the key index may use before the member raises NOSPACE. Deletions need the
+ * rest, because they make the index grow until the next compaction. A follower also holds two indexes while it installs
+ * a snapshot.
  */
 export const MAX_INDEX_SHARE = 1 / 2;
-/** A live key counts as at least this much, so that deleting every key cannot double the index. */
+/**
+ * The minimum size that is counted for an existing key in the index, so that deleting every key cannot double the
+ * index.
+ */
 export const MIN_LIVE_KEY_BYTES = 80;
-/** A request may always use this much for its deletions. */
+/** The memory that a request may always use to delete keys. */
 export const MIN_DELETION_BYTES = 4 * MIB;
 
 /** Estimates the peak memory for deleting keys in one revision, from staging them until LevelDB has written them. */
@@ -87,12 +98,15 @@ export function deletionBytes(keys: number, keyLength: number): number {
   return keys * (600 + 8 * keyLength);
 }
 
-/** The limit for connections to the peer port that are still in their handshake: about 400 ordinary handshakes. */
+/**
+ * The total memory for connections to the peer port that are still in their handshake. It is enough for about 400
+ * ordinary handshakes.
+ */
 export const MAX_PEER_HANDSHAKE_BYTES = 32 * MIB;
 
 /**
- * The size of a small response. A read reserves nothing in `ResponseBudget` for a smaller one, and `ClientMemory` allows
- * every connection this much, however many connections there are.
+ * The size of a small response. A read with a smaller response reserves nothing in `ResponseBudget`. `ClientMemory`
+ * allows every connection this many bytes of responses, regardless of the number of connections.
  */
 export const SMALL_RESPONSE_BYTES = 64 * KIB;
 
@@ -109,7 +123,10 @@ export const STALL_MS = 5000;
 // Limits of `ResponseBudget`.
 
 export const RESPONSE_POLL_MS = 500;
-/** A client gets this much time per byte of its response in addition to `STALL_MS`, which equals 10 MB/s. */
+/**
+ * The time that a client gets to read each byte of its response, in addition to `STALL_MS`. It corresponds to a rate of
+ * 10 MB/s.
+ */
 export const STALL_MS_PER_BYTE = 1 / 10_000;
 /** How long a response may wait for memory. */
 export const MAX_WAIT_MS = 20_000;
@@ -118,14 +135,25 @@ export const MAX_WAITERS_PER_HOST = 1000;
 // Limits of `ClientMemory`.
 
 export const CONNECTION_POLL_MS = 250;
-/** Replaces `STALL_MS` while the budget is full but no response waits. */
+/** Used instead of `STALL_MS` while the response budget is full but no response is waiting. */
 export const UNCONTENDED_STALL_MS = 30_000;
-/** Fewer bytes do not count as progress, because pings also transfer some. */
+/**
+ * The minimum number of bytes that a client must transfer to count as making progress. The threshold exists because
+ * pings also transfer some bytes.
+ */
 export const MIN_PROGRESS_BYTES = 4 * KIB;
-/** The bytes of a silent connection weigh up to this many times more than those of a busy one. */
+/**
+ * When the member chooses a connection to close, it multiplies the memory of an idle connection by up to this factor.
+ */
 export const MAX_IDLE_WEIGHT = 20;
-/** Evictions continue down to this fraction of `maxClientBytes`, so that the next byte does not cause another one. */
+/**
+ * Once `maxClientBytes` is exceeded, connections are closed until usage falls to this fraction of the limit. The margin
+ * keeps the next allocation from closing another connection.
+ */
 export const EVICTION_TARGET = 7 / 8;
-/** How many waiting calls resume in one event-loop iteration, and how much they may reserve together. */
+/**
+ * The limits on the waiting calls that resume in one event-loop iteration: their number, and the bytes that they
+ * reserve together. The call that crosses the byte limit still resumes.
+ */
 export const MAX_ADMITTED_CALLS = 256;
 export const MAX_ADMITTED_BYTES = 16 * MIB;

@@ -13,7 +13,7 @@ import {
 } from "./limits.ts";
 import type { ResponseConsumer } from "./response-consumer.ts";
 
-/** Refusals of responses that are too large are logged at most this often. */
+/** The minimum interval between two warnings about responses that are too large. */
 const WARNING_INTERVAL_MS = 10_000;
 const TOO_LARGE_REMEDY = "read the range in pages (limit) or with RangeStream, or give the member more memory";
 
@@ -21,7 +21,9 @@ type Limits = Pick<MemoryLimits, "responseBudgetBytes" | "maxResponseBytes">;
 
 interface Reservation {
   bytes: number;
-  /** The number of polls since the reservation last grew in which other responses waited for it. */
+  /**
+   * The number of polls in which this reservation has blocked other responses. It is reset when the reservation grows.
+   */
   blockingPolls: number;
 }
 
@@ -41,25 +43,29 @@ class HostShare {
 }
 
 /**
- * Bounds the memory of large reads from the store. A request of a few bytes can ask for the whole keyspace, so a read reserves
- * memory here before it loads its records, and keeps it until the response is sent. Hosts have equal shares. A read that exceeds
- * its host's share waits, and calls whose clients do not read their responses are canceled in its favor.
+ * Limits the memory of large reads from the store. A request of a few bytes can ask for the whole keyspace. A read
+ * therefore reserves memory here before it loads its records, and keeps the reservation until its response is sent.
  *
- * A read reserves in several steps, so reads could deadlock. To prevent that, one read at a time may overdraw its host's share.
- * The overdraft is also how a response that is larger than a share is built.
+ * The budget, `responseBudgetBytes`, is divided equally among the client hosts that have reservations. A read that
+ * would exceed its host's share waits. To make space for a waiting read, the member cancels calls whose clients are not
+ * reading their responses.
  *
- * `ClientMemory` counts the same response again once it is in a connection's buffers. The two cannot use one ledger: this one counts a
- * response in full until its call finishes, while that one caps it at half the budget and releases it as the socket drains.
+ * A read reserves memory in several steps, so reads could deadlock. To prevent that, one read at a time may exceed its
+ * host's share. This also makes it possible to build a response that is larger than a share.
+ *
+ * `ClientMemory` counts the same response again once it is in a connection's buffers. The two classes cannot share one
+ * counter. This class counts a response in full until its call finishes. `ClientMemory` counts at most half of the
+ * budget for it, and releases the bytes as the socket drains.
  */
 export class ResponseBudget {
   readonly #limits: Limits;
   readonly #clock: Clock;
   readonly #logger: Logger | undefined;
-  /** In the order in which the hosts get the overdraft. */
+  /** The shares by host, in the order in which the hosts get to exceed their share. */
   readonly #shares = new Map<string, HostShare>();
-  /** The one response that may exceed its host's share. */
+  /** The only call that may currently exceed its host's share. */
   #overLimitConsumer: ResponseConsumer | undefined;
-  /** Runs while there are waiters. */
+  /** The poll timer, which runs while there are waiters. */
   #timer: Timer | undefined;
   #nextWarningMs = -Infinity;
 
@@ -70,8 +76,9 @@ export class ResponseBudget {
   }
 
   /**
-   * Reserves `bytes` more for a response until its call finishes. Returns undefined if they are available immediately, and a promise
-   * otherwise. The promise rejects with too-many-requests, with response-too-large, or with canceled if the call has finished.
+   * Adds `bytes` to a response's reservation, which lasts until the call finishes. Returns undefined if the memory is
+   * available immediately, and a promise otherwise. The promise rejects with too-many-requests if too many reads are
+   * waiting or the wait times out, with response-too-large, or with canceled if the call has finished.
    */
   reserve(consumer: ResponseConsumer, bytes: number): Promise<void> | undefined {
     const share = this.#register(consumer);
@@ -88,7 +95,10 @@ export class ResponseBudget {
     });
   }
 
-  /** Counts a response that can neither wait nor be refused, because its write has already been applied. */
+  /**
+   * Adds `bytes` to a reservation regardless of the limits. Use it for the response to a write that has already been
+   * applied, because that response must neither wait nor be rejected.
+   */
   reserveUnconditionally(consumer: ResponseConsumer, bytes: number): void {
     const share = this.#register(consumer);
     if (share) addToReservation(share, consumer, bytes * consumer.copies);
@@ -112,7 +122,10 @@ export class ResponseBudget {
     return new DomainError("response-too-large", { detail });
   }
 
-  /** Returns the share of the consumer's host, or undefined if the call has already finished. */
+  /**
+   * Creates an empty reservation for the call if it has none. Returns the share of the call's host, or undefined if the
+   * call has already finished.
+   */
   #register(consumer: ResponseConsumer): HostShare | undefined {
     const share = this.#shares.get(consumer.host) ?? new HostShare();
     if (share.reservations.has(consumer)) return share;
@@ -143,7 +156,7 @@ export class ResponseBudget {
     this.#admitWaiters();
   }
 
-  /** Resumes the waiters that fit, in order of arrival within each host. */
+  /** Resumes the waiters whose reservations fit, in order of arrival within each host. */
   #admitWaiters(): void {
     for (const [host, share] of this.#shares) {
       let hasExceededShare = false;
@@ -154,7 +167,7 @@ export class ResponseBudget {
         resolve();
       }
       if (!hasExceededShare) continue;
-      // Move the host to the end, so that another host gets the next overdraft.
+      // Move the host to the end, so that another host is the next to exceed its share.
       this.#shares.delete(host);
       this.#shares.set(host, share);
       return;
@@ -195,7 +208,10 @@ function addToReservation(share: HostShare, consumer: ResponseConsumer, bytes: n
   share.bytes += bytes;
 }
 
-/** Counts one poll. Stalls are measured in polls, so that a pause of this process does not count against a client. */
+/**
+ * Counts one more poll in which a reservation has blocked others, and returns whether its client has run out of time to
+ * read the response. Stalls are measured in polls, so that a pause of this process does not count against a client.
+ */
 function countPollAndCheckStall(reservation: Reservation): boolean {
   return ++reservation.blockingPolls * RESPONSE_POLL_MS > STALL_MS + reservation.bytes * STALL_MS_PER_BYTE;
 }

@@ -1,12 +1,15 @@
 import type { CallMemory } from "./call-memory.ts";
 
-/** The call that a response is built for, as the memory budgets see it. The gRPC server and the HTTP gateway implement it. */
+/**
+ * The call that receives a response. This interface has the parts of a call that the limits on response memory need.
+ * The gRPC server and the HTTP gateway implement it.
+ */
 export interface ResponseConsumer {
-  /** The client's address. All clients of one host use the same share of a budget. */
+  /** The client's address. Memory for responses is divided among hosts, so all clients on one host share a limit. */
   readonly host: string;
-  /** The same object for all calls of one connection. */
+  /** Identifies the connection. All calls on one connection pass the same object. */
   readonly connection: object;
-  /** Undefined if the call's memory is not accounted for. */
+  /** The call's memory account. Undefined if the call's memory is not tracked. */
   readonly memory?: CallMemory;
   /** Whether the connection has a large backlog of unsent responses. */
   readonly hasSendBacklog: boolean;

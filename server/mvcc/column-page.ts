@@ -1,22 +1,25 @@
 import { assert } from "../base/assert.ts";
 
-/** The maximum number of keys in a block. */
+/** The maximum number of keys in a block, which is a leaf of the in-memory key index. */
 export const BLOCK_KEYS = 64;
 /** The number of blocks in a page. Each has one bit in the free mask. */
 const PAGE_BLOCKS = 32;
 const ALL_FREE = 0xffffffff;
 
-/** The per-key fields that may exceed 32 bits: main revision, createRevision and version. */
+/** The number of per-key fields that may exceed 32 bits. They are the main revision, createRevision and version. */
 const NUMBERS_PER_KEY = 3;
-/** The per-key fields that fit in 32 bits: the end offset of the key's bytes, the packed sub revision and rowBytes. */
+/**
+ * The number of per-key fields that fit in 32 bits. They are the end offset of the key's bytes, the sub revision packed
+ * with the tombstone flag, and rowBytes.
+ */
 const WORDS_PER_KEY = 3;
 /** The size of one block's columns in a page. */
 export const COLUMN_BYTES = BLOCK_KEYS * (NUMBERS_PER_KEY * 8 + WORDS_PER_KEY * 4 + 1);
 
 /**
- * Stores the columns of several blocks. The blocks share a few large arrays, because the garbage collector's cost per
- * array does not depend on its size. A block offset is the index of a block's first key within the page. A slot is the
- * index of a key within its block.
+ * Stores the columns of several blocks. A column holds one field, such as the version, for every key of a block. The
+ * blocks share a few large arrays, because the garbage collector's cost per array does not depend on its size. A block
+ * offset is the index of a block's first key within the page. A slot is the index of a key within its block.
  */
 export class ColumnPage {
   /** The main revision, createRevision and version of each key, starting at (blockOffset + slot) * 3. */

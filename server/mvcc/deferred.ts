@@ -2,7 +2,7 @@ import type { Fetching } from "./fetching.ts";
 
 /**
  * A response that is either available already or built when it is sent. Building it may fetch records that only the
- * response needs, so the entry can be applied without waiting for them.
+ * response needs, so the Raft entry can be applied without waiting for those records.
  */
 export type Deferred<T> = { readonly value: T } | { readonly make: () => Fetching<T> };
 

@@ -1,7 +1,7 @@
 import type { RevisionKey } from "../backend/revision.ts";
 import { RevisionMap } from "./revision-map.ts";
 
-/** At least this many recent reads are tracked. */
+/** The number of reads in one generation. Two generations are kept, so at least this many recent reads are tracked. */
 const READS_PER_GENERATION = 64;
 
 /**

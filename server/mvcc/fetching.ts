@@ -3,14 +3,16 @@ import { packIntoSlabs } from "../base/slab.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
- * A generator that can pause and can request records that are not in memory. It yields one of three values:
+ * A generator that can pause and can request records that are not in memory. A record is one stored version of a key.
+ * The generator yields one of three values:
  *
  * - undefined, to pause.
- * - A list of revisions. It is resumed with their records, in the same order.
- * - A number of bytes. This is also a pause. A driver that serves a client resumes it once the memory budget allows
- *   that many more bytes.
+ * - A list of revisions. The caller resumes the generator with their records, in the same order.
+ * - A number of bytes that it is about to allocate. This is also a pause. A caller that serves a client resumes the
+ *   generator once the memory budget for responses has that many bytes available.
  *
- * The driver holds a pin from the first yield on.
+ * From the first yield on, the caller holds a pin, which prevents compactions from deleting the records that the
+ * generator needs.
  */
 export type Fetching<T> = Generator<FetchRequest, T, readonly Uint8Array[] | undefined>;
 export type FetchRequest = readonly RevisionKey[] | number | undefined;
@@ -33,7 +35,7 @@ export interface RecordCache {
 
 /** The maximum number of records per fetch. */
 const BATCH_RECORDS = 512;
-/** A batch also ends with the record that brings it to this size. */
+/** The soft limit on the size of one fetch. The record that reaches this size is the last of its batch. */
 export const BATCH_BYTES = 4 * 1024 * 1024;
 /** A read of at least this many records is a large read. */
 const LARGE_READ_RECORDS = 32;
@@ -42,15 +44,15 @@ const LARGE_READ_BYTES = 256 * 1024;
 /** The number of batches between pauses, even if all their records are in memory. */
 const BATCHES_PER_SLICE = 4;
 /**
- * The limit on fetched bytes that one read adds to the cache. A repeated list request finds at least its first records
- * there, while a read of all keys does not evict the hot records.
+ * The soft limit on fetched bytes that one read adds to the cache. A repeated list request then finds at least its
+ * first records in the cache, while a read of all keys does not evict the hot records.
  */
 const MAX_CACHED_BYTES_PER_READ = 4 * 1024 * 1024;
 
 /** The number of bytes that one read may still add to the cache. */
 export interface CacheAllowance {
   bytes: number;
-  /** Whether `admits` has been called for this read. */
+  /** Whether `admitsLargeRead` has been called for this read. */
   isAdmissionChecked: boolean;
 }
 
@@ -59,8 +61,8 @@ export function newCacheAllowance(): CacheAllowance {
 }
 
 /**
- * Returns the records of revisions from the index. Large reads are done in slices. All parts of one read should share
- * an allowance.
+ * Returns the records of revisions from the index. Large reads are done in batches, with pauses. All parts of one read
+ * should share one `allowance`, which limits how much the read adds to the cache.
  */
 export function* fetchRecords(
   cache: RecordCache,

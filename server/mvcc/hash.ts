@@ -15,16 +15,16 @@ export interface HashPoint {
 }
 
 /**
- * The set is sharded because a growing Map is copied as a whole. With a million entries, that would block the event
- * loop.
+ * The number of maps in a `KeepSet`. The set is sharded because a Map is copied in full when it grows. With a million
+ * entries, that would block the event loop.
  */
 const SHARDS = 128;
 /** The number of revisions per map entry, one bit each. It is chosen so that an entry fits in a V8 small integer. */
 const BITS_PER_ENTRY = 30;
 
 /**
- * The revisions that a compaction at a given revision would keep: the newest of each key, unless it is a tombstone.
- * Only revisions up to the last compaction are ever looked up, so later ones are not stored.
+ * The revisions that a compaction at a given revision would keep: the newest revision of each key, unless it is a
+ * tombstone. Only revisions up to the store's compact revision are ever looked up, so later ones are not stored.
  */
 export class KeepSet {
   readonly #compactRevision: Revision;
@@ -35,7 +35,7 @@ export class KeepSet {
     this.#compactRevision = compactRevision;
   }
 
-  /** Whether `add` was never called, even with a revision that is not stored. */
+  /** Whether `add` was never called. A call counts even if its revision was too new to be stored. */
   get isEmpty(): boolean {
     return this.#isEmpty;
   }
@@ -59,8 +59,8 @@ export class KeepSet {
 }
 
 /**
- * Maps a revision to a bit in a map entry. Neighbors share an entry: either the first changes of consecutive revisions,
- * or the later changes of one revision.
+ * Maps a revision to a bit in a map entry. Changes with sub revision 0 share an entry with those of neighboring main
+ * revisions. Other changes share an entry with neighboring sub revisions of the same main revision.
  */
 function bitPosition(main: Revision, sub: number): readonly [row: number, column: number, bit: number] {
   return sub === 0

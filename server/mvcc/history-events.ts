@@ -12,17 +12,21 @@ import { decodeRecord } from "./record-codec.ts";
 import { decodeRevision } from "../backend/revision.ts";
 import { passesFilter, type WatchTarget } from "./watch-target.ts";
 
-/** The number of checks of an event against a reader group between two pauses. */
+/**
+ * The number of times that an event is matched against a group of readers between two pauses. A large record counts
+ * several times.
+ */
 const CHECKS_PER_SLICE = 20_000;
 
 /**
- * The limit on the total length of one revision's event lists. Hundreds of overlapping ranges may each match all of its
- * events.
+ * The limit on the total length of one revision's event lists, of which each group of readers has one. Hundreds of
+ * overlapping ranges may each match all events of the revision.
  */
 const MAX_LIST_ENTRIES = 2_000_000;
 
 /**
- * The size of the events that one pass decoded from a revision. All event lists of that revision share those events.
+ * The size of one decoded copy of a revision's events. Each scan of the history decodes the events once, and all event
+ * lists that the scan builds for that revision share them.
  */
 export interface RevisionCopy {
   eventCount: number;
@@ -33,8 +37,8 @@ export interface RevisionCopy {
 const copies = new WeakMap<readonly Event[], RevisionCopy>();
 
 /**
- * Returns the copy that an event list shares with other lists, or undefined if it was not read from history for several
- * lists.
+ * Returns the decoded copy whose events this list shares with other lists. Returns undefined if the list was not read
+ * from history, or was the only list for its revision.
  */
 export function sharedRevisionCopy(events: readonly Event[]): RevisionCopy | undefined {
   return copies.get(events);
@@ -70,7 +74,7 @@ export class HistoryEvents<Reader extends HistoryReader> {
 
   /**
    * `onDropped` is called for a reader that is dropped because a revision's event lists have grown too large. The
-   * reader gets no events from that revision on, and must be served by a later pass.
+   * reader gets no events from that revision on, and must be served by a later scan of the history.
    */
   constructor(
     readers: readonly Reader[],

@@ -4,7 +4,10 @@ import { packSubRevision } from "../backend/revision.ts";
 import { bigVarintSize, WireReader, WireWriter } from "../proto/wire.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
 
-/** A key in a page of the saved index, with its versions (oldest first) and its lease (0n if none). */
+/**
+ * A key in a page of the saved index, which is the copy of the in-memory key index that is kept in the store. It
+ * includes the key's versions (oldest first) and its lease (0n if none).
+ */
 export interface SavedKey {
   readonly key: ByteString;
   readonly lease: LeaseId;

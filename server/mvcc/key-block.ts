@@ -15,38 +15,42 @@ import { FIXED_PAST_BYTES, PastVersions } from "./past-versions.ts";
 const PACKED_SUB_COLUMN = BLOCK_KEYS;
 const ROW_BYTES_COLUMN = 2 * BLOCK_KEYS;
 /**
- * This much spare capacity is always allowed. Beyond it, the spare capacity is capped, or a block with long keys would
- * be much larger than necessary.
+ * The spare capacity that a block's suffix array may always have. Beyond this size, the spare capacity is capped at the
+ * used size. Otherwise a block with long keys would be much larger than necessary.
  */
 const ALLOWED_SPARE_BYTES = 1024;
 /** Up to this many bytes, a loop copies faster than a call to `set`. */
 const MAX_LOOPED_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
 /**
- * A block's fixed memory: its columns, plus the V8 and allocator overhead for the block, its array and its tree entry.
+ * A block's fixed memory, which does not depend on its keys. It consists of the block's columns (one array per field of
+ * a key), plus the V8 and allocator overhead for the block, its suffix array and its tree entry.
  */
 export const FIXED_BLOCK_BYTES = COLUMN_BYTES + 448;
 /** The number of additional keys to allocate capacity for, unless keys are being appended in order. */
 const SPARE_KEYS = 8;
 /**
- * Blocks that are written in random order are accounted for as if they all had this many keys and this share of spare
- * capacity.
+ * The typical number of keys in a block whose keys arrive in random order, and its typical fraction of spare capacity.
+ * The memory estimate for such a block assumes these values (see `KeyBlock.bytes`).
  */
 const TYPICAL_KEYS = 44;
 const TYPICAL_SPARE_FRACTION = 1 / 8;
 
-/** Returns the minimum share of its fixed memory that is accounted to a block with this many keys. */
+/**
+ * Returns the minimum fraction of a block's fixed memory that is included in its memory estimate. The fraction grows
+ * with the number of keys once the block is half full, and reaches 1 at `TYPICAL_KEYS`.
+ */
 export function fixedMemoryFraction(keys: number): number {
   return Math.min(Math.max(keys, BLOCK_KEYS / 2), TYPICAL_KEYS) / TYPICAL_KEYS;
 }
 
 /**
- * A leaf of the index. It stores consecutive keys and their versions in typed arrays. With an object per key, the
- * garbage collector would visit each one, and would pause for hundreds of milliseconds at a million keys.
+ * A leaf of the in-memory key index. It stores consecutive keys and their versions in typed arrays. With an object per
+ * key, the garbage collector would visit each one, and would pause for hundreds of milliseconds at a million keys.
  *
- * A position is a key's index in key order. A slot is the index of the key's columns, assigned in insertion order.
- * Slots are stable until the block's set of keys changes. The keys' common prefix is stored once, and their suffixes
- * are concatenated in slot order.
+ * A position is a key's index in key order. A slot is the key's index in the columns, and is assigned in insertion
+ * order. Slots are stable until the block's set of keys changes. The keys' common prefix is stored once, and their
+ * suffixes are concatenated in slot order.
  */
 export class KeyBlock {
   next: KeyBlock | undefined;
@@ -103,9 +107,11 @@ export class KeyBlock {
   }
 
   /**
-   * The accounted memory of this block. All blocks are packed at startup, and writes in random order then split nearly
-   * all of them within a short time. Such keys are therefore accounted the same regardless of how full their block is,
-   * so that the accounted size of the index does not exceed its size before the restart.
+   * The estimated memory of this block, which counts toward the index's memory limit.
+   *
+   * At startup, all keys are repacked into dense blocks. Writes in random order then split nearly all of those blocks
+   * within a short time. For keys that arrive in random order, the estimate is therefore the same regardless of how
+   * full their block is. This keeps the estimate for the whole index from exceeding its value before the restart.
    */
   get bytes(): number {
     const [past, count] = [this.#past, this.#count];
@@ -195,13 +201,16 @@ export class KeyBlock {
     return ~low;
   }
 
-  /** The first position whose key is not below `key`. */
+  /** Returns the first position whose key is not below `key`. */
   lowerBound(key: ByteString): number {
     const found = this.find(key);
     return found < 0 ? ~found : found;
   }
 
-  /** How many bytes the key at a position shares with the key before it, which may be in the previous block. */
+  /**
+   * Returns the length of the common prefix of the key at `position` and the preceding key, which may be in the
+   * previous block.
+   */
   sharedWithPrevious(position: number): number {
     const { previous } = this;
     if (position === 0) return previous ? commonPrefixLength(previous.keyAt(previous.count - 1), this.keyAt(0)) : 0;
@@ -277,8 +286,8 @@ export class KeyBlock {
   }
 
   /**
-   * Unlinks a block that is never read again, and frees its arrays immediately. Left to the garbage collector, they
-   * would double the memory use during packing.
+   * Unlinks a block that is never read again, and frees its arrays immediately. If the arrays were left to the garbage
+   * collector, they would double the memory use while the index is repacked.
    */
   discard(): void {
     this.unlink();
@@ -334,8 +343,8 @@ export class KeyBlock {
   }
 
   /**
-   * Copies a key's columns to another block's columns. `to` is its new slot and position, and `end` is the new end
-   * offset of its bytes.
+   * Copies a key's columns to another block's columns. `to` is the key's new slot and position, and `end` is the new
+   * end offset of its suffix.
    */
   #copyColumns(slot: number, end: number, page: ColumnPage, blockOffset: number, to: number): void {
     page.words[blockOffset * 3 + to] = end;
@@ -378,8 +387,8 @@ export class KeyBlock {
   }
 
   /**
-   * Returns the capacity for a block's first key. After a full block, the keys to come probably resemble that block's
-   * keys.
+   * Returns the suffix capacity to allocate for a block's first key. A new block follows a full one, so its keys
+   * probably resemble those of the previous block.
    */
   #initialCapacity(needed: number): number {
     const { previous } = this;
@@ -407,8 +416,8 @@ export class KeyBlock {
   }
 
   /**
-   * Returns the common prefix of the keys in these slots. They are in key order, so it is that of the first and the
-   * last.
+   * Returns the common prefix of the keys in these slots. The slots are in key order, so only the first and the last
+   * key are compared.
    */
   #commonPrefix(slots: Uint8Array): ByteString {
     const first = slots[0] as number;

@@ -9,6 +9,9 @@ export interface KeyLeases {
   /** Attaches the key to a lease, and detaches it from its previous lease, if any. */
   attach(key: ByteString, lease: LeaseId): void;
   detach(key: ByteString): void;
-  /** Runs sliced work that attaches and detaches keys. Readers of the attachments must wait until it completes. */
+  /**
+   * Runs work that attaches and detaches keys in time slices. Code that reads which keys a lease has must wait until
+   * the work completes.
+   */
   updateInSlices(work: Slices<void>): Slices<void>;
 }

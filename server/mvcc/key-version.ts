@@ -3,8 +3,8 @@ import { toSmallInteger } from "../base/small-integer.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
- * One version of a key: the revision that locates its record, and the metadata that the index has without reading the
- * record.
+ * One version of a key. It holds the revision that locates the version's record in the store, and the metadata that the
+ * in-memory index keeps so that the record need not be read.
  */
 export interface KeyVersion extends RevisionKey {
   readonly createRevision: Revision;

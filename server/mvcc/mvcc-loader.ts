@@ -11,7 +11,10 @@ import { decodeRecord } from "./record-codec.ts";
 import { decodeRevision, packSubRevision } from "../backend/revision.ts";
 import type { TreeIndex } from "./tree-index.ts";
 
-/** The overall state of the key space, as loaded from a store. */
+/**
+ * The overall state of the key space, as loaded from a store. The store may hold a saved index, which is a copy of the
+ * in-memory key index as of some revision. Only later rows then have to be loaded.
+ */
 export interface LoadedMvcc {
   /** The main revision of the last row, 0 if there is none. */
   readonly lastRevision: Revision;
@@ -24,7 +27,7 @@ export interface LoadedMvcc {
   readonly savedRevision: Revision;
 }
 
-/** Limits the dropped versions that are in memory as objects. */
+/** The soft limit on the number of versions that one compaction step drops. Each is held in memory as an object. */
 const COMPACTION_BATCH_SIZE = 1000;
 
 /** Rebuilds the index from the rows of bucket `key`, given in order. */
@@ -72,8 +75,8 @@ export class MvccLoader {
   }
 
   /**
-   * Packs the index into its smallest layout, so that its accounted size does not exceed that of the index that wrote
-   * these rows.
+   * Repacks the index into its smallest layout. Its estimated memory then does not exceed that of the index in the
+   * process that wrote these rows.
    */
   pack(): Slices<void> {
     return this.#index.pack();

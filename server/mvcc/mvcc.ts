@@ -23,11 +23,11 @@ import { Doorkeeper } from "./doorkeeper.ts";
 import { ValueCache } from "./value-cache.ts";
 import { WriteTxn, type WriteTargets } from "./write-txn.ts";
 
-/** The number of keys visited per slice while building a keep set. */
+/** The number of keys visited per time slice in `buildKeepSet`. */
 const SLICE_KEYS = 5000;
 /**
- * The limit on keys visited and rows dropped per compaction slice. Those rows are deleted from memory in the same
- * event-loop iteration.
+ * The limit on keys visited and rows dropped per time slice of a compaction. Those rows are deleted from memory in the
+ * same event-loop iteration.
  */
 const COMPACTION_SLICE_KEYS = 1000;
 
@@ -72,7 +72,10 @@ export class Mvcc implements RangeView, RecordCache {
   #compactRevision: Revision = -1;
   #cleanedRevision: Revision = -1;
   #jobs: readonly CompactionJob[] = [];
-  /** The part of `sizes.addedRows` that the saved index covers. */
+  /**
+   * The number of rows, out of `sizes.addedRows`, that the saved index covers. The saved index is a copy of the
+   * in-memory index that is kept in the store to speed up startup.
+   */
   #savedRows = 0;
   #savedRevision: Revision = 0;
 
@@ -89,7 +92,7 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#currentRevision;
   }
 
-  /** -1 before the first compaction. Reads at exactly this revision still work. */
+  /** The revision of the latest compaction, or -1 before the first. Reads at exactly this revision still work. */
   get compactRevision(): Revision {
     return this.#compactRevision;
   }
@@ -184,7 +187,7 @@ export class Mvcc implements RangeView, RecordCache {
     return version?.isTombstone ? undefined : version;
   }
 
-  /** Returns a view that stays at the current revision, however long the read takes. */
+  /** Returns a view whose current revision stays fixed, however long the read takes. */
   currentView(): RangeView {
     const { index, currentRevision, compactRevision } = this;
     const getCleanedRevision = (): Revision => this.#cleanedRevision;
@@ -208,8 +211,8 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /**
-   * Writes a transaction's staged changes. For a large transaction, returns slices that the caller must run. No change
-   * is visible until the last slice makes the transaction's revision the current one.
+   * Writes a transaction's staged changes. For a large transaction, returns time-sliced work that the caller must run.
+   * No change is visible until the last slice makes the transaction's revision the current one.
    */
   commit(txn: WriteTxn): Slices<void> | undefined {
     const slices = txn.write();
@@ -257,8 +260,9 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /**
-   * Compacts the index in slices. Each slice yields rows to pass to `deleteRows` once no pin needs them. Start it only
-   * after computing the compaction's hash, which needs those rows.
+   * Compacts the index in time slices. Each slice yields the rows that it has dropped. The caller passes them to
+   * `deleteRows` once no read in progress can still need them. Start it only after computing the compaction's hash,
+   * which needs those rows.
    */
   *compactionSlices(job: CompactionJob): Generator<readonly KeyVersion[], void> {
     assert(job === this.#jobs[0], "compactions run in order");
@@ -271,7 +275,7 @@ export class Mvcc implements RangeView, RecordCache {
     }
   }
 
-  /** Deletes the rows that a compaction has dropped from the write buffer and the store. */
+  /** Deletes rows from the write buffer and the store, after a compaction has dropped them from the index. */
   deleteRows(rows: readonly KeyVersion[]): void {
     for (const row of rows) {
       this.#buffer.deleteRevision(row.main, row.sub, rowKey(row));
@@ -292,8 +296,8 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /**
-   * Returns the HashPoint for a requested revision, where 0 means the current one. Throws a "compacted" or
-   * "future-revision" error.
+   * Returns the revision and compact revision at which to compute a hash. A `revision` of 0 means the current one.
+   * Throws a "compacted" or "future-revision" error.
    */
   hashPoint(revision: Revision): HashPoint {
     if (revision > 0 && revision < this.#compactRevision) throw new DomainError("compacted");
@@ -302,8 +306,8 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /**
-   * Collects the version of each key that exists at the revision, in slices. Throws a "compacted" error if a compaction
-   * passes the revision in the meantime.
+   * Collects the version of each key that exists at the revision, in time slices. A compaction at that revision would
+   * keep these versions. Throws a "compacted" error if a compaction passes the revision in the meantime.
    */
   *buildKeepSet({ revision, compactRevision }: HashPoint): Slices<KeepSet> {
     const keep = new KeepSet(compactRevision);

@@ -4,14 +4,17 @@ import { BLOCK_KEYS, type ColumnPages } from "./column-page.ts";
 import { FIXED_BLOCK_BYTES, fixedMemoryFraction, KeyBlock } from "./key-block.ts";
 import { FIXED_PAST_BYTES } from "./past-versions.ts";
 
-/** How many blocks one slice visits. */
+/** The number of blocks that are processed in one time slice. */
 const SLICE_BLOCKS = 64;
 /**
  * The number of recent keys that the planner keeps state for. It must be a power of two and exceed a block's capacity.
  */
 const WINDOW_KEYS = 2 * BLOCK_KEYS;
 const WINDOW_MASK = WINDOW_KEYS - 1;
-/** A block's accounted fixed memory, indexed by its number of keys minus one, without and with history. */
+/**
+ * The fixed part of a block's memory estimate, indexed by its number of keys minus one. There is one table for blocks
+ * without past versions, and one for blocks with them.
+ */
 const COSTS_WITHOUT_HISTORY = fixedCosts(FIXED_BLOCK_BYTES);
 const COSTS_WITH_HISTORY = fixedCosts(FIXED_BLOCK_BYTES + FIXED_PAST_BYTES);
 
@@ -20,9 +23,10 @@ function fixedCosts(bytes: number): Float64Array {
 }
 
 /**
- * Repacks a chain of blocks into the chain with the least accounted memory, and returns the new blocks in order. Any
- * index with the same keys and versions is one of the candidate chains, so none is smaller, regardless of insertion
- * order. Each old block is released as soon as its keys have moved.
+ * Repacks the linked list of the index's leaf blocks into the list with the lowest cost, and returns the new blocks in
+ * order. The cost is the estimated memory that counts toward the index's memory limit. Every way to divide the keys
+ * into blocks is considered, so no index with the same keys and versions is smaller, regardless of insertion order.
+ * Each old block is released as soon as its keys have moved.
  */
 export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBlock[]> {
   const packed: KeyBlock[] = [];
@@ -48,7 +52,7 @@ export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBloc
   return packed;
 }
 
-/** Returns the number of keys in each block of the cheapest chain. */
+/** Returns the number of keys in each block of the partition with the lowest cost. */
 function* cheapestSizes(first: KeyBlock): Slices<number[]> {
   let keys = 0;
   for (let block: KeyBlock | undefined = first; block; block = block.next) keys += block.count;
@@ -67,16 +71,19 @@ function* cheapestSizes(first: KeyBlock): Slices<number[]> {
 
 /**
  * Finds the cheapest partition of a key sequence into blocks, by dynamic programming. The costs omit the parts that are
- * equal for all partitions: the full length of each key, and its history in 32-bit form.
+ * equal for all partitions: the full length of each key, and the size of its past versions as 32-bit numbers.
  */
 class PartitionPlanner {
-  /** For each key: the size of the last block of the cheapest chain that ends with it. */
+  /** For each key, the number of keys in the last block of the cheapest partition that ends with that key. */
   readonly #lastSizes: Uint8Array;
-  /** For each recent key: the cost of the cheapest chain before it, plus the separator of a block that begins with it. */
+  /**
+   * For each recent key, the cost of starting a block with it. This is the cost of the cheapest partition of all
+   * earlier keys, plus the length of the block's separator key in the tree.
+   */
   readonly #startCosts = new Float64Array(WINDOW_KEYS);
-  /** For each recent key: how many bytes it shares with the key before. */
+  /** For each recent key, the length of its common prefix with the preceding key. */
   readonly #sharedPrefixLengths = new Float64Array(WINDOW_KEYS);
-  /** For each recent key: the total size of the histories of all earlier keys. */
+  /** For each recent key, the total size of the past versions of all earlier keys. */
   readonly #pastBytesBefore = new Float64Array(WINDOW_KEYS);
   #keyCount = 0;
   #cost = 0;
@@ -104,7 +111,8 @@ class PartitionPlanner {
       let cost = (startCosts[windowIndex] as number) - (last - start) * prefixLength;
       const blockPastBytes = allPastBytes - (pastBytesBefore[windowIndex] as number);
       cost += (blockPastBytes > 0 ? COSTS_WITH_HISTORY : COSTS_WITHOUT_HISTORY)[last - start] as number;
-      // A single number above 32 bits doubles the size of the whole block's history.
+      // A key is wide if a number in its past versions needs more than 32 bits. One wide key doubles the size of the
+      // past versions of its whole block.
       if (lastWideKey >= start) cost += blockPastBytes;
       if (cost < minCost) {
         minCost = cost;

@@ -12,16 +12,20 @@ const MIN_CAPACITY = 4;
 export const FIXED_PAST_BYTES = 8 * BLOCK_KEYS + 640;
 
 /**
- * Stores all but the newest version of each key in a block, oldest first, in one array. Each key has a region whose
- * capacity is a power of two. A full region is moved to the end of the array. The abandoned regions can be reclaimed
- * when the array grows.
+ * Stores all but the newest version of each key in a block (a leaf of the key index), oldest first, in one array. A key
+ * is identified by its slot, which is its index in the block. Each key has a region of the array whose capacity is a
+ * power of two. A full region is moved to the end of the array. The abandoned regions can be reclaimed when the array
+ * grows.
  */
 export class PastVersions {
-  /** The start of each slot's region, in versions, followed by the number of versions in each. */
+  /**
+   * The region table. Its first half holds the start of each slot's region, counted in versions. Its second half holds
+   * the number of versions in each region.
+   */
   readonly #regions = new Uint32Array(2 * BLOCK_KEYS);
   /**
-   * A Uint32Array until a number needs more than 32 bits. This halves the memory needed for history, including that of
-   * deleted keys.
+   * The fields of all versions. It is a Uint32Array until a number needs more than 32 bits. This halves the memory
+   * needed for history, including that of deleted keys.
    */
   #numbers: Uint32Array | Float64Array;
   #used = 0;
@@ -190,7 +194,7 @@ export class PastVersions {
    */
   #grow(extraCapacity: number): void {
     const needed = this.#used + extraCapacity;
-    // Deleting a range adds exactly one version per key, so one growth step stops at exactly BLOCK_KEYS.
+    // Deleting a range adds exactly one version per key, so make BLOCK_KEYS one of the sizes that the array grows to.
     const size = needed <= BLOCK_KEYS ? Math.min(2 * needed, BLOCK_KEYS) : needed + Math.max(needed >> 2, BLOCK_KEYS);
     if (this.#abandoned * 4 < this.#used) {
       const numbers = allocateNumbers(size, this.#is64Bit);

@@ -7,13 +7,16 @@ import { RangeWireResponse } from "./range-wire-response.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
-/** Keeps the response, including its header and counters, below the size that requires a memory reservation. */
+/**
+ * The maximum record size for this fast path. It keeps the response, including its header and counters, below the size
+ * at which a read must reserve memory from the budget for responses.
+ */
 const MAX_RECORD_BYTES = SMALL_RESPONSE_BYTES - 128;
 
 /**
- * Serves the most common read, the current value of one key, if it is small and in memory. It bypasses the ten
- * generators of the general range path, which produce half of such a call's garbage. Returns undefined for any other
- * read, which `readRange` must serve.
+ * Serves the most common read, the current value of one key, if the value is small and in memory. It bypasses the ten
+ * generators of the general range path, which would account for half of such a read's short-lived allocations. Returns
+ * undefined for any other read, which `readRange` must serve.
  */
 export function readPoint(view: RangeView & RecordCache, request: RangeRequest): RangeWireResponse | undefined {
   const { key, rangeEnd, revision, keysOnly, countOnly } = request;

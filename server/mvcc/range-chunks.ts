@@ -15,9 +15,9 @@ import { revisionHeader } from "./response-header.ts";
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Reads a range in chunks, in key order and at a single revision. It holds the versions of only one slice of the index
- * at a time. Only the last chunk carries the header, `more` and `count`. The caller must hold a pin from the first
- * chunk to the last.
+ * Reads a range in chunks, in key order and at a single revision. It scans the index in time slices, and holds the
+ * versions of only about one slice at a time. Only the last chunk carries the header, `more` and `count`. From the
+ * first chunk to the last, the caller must hold a pin, which prevents compactions from deleting the records.
  *
  * A sort target applies only if the whole range fits in one chunk, as etcd's own test suite expects. etcd sorts each
  * chunk by the target, and loses keys as a result.
@@ -27,7 +27,7 @@ export class RangeChunks {
   readonly #cache: RecordCache;
   readonly #request: RangeRequest;
   readonly #startRevision: Revision;
-  /** Its `versions` are those that have been found but not yet assigned to a chunk. */
+  /** Holds the versions that have been found but not yet assigned to a chunk. */
   readonly #collector: VersionCollector;
   readonly #cacheAllowance = newCacheAllowance();
   #remainingRange: KeyRange | undefined;

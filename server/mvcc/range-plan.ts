@@ -16,7 +16,7 @@ import type { KeyVersion } from "./key-version.ts";
 import { recordValue, withoutValue, withoutValueAndLease } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
 
-/** A live view of the store for range reads. A plan that runs in slices checks it again after each pause. */
+/** A live view of the store for range reads. `planRange` checks the view again after each pause. */
 export interface RangeView {
   readonly compatibility: Compatibility;
   readonly index: HistoryIndex;
@@ -53,12 +53,14 @@ export interface RangePlan {
   readonly frame: RangeFrame;
 }
 
-/** The memory per version in a plan. */
+/** The estimated memory of one version in a plan, which counts against the memory budget for responses. */
 const VERSION_BYTES = 100;
 
 /**
- * Plans a range, pausing every few thousand keys. Writes during the pauses are not visible to it. Throws a "compacted"
- * or "future-revision" error. A pin held from the first pause on prevents compactions from passing the read's revision.
+ * Finds the versions that a range response needs, pausing every few thousand keys. At each pause it yields the number
+ * of bytes to reserve for the newly collected versions. Writes during the pauses do not affect the result. Throws a
+ * "compacted" or "future-revision" error. From the first pause on, the caller can pin the store to prevent compactions
+ * from passing the read's revision.
  */
 export function* planRange(view: RangeView, request: RangeRequest): Fetching<RangePlan> {
   view.countRange();
@@ -108,7 +110,8 @@ export function rangeLimit({ limit }: RangeRequest): number {
 /** Returns the maximum number of versions to collect for the response. */
 function maxVersionsNeeded(request: RangeRequest): number {
   if (request.countOnly) return 0;
-  // One version beyond the limit shows whether there are more. A sort order or a filter requires examining all of them.
+  // One version beyond the limit shows whether there are more. With a sort order or a filter, all versions must be
+  // examined.
   return request.sortOrder !== SortOrder.NONE || hasRevisionBounds(request) ? Infinity : rangeLimit(request) + 1;
 }
 
@@ -140,9 +143,9 @@ function revisionFilter(request: RangeRequest): ((version: KeyVersion) => boolea
 }
 
 /**
- * Drops the versions that cannot be within the limit, once they are at least half of those collected. This finds the
- * newest of a million keys without holding them all. One version beyond the limit is kept to show that there are more.
- * Ties stay in key order.
+ * Drops the versions that cannot be within the limit, once they make up at least half of the collected versions. A
+ * request for the newest of a million keys therefore does not hold all of them in memory. One version beyond the limit
+ * is kept to show that there are more. Ties stay in key order.
  */
 function* pruneToLimit(versions: KeyVersion[], request: RangeRequest): Slices<KeyVersion[]> {
   const keepCount = rangeLimit(request) + 1;

@@ -6,13 +6,14 @@ import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { SLICE_BYTES, writeRecords } from "./wire-response.ts";
 
-/** Enough space for a response's header, or for its counters. */
+/** Enough space for a response's header, or for its `more` and `count` fields. */
 const MARGIN_BYTES = 64;
 
 /**
  * Holds the records of a large response as encoded fields in one pooled buffer. Each record is copied in as it is
- * fetched, and can be collected immediately. Records that were kept until the last one arrived would reach V8's old
- * generation, and a member that serves lists would spend most of its time on garbage collection.
+ * fetched, and can then be garbage collected immediately. If the records were kept until the last one arrived, they
+ * would reach V8's old generation. A member that serves list requests would then spend most of its time on garbage
+ * collection.
  */
 export class RangeResponseBuffer {
   readonly length: number;
@@ -30,7 +31,10 @@ export class RangeResponseBuffer {
     this.#writer.raw(new Uint8Array(this.#margin));
   }
 
-  /** Whether `frameInPlace` can be used. Smaller buffers are copied instead. */
+  /**
+   * Whether `completeInPlace` can be used. Only buffers that are too large for the pool have margins. Smaller buffers
+   * are copied instead.
+   */
   get canCompleteInPlace(): boolean {
     return this.#margin > 0;
   }

@@ -24,16 +24,19 @@ import { varintSize, WireWriter } from "../proto/wire.ts";
 /** The number of records whose values are stripped between two pauses. */
 const SLICE_RECORDS = 2000;
 /**
- * With fewer records, a response buffer is unnecessary, because they are collected before they reach the old
- * generation.
+ * The minimum number of records for which a response buffer is used, unless the response is too large for the buffer
+ * pool. Fewer records are garbage collected before they reach V8's old generation, so they need no buffer.
  */
 const MIN_BUFFERED_RECORDS = 256;
 /**
- * From this many records on, a response buffer is used even if all are cached. An object per record would lengthen
- * garbage collection pauses.
+ * The number of records from which a response buffer is used even if all of them are cached. An object per record would
+ * lengthen garbage collection pauses.
  */
 const ALWAYS_BUFFERED_RECORDS = 8192;
-/** A keys-only range reserves memory in steps of this size. */
+/**
+ * A keys-only range reserves memory from the budget for responses in steps of at least this size. It reserves memory by
+ * yielding the number of bytes.
+ */
 const KEYS_RESERVATION_BYTES = 1024 * 1024;
 const SAMPLED_RECORDS = 8;
 const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
@@ -92,7 +95,9 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
     );
   }
 
-  /** Encodes at most one record without generators, because it needs no pauses (see `readPoint`). */
+  /**
+   * Encodes the response without pausing. A response with at most one record bypasses the generators (see `readPoint`).
+   */
   protected override encodeAtOnce(): Uint8Array {
     if (this.#records.length > 1 || this.#responseBuffer || this.#frame.strip) return super.encodeAtOnce();
     const writer = new WireWriter(borrowBuffer(this.#size()));
@@ -170,8 +175,9 @@ function* fetchKeysOnly(
 }
 
 /**
- * Decides whether to collect the records in a response buffer. Cached records need no extra copy, so a sample estimates
- * whether many must be fetched. Sampling starts at the last record, which is the last to be cached.
+ * Decides whether to collect the records in a response buffer. Cached records need no extra copy, so it checks a sample
+ * of the records to estimate whether many must be fetched. Sampling starts at the last record, because that record is
+ * the last to enter the cache.
  */
 function shouldUseResponseBuffer(cache: RecordCache, versions: RangePlan["neededVersions"]): boolean {
   if (versions.length < MIN_BUFFERED_RECORDS) return false;

@@ -16,8 +16,8 @@ const LAST_FIELD = 6;
 const EMPTY = new Uint8Array();
 const recordSlab = new Slab();
 /**
- * Tombstones have their own slab. Otherwise, one cached record could keep thousands of them in memory without being
- * accounted for.
+ * Tombstones have their own slab (a large buffer from which small arrays are allocated). In a shared slab, one cached
+ * record could keep thousands of tombstones in memory that the cache's size does not include.
  */
 const tombstoneSlab = new Slab();
 

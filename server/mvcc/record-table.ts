@@ -1,8 +1,8 @@
 import type { Revision } from "../base/ids.ts";
 
 /**
- * The offsets of a slot's fields other than its main revision: the sub revision and the record's location. WIDTH is
- * their number.
+ * The offsets of a slot's fields in `Shard.fields`: the sub revision, and the record's buffer, offset and length. WIDTH
+ * is the number of fields. The main revision is stored separately.
  */
 const [SUB, BUFFER, OFFSET, LENGTH, WIDTH] = [0, 1, 2, 3, 4];
 const INITIAL_SLOTS = 64;
@@ -49,7 +49,10 @@ export class RecordTable {
   }
 }
 
-/** Open addressing with linear probing. The number of slots is a power of two, and at most half of them are used. */
+/**
+ * One shard of the table. It uses open addressing with linear probing. The number of slots is a power of two, and at
+ * most half of them are used.
+ */
 class Shard {
   mains = new Float64Array(INITIAL_SLOTS).fill(FREE);
   fields = new Uint32Array(INITIAL_SLOTS * WIDTH);

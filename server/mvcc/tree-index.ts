@@ -15,16 +15,16 @@ import { packBlocks } from "./pack-blocks.ts";
 /** The maximum number of children of an inner node. */
 const MAX_CHILDREN = 64;
 /**
- * A block that a compaction reduces to this many keys or fewer is merged into a neighbor, if it is small enough to
- * copy.
+ * A block that a compaction reduces to this many keys or fewer is merged into its neighbors, unless the block is larger
+ * than `MAX_MERGED_BYTES`.
  */
 const SPARSE_KEYS = BLOCK_KEYS / 4;
 const MAX_MERGED_BYTES = 16 * 1024;
 const SLICE_SEPARATORS = 1000;
 
 /**
- * An inner node. `keys[i]` is greater than all keys in `children[i]`, and at most the smallest key in `children[i +
- * 1]`.
+ * An inner node. Each separator `keys[i]` is greater than all keys in `children[i]`, and at most the smallest key in
+ * the next child.
  */
 interface InnerNode {
   readonly keys: ByteString[];
@@ -60,7 +60,7 @@ export class TreeIndex implements HistoryIndex {
     return this.#aliveCount;
   }
 
-  /** The accounted memory of the index. */
+  /** The estimated memory of the index, which counts toward the index's memory limit. */
   get bytes(): number {
     return this.#pages.blockBytes + this.#separatorBytes;
   }
@@ -159,7 +159,7 @@ export class TreeIndex implements HistoryIndex {
     this.#separatorBytes = 0;
     let level: Split[] = [];
     for (const block of yield* packBlocks(first, this.#pages)) {
-      // The shortest key that is above all keys of the previous block.
+      // The separator is the shortest prefix of the block's first key that is above all keys of the previous block.
       const length = block.previous ? block.sharedWithPrevious(0) + 1 : 0;
       this.#separatorBytes += length;
       level.push({ key: byteString(bytesOf(block.keyAt(0).slice(0, length))), right: block });

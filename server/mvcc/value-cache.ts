@@ -5,11 +5,11 @@ import { RecordTable } from "./record-table.ts";
 /** The memory overhead of an entry: two to four slots in the table. */
 const ENTRY_OVERHEAD_BYTES = 96;
 
-/** The size of a generation before any read has missed. */
+/** The size of one of the cache's two generations before any cache miss. */
 const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
 /**
- * A cache that is not being read shrinks to this fraction, so that it still holds the latest writes for a future
- * reader.
+ * The fraction of its size to which the cache shrinks while it is not being read. It keeps that much so that a future
+ * reader still finds the latest writes.
  */
 const UNREAD_SIZE_FRACTION = 1 / 4;
 /** The fraction of the cache's growth that remains after a generation without misses. */
@@ -18,24 +18,24 @@ const GROWTH_DECAY = 7 / 8;
 /**
  * Caches the stored records (raw bytes) of recent and frequently read revisions, up to a limit in bytes.
  *
- * There are two generations. A record that is used moves to the young one. When that is full, it replaces the old one,
- * which is dropped. This is nearly as good as LRU, and needs no list.
+ * There are two generations. A record that is used moves to the young generation. When the young generation is full, it
+ * replaces the old generation, which is dropped. This is nearly as good as LRU, and needs no list.
  *
- * The cache starts small, and grows by each record that a read had to fetch. Writes alone never make it grow, and it
- * shrinks again under a write-only workload.
+ * The cache starts small, and grows by the size of each record that a read had to fetch. Writes alone never make it
+ * grow, and it shrinks again under a write-only workload.
  */
 export class ValueCache {
   readonly #maxGenerationBytes: number;
   readonly #usableFraction: () => number;
   #young: Generation;
   #old: Generation;
-  /** How much the misses have added to the size of a generation. */
+  /** The number of bytes that cache misses have added to the size of a generation. */
   #growthBytes = 0;
   #hasMissed = false;
   /** The number of generations that have begun since the last read. */
   #unreadGenerations = Infinity;
 
-  /** `share` returns the fraction of `maxBytes` that the cache may currently use. */
+  /** `usableFraction` returns the fraction of `maxBytes` that the cache may currently use. */
   constructor(maxBytes: number, usableFraction: () => number = () => 1) {
     this.#usableFraction = usableFraction;
     this.#maxGenerationBytes = maxBytes / 2;
@@ -62,7 +62,7 @@ export class ValueCache {
     return this.#young.records.get(main, sub) ?? this.#old.records.get(main, sub);
   }
 
-  /** Adds a copy of a record that a read had to fetch, and lets the cache grow by as much. */
+  /** Adds a copy of a record that a read had to fetch, and lets the cache grow by the record's size. */
   setFetched(main: Revision, sub: number, record: Uint8Array): void {
     this.#hasMissed = true;
     this.#growthBytes = Math.min(this.#maxGenerationBytes, this.#growthBytes + record.length + ENTRY_OVERHEAD_BYTES);
@@ -74,12 +74,18 @@ export class ValueCache {
     if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, record);
   }
 
-  /** The record may be a small part of a large buffer. Copies share slabs, because V8 frees buffers on the event loop. */
+  /**
+   * Adds a copy of a record, because the original may be a small part of a large buffer. The copies are allocated from
+   * a few shared buffers, because V8 blocks the event loop to free each buffer.
+   */
   #addCopy(main: Revision, sub: number, record: Uint8Array): void {
     if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, this.#young.copies.copyOf(record));
   }
 
-  /** Returns false if the young generation already has the record, or if the record is larger than half the cache. */
+  /**
+   * Adds a record's size to the young generation, after starting a new generation if the current one is full. Returns
+   * false if the young generation already has the record, or if the record is larger than half the cache.
+   */
   #reserve(main: Revision, sub: number, record: Uint8Array): boolean {
     const bytes = record.length + ENTRY_OVERHEAD_BYTES;
     if (bytes > this.#maxGenerationBytes || this.#young.records.has(main, sub)) return false;

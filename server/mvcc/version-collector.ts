@@ -3,7 +3,7 @@ import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 
-/** The number of keys visited per slice. */
+/** The number of keys visited per time slice. */
 const SLICE_KEYS = 5000;
 
 /** Collects the versions that the keys of a range had at a revision, up to a limit, and counts all of those keys. */
@@ -27,7 +27,9 @@ export class VersionCollector {
     return this.#remaining === 0;
   }
 
-  /** Visits one slice of a range. Returns the rest of the range, or undefined at its end. */
+  /**
+   * Visits as many keys of a range as one time slice allows. Returns the rest of the range, or undefined at its end.
+   */
   visit(index: HistoryIndex, range: KeyRange): KeyRange | undefined {
     if (!range.isSingle) return index.scan(range, SLICE_KEYS, this.#visit);
     const history = index.get(range.from);

@@ -20,13 +20,25 @@ export interface Watcher extends WatchTarget {
   deferToHistory(revision: Revision): void;
 }
 
-/** The most events that a watcher gets in one event-loop iteration. It reads a larger revision from history. */
+/**
+ * The maximum number of events of one revision that are delivered to a watcher directly, in one event-loop iteration.
+ * If more events match, the watcher reads the revision from history.
+ */
 export const MAX_EVENTS_AT_ONCE = 1000;
-/** The most deliveries (events times watchers) in one event-loop iteration. They take about a millisecond. */
+/**
+ * The maximum number of deliveries (events times watchers) in one event-loop iteration. That many take about a
+ * millisecond.
+ */
 const MAX_DELIVERIES_PER_ITERATION = 10_000;
-/** How many events are delivered or skipped between two readings of the clock. */
+/**
+ * The approximate number of events that are matched or delivered between two yields. An event with a long key counts as
+ * several while it is matched.
+ */
 const EVENTS_PER_SLICE = 1000;
-/** Limits the total length of one revision's event lists. Beyond it, watchers with more than one event read history. */
+/**
+ * The limit on the total length of one revision's event lists, of which each group of watchers has one. Once it is
+ * reached, a group that matches a second or later event reads the revision from history instead.
+ */
 const MAX_LIST_ENTRIES = 1_000_000;
 
 type WatcherGroup = Set<Watcher>;
@@ -80,8 +92,8 @@ export class WatchHub {
   }
 
   /**
-   * Whether dispatching these changes would take too long for one event-loop iteration, given their number, the number
-   * of their watchers and the length of their keys.
+   * Checks whether dispatching these changes would take too long for one event-loop iteration, given their number, the
+   * number of their watchers and the length of their keys.
    */
   needsSlices(changes: readonly KeyChange[]): boolean {
     if (this.#watcherCount === 0) return false;

@@ -13,7 +13,8 @@ export const SLICE_BYTES = 2 * 1024 * 1024;
 
 /**
  * A response that encodes itself. A stored record is identical to the encoded KeyValue, so a response of any size is
- * assembled from unmodified records, in slices. Its header must be complete before it is encoded.
+ * assembled from unmodified records, in time slices. The response's header must be complete before the response is
+ * encoded.
  */
 export abstract class WireResponse {
   #encoded: Uint8Array | undefined;
@@ -33,7 +34,7 @@ export abstract class WireResponse {
     return encoded;
   }
 
-  /** Returns any pooled buffers once the response has been sent. */
+  /** Returns any pooled buffers to the pool. Call it once the response has been sent. */
   release(): void {}
 
   /** Returns the encoded message if it can be completed in memory that the response already holds. */
@@ -46,8 +47,9 @@ export abstract class WireResponse {
   }
 
   /**
-   * Encodes the message in slices, once the memory budget allows it. With `isInPlace`, a large range needs no memory
-   * for a copy.
+   * Encodes the message in time slices. For a large message, it first yields the message's size, so that the caller can
+   * wait until the memory budget for responses allows that many bytes. If `isInPlace` is set, a large range response is
+   * completed in its existing buffer, and needs no memory for a copy.
    */
   *encode(isInPlace = false): Fetching<void> {
     this.#encoded = isInPlace ? this.encodeInPlace() : undefined;

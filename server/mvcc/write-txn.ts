@@ -75,10 +75,11 @@ class Deletion implements Change {
 }
 
 /**
- * The most changes written without yielding, and the size of a slice if there are more. A long key counts as several.
+ * The maximum number of changes that are written without yielding. A larger transaction is written in time slices of
+ * this many changes. A long key counts as several changes.
  */
 const SLICE_CHANGES = 1000;
-/** How many keys of a range are scanned in one slice. */
+/** The number of keys of a range that are scanned in one step. */
 const SLICE_KEYS = 1000;
 
 /**
@@ -96,7 +97,7 @@ export class WriteTxn implements RangeView {
   /** The store's index plus the first `#indexedCount` changes. Created on the first read after a change. */
   #index: TxnIndex | undefined;
   #indexedCount = 0;
-  /** Fingerprints of the keys of the first `#fingerprintedCount` changes. */
+  /** Fingerprints (short hashes) of the keys of the first `#fingerprintedCount` changes. */
   #fingerprints: KeyFingerprints | undefined;
   #fingerprintedCount = 0;
   #operations = 0;
@@ -127,7 +128,9 @@ export class WriteTxn implements RangeView {
     return this.#changes;
   }
 
-  /** The revision that a read in this transaction sees: the new one as soon as there is a change. */
+  /**
+   * The revision that a read in this transaction sees. It is the transaction's new revision once a change is staged.
+   */
   get currentRevision(): Revision {
     return this.#changes.length === 0 ? this.#main - 1 : this.#main;
   }
@@ -203,8 +206,8 @@ export class WriteTxn implements RangeView {
     this.#operations++;
     this.#deletes++;
     const deleted: KeyVersion[] = [];
-    // Scan the index as it was before this deletion. The scan never returns to a key, and indexing each deletion would
-    // cost more than all the rest.
+    // Scan the index as it was before this deletion. The scan visits each key only once, and adding each deletion to
+    // the transaction's index would cost more than all the other work.
     const { index } = this;
     let rest: KeyRange | undefined = range;
     while (rest) {
@@ -222,8 +225,8 @@ export class WriteTxn implements RangeView {
   }
 
   /**
-   * A key's history as this transaction sees it. Few transactions write a key twice, so fingerprints let most of them
-   * avoid building an index of their own.
+   * Returns a key's history as this transaction sees it. Few transactions write a key twice, so checking the
+   * fingerprints first lets most transactions avoid building an index of their own.
    */
   #findHistory(key: Uint8Array, name: ByteString): KeyHistory | undefined {
     if (this.#changes.length === 0) return this.#targets.index.get(name);
@@ -234,11 +237,12 @@ export class WriteTxn implements RangeView {
   }
 
   /**
-   * Commits the staged changes. A large transaction is written in time slices, in an order that keeps it invisible
-   * until the end:
-   * 1. The index, because no reader looks for a revision beyond the current one.
+   * Commits the staged changes. A small transaction is written immediately. For a large one, returns time-sliced work
+   * that the caller must run. The work updates the following in order, which keeps the transaction invisible until the
+   * end:
+   * 1. The index. No reader looks for a revision beyond the current one, so the changes are not visible yet.
    * 2. The leases.
-   * 3. The write buffer, where readers can see the changes, in one event-loop iteration.
+   * 3. The write buffer. Readers can see changes there, so it is updated in a single event-loop iteration.
    */
   write(): Slices<void> | undefined {
     let weightedKeyCount = 0;

@@ -31,7 +31,7 @@ export interface NodeConfig {
   /** The member defragments at startup if that frees at least this many bytes. Undefined disables this. */
   readonly bootstrapDefragBytes?: number | undefined;
   readonly compatibility: Compatibility;
-  /** The feature gates FastLeaseKeepAlive and PriorityRequest. */
+  /** Whether the feature gate FastLeaseKeepAlive is enabled. */
   readonly hasFastKeepAlive: boolean;
   /**
    * Whether the feature gate PriorityRequest is enabled. It gives lease revocations priority when the member is
@@ -41,13 +41,16 @@ export interface NodeConfig {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
-  /** The time after a start within which every running peer will have dialed this member. */
+  /** The time after this member starts within which every running peer is expected to dial it. */
   readonly peerDialWindowMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
-  /** Limits the bytes of entries that each of the two counts above keeps in memory. */
+  /**
+   * The limit on the size of the Raft entries in memory. It applies separately to the entries of `snapshotCount` and to
+   * those of `snapshotCatchUpEntries`.
+   */
   readonly logBytes: number;
-  /** 0 selects etcd's default of 2 GiB. A negative value disables the quota. */
+  /** The storage quota. 0 selects etcd's default of 2 GiB. A negative value disables the quota. */
   readonly quotaBytes: number;
   readonly maxRequestBytes: number;
   readonly maxLearners: number;
@@ -62,10 +65,10 @@ export interface NodeConfig {
   /** How often the leader compares the hashes of finished compactions. Undefined disables the check. */
   readonly compactHashCheckMs: number | undefined;
   readonly valueCacheBytes: number;
-  /** The memory for the key index, the leases, the value cache and deletions; undefined means no limit. */
+  /** The memory for the key index, the leases, the value cache and deletions in progress. Undefined means no limit. */
   readonly dataMemoryBytes?: number | undefined;
   readonly flushLimits?: FlushLimits;
-  /** The memory that large responses may use together until they are sent. */
+  /** The total memory that large responses may use from the time that they are built until they are sent. */
   readonly responseBudgetBytes: number;
   /** The memory that one response may use. */
   readonly maxResponseBytes: number;
@@ -84,7 +87,7 @@ export interface NodeDependencies {
   readonly lock: (folder: string) => Promise<DiskLock>;
   readonly openStore: (folder: string) => Promise<Store>;
   readonly clock: Clock;
-  /** The clock for work on behalf of a client, if that work is distinguished from the member's own. */
+  /** A separate clock for work that is done on behalf of clients. Defaults to `clock`. */
   readonly clientClock?: Clock | undefined;
   readonly random: Random;
   readonly logger: Logger;

@@ -283,7 +283,7 @@ export class NodeRuntime {
     return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client: this.#makeLogClient() });
   }
 
-  /** The callbacks through which the Raft log reaches the state machine's side. */
+  /** Creates the callbacks through which the Raft log calls the state machine and its components. */
   #makeLogClient(): LogClient {
     const { replica, peers, removalMarker } = this.#recovered;
     const { proposals, readBarrier } = this.#requests;
@@ -325,7 +325,9 @@ export class NodeRuntime {
         onFatal: this.#dependencies.onFatal,
       }),
       onOriginMismatch: (isOutvoted) => {
-        // An empty member exits too: it loses nothing, and must not bootstrap a cluster that was meant to be restored.
+        // A peer started from different initial data. This member exits if the voters that may share its data are not a
+        // majority. An empty member also exits, because it loses nothing and must not bootstrap a cluster that was
+        // meant to be restored.
         if (isOutvoted || replica.machine.mvcc.currentRevision === 1)
           this.#dependencies.onFatal(new DivergedHistoryError());
       },
@@ -344,7 +346,8 @@ export class NodeRuntime {
       logins: this.#requests.logins,
       spaceAlarm: this.#spaceAlarm,
       onClusterVersion: (isDowngrade) => {
-        // Snapshot at a downgrade, because the older release must be able to read the log after the last snapshot.
+        // Take a snapshot at a downgrade, because the older release must be able to read all log entries after the last
+        // snapshot.
         if (isDowngrade) this.#state.localSnapshotter.force();
         this.#versionMonitor.updateStorage().catch(this.#dependencies.onFatal);
       },

@@ -39,7 +39,7 @@ export interface RaftStatus {
   readonly appliedIndex: Index;
 }
 
-/** The components behind a `Node`. `node-runtime` creates and connects them. */
+/** The components behind a `Node`. `NodeRuntime` creates and connects them. */
 export interface NodeComponents {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
@@ -72,7 +72,7 @@ export interface NodeComponents {
   readonly stop: () => Promise<void>;
 }
 
-/** A member as the API services see it. This facade is the only path from an RPC to the replicated state. */
+/** The facade through which the API services use a member. It is the only path from an RPC to the replicated state. */
 export class Node {
   readonly #components: NodeComponents;
 
@@ -113,7 +113,7 @@ export class Node {
     return this.#components.leases;
   }
 
-  /** The logins that use simple tokens. */
+  /** The users who are logged in with etcd's simple tokens. */
   get logins(): Logins {
     return this.#components.logins;
   }
@@ -141,8 +141,8 @@ export class Node {
 
   /**
    * Checks that a write fits in the storage quota and in memory, based on this member's own sizes. Returns undefined if
-   * it does. Otherwise returns a promise that resolves if catching up or a compaction frees enough space, or rejects
-   * with no-space.
+   * it fits. Otherwise returns a promise. The promise resolves if catching up or a compaction frees enough space, and
+   * rejects with no-space if not. It also rejects if that check fails or times out.
    */
   checkQuota(request: InternalRaftRequest): Promise<void> | undefined {
     const costBytes = quotaCost(operationOf(request));
@@ -162,7 +162,10 @@ export class Node {
     return this.#components.reader.run(work, context);
   }
 
-  /** Reserves memory for a large response. Returns undefined if it is available now, or else a promise to wait for. */
+  /**
+   * Reserves memory for a large response. Returns undefined if the memory is available immediately, and a promise
+   * otherwise.
+   */
   reserveMemory(context: RequestContext, bytes: number): Promise<void> | undefined {
     return this.#components.reader.reserveMemory(context, bytes);
   }
@@ -222,8 +225,8 @@ export class Node {
   }
 
   /**
-   * Transfers leadership to a voter, and resolves once that voter leads. Faults: not-leader, bad-leader-transferee,
-   * timeout-leader-transfer, and leader-changed if a different member was elected.
+   * Transfers leadership to a voter, and resolves once that voter is the leader. Faults: not-leader,
+   * bad-leader-transferee, timeout-leader-transfer, and leader-changed if a different member was elected.
    */
   transferLeader(target: NodeId): Promise<void> {
     return this.#components.transferLeader(target);
@@ -234,12 +237,15 @@ export class Node {
     return this.#components.published;
   }
 
-  /** The initial corruption check, run before serving. Rejects if a peer has different data at the same revision. */
+  /**
+   * Runs the initial corruption check, before the member serves clients. Rejects if a peer has different data at the
+   * same revision.
+   */
   checkCorruption(): Promise<void> {
     return this.#components.checkCorruption();
   }
 
-  /** Called before a shutdown: if this member leads and another voter is connected, transfers leadership to it. */
+  /** Transfers leadership to another connected voter, if this member is the leader. Call it before a shutdown. */
   async transferLeadershipAway(): Promise<void> {
     await this.#components.transferAway();
   }

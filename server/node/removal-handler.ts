@@ -11,8 +11,9 @@ export interface RemovalHandlerOptions {
 }
 
 /**
- * Creates the callbacks for peers' reports that the cluster continues without this member. Only the peers know this, so
- * the member writes a marker file for its next start before it exits.
+ * Creates the callbacks that handle reports from peers that this member has been removed, or that the cluster is
+ * running without it. The member's own log does not record this, so the member writes a marker file before it exits.
+ * The next start reads that file.
  */
 export function removalHandler(
   options: RemovalHandlerOptions,

@@ -13,8 +13,8 @@ import type { StateComponents } from "./state-components.ts";
 const REQUEST_TIMEOUT_MS = 5000;
 
 /**
- * The components in which requests wait: for a proposal to be applied, for a linearizable read, or for a login. They do
- * not depend on peers.
+ * The components that hold waiting requests. A request may wait for its proposal to be applied, for a linearizable
+ * read, or for a login to be applied. These components do not depend on peers.
  */
 export interface RequestComponents {
   readonly proposals: Proposals<Outcome>;

@@ -9,8 +9,8 @@ import { recover } from "../data-dir/recover.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 
 /**
- * Starts a member: recovers its state and connects it to its peers. It then participates in Raft, but may not know a
- * leader yet.
+ * Starts a member: recovers its state and connects it to its peers. The member then participates in Raft, but may not
+ * have a leader yet.
  */
 export async function startNode(config: NodeConfig, dependencies: NodeDependencies): Promise<Node> {
   const { clock } = dependencies;
@@ -80,7 +80,7 @@ function machineOptions(config: NodeConfig): Omit<StateMachineOptions, "memberId
     quotaBytes: config.quotaBytes === 0 ? DEFAULT_QUOTA_BYTES : config.quotaBytes,
     compatibility: config.compatibility,
     maxLearners: config.maxLearners,
-    // etcd's minimum: a lease must survive an election.
+    // This is etcd's minimum TTL, which lets a lease survive a leader election.
     minLeaseTtlSeconds: Math.ceil((1.5 * config.tickMs * config.electionTicks) / 1000),
     valueCacheBytes: config.valueCacheBytes,
     dataMemoryBytes: config.dataMemoryBytes,

@@ -107,7 +107,7 @@ class MethodCounts {
     this.streamApi = STREAM_APIS[name];
   }
 
-  /** The number of calls that neither succeeded nor were canceled by the client. */
+  /** The number of completed calls whose status is neither OK nor Canceled. */
   get failures(): number {
     return this.handled.reduce((sum, count, code) => (code === OK || code === CANCELED ? sum : sum + count), 0);
   }

@@ -1,8 +1,8 @@
 import type { LabeledValue } from "../ports/metrics.ts";
 
 /**
- * The maximum number of distinct versions. A client can report any version, and each one becomes a permanent time
- * series.
+ * The maximum number of distinct versions for each kind of call. A client can report any version, and each version
+ * becomes a permanent time series. Further versions are counted as "other".
  */
 const MAX_VERSIONS = 64;
 const MAX_VERSION_LENGTH = 64;

@@ -2,8 +2,8 @@ import { monitorEventLoopDelay, type Histogram } from "node:perf_hooks";
 import type { Metrics } from "../ports/metrics.ts";
 
 /**
- * The 0.999 quantile is computed as if the loop were sampled at this interval. If every iteration counted, a busy
- * loop's many short iterations would hide a long one.
+ * The 0.999 quantile is computed as if the event loop were sampled at this interval. If every iteration counted
+ * equally, the many short iterations of a busy loop would hide a long iteration.
  */
 const SAMPLE_INTERVAL_MS = 5;
 const TAIL_FRACTION = 0.001;
@@ -24,7 +24,8 @@ const LAG_STATISTICS: Readonly<
 
 /**
  * Exports the event-loop delay since the last scrape. Anything that blocks the loop delays heartbeats and responses.
- * Node measures each iteration as it ends, because a sampling timer would account for most of an idle member's work.
+ * The delay is measured at the end of each iteration and not with a sampling timer, because that timer would account
+ * for most of an idle member's work.
  */
 export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeFunc">): void {
   const iterations = monitorEventLoopDelay({ samplePerIteration: true });
@@ -48,7 +49,8 @@ export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeFunc">): void
       return values;
     },
   );
-  // A scrape reads metrics in the order of their registration, so these cover the same interval as the one above.
+  // A scrape reads metrics in the order of their registration, so these gauges cover the same interval as the gauge
+  // above.
   for (const [statistic, { help }] of Object.entries(LAG_STATISTICS)) {
     const text = `The ${help} of the event-loop delay since the last scrape, sampled once per iteration.`;
     metrics.gaugeFunc(`nodejs_eventloop_lag_${statistic}_seconds`, text, () => lag.get(statistic) ?? 0);

@@ -10,9 +10,9 @@ const NANOSECONDS_PER_MS = 1e6;
 const NANOSECONDS_PER_SECOND = 1e9;
 
 /**
- * Tracks V8's garbage collection pauses in the format of Go's GC summary. It uses Node's histograms, because
- * prom-client's summaries keep a digest. Updating that digest takes longer than a short pause itself, and reading it
- * takes milliseconds per scrape.
+ * Tracks V8's garbage collection pauses in the format of Go's GC summary. It uses Node's histograms instead of
+ * prom-client's summaries, which keep a t-digest. Updating that digest takes longer than a short pause itself, and
+ * reading it takes milliseconds per scrape.
  */
 export class GcPauses {
   #current = createHistogram();

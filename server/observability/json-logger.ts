@@ -53,7 +53,7 @@ function truncateFields(fields: LogFields, maxLength: number): LogFields {
   );
 }
 
-/** zap's layout `2006-01-02T15:04:05.000000Z0700`, always in UTC. */
+/** Formats a time in zap's layout, `2006-01-02T15:04:05.000000Z0700`, always in UTC. */
 function timestamp(now: Date): string {
   return `${now.toISOString().slice(0, -1)}000Z`;
 }

@@ -1,11 +1,11 @@
 import { pause } from "../timers/pause.ts";
 
-/** After each run, the next one waits this many times as long as the run took. */
+/** The pause after each run, as a multiple of the run's duration. */
 const IDLE_FACTOR = 3;
 
 /**
- * Wraps a task so that runs never overlap, and all callers that arrive before a run starts share its result. However
- * many callers there are, the task uses at most a quarter of this thread's time.
+ * Wraps a task so that runs never overlap, and all callers that arrive before a run starts share its result. A pause
+ * follows each run, so the task uses at most a quarter of this thread's time regardless of the number of callers.
  */
 export function sharedWork<T>(task: () => Promise<T>): () => Promise<T> {
   let cooldown: Promise<unknown> = Promise.resolve();

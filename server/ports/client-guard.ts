@@ -1,20 +1,20 @@
-/** A unit of work for a client: a connection, a request or a stream. */
+/** A connection, request or stream that the server handles for a client. */
 export interface ClientWork {
-  /** The name of the work in log lines. */
+  /** The name that identifies the connection, request or stream in log lines. */
   readonly name: string;
   /** Aborts the work after a bug, by sending an error response or closing the connection. */
   readonly fail: () => void;
 }
 
 /**
- * The error boundary around all work for clients. A bug inside it is logged with its stack, counted in
- * `kvorum_bugs_total`, and aborts only the affected work. The process exits only for failures in Raft, the log, the
- * store, or the code that applies entries.
+ * The error boundary around all code that serves clients. An unexpected error inside the boundary is logged with its
+ * stack and counted in `kvorum_bugs_total`. It aborts only the affected connection, request or stream. The process
+ * exits only for failures in Raft, the log, the store, or the code that applies entries.
  */
 export interface ClientGuard {
   /**
-   * Runs a task together with everything that it schedules: timers, callbacks and unawaited promises. An error that any
-   * of them throws aborts the innermost work that it belongs to.
+   * Runs a task on behalf of `work`, together with everything that the task schedules: timers, callbacks and unawaited
+   * promises. If any of them throws, `work` is aborted. If calls are nested, only the innermost work is aborted.
    */
   run(work: ClientWork, task: () => void | Promise<void>): void;
   /** Logs and counts a bug that the caller has caught and already responded to. */

@@ -10,8 +10,8 @@ export interface DiskFile {
   writeSynced(bytes: Uint8Array, position: number): Promise<void>;
   /**
    * Reads `length` bytes at `position`, or fewer at the end of the file. If `into` is given, the result is a view of
-   * it, which lets a caller read a large file in constant memory. `into` must hold at least `length` bytes and must not
-   * be used during the read.
+   * that buffer, which lets a caller read a large file in constant memory. `into` must hold at least `length` bytes and
+   * must not be used during the read.
    */
   read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
   /** Resolves once the data and the size are durable (fdatasync). If it fails, the process must exit. */

@@ -9,13 +9,14 @@ export interface ClientSocket {
 }
 
 /**
- * Runs a connection's setup, and every event of its socket, as one unit of client work. Sessions, parsers and requests
- * on the connection inherit that context, whichever code handles them.
+ * Runs a connection's setup, and every event of its socket, inside the error boundary of `guard`, so that a bug closes
+ * only this connection. Sessions, parsers and requests on the connection inherit that boundary, whichever code handles
+ * them.
  */
 export function guardSocket(guard: ClientGuard, socket: ClientSocket, setUp: () => void | Promise<void>): void {
   const work = { name: `connection from ${formatRemoteAddress(socket)}`, fail: () => void socket.destroy() };
   const emit = socket.emit.bind(socket);
-  // Node emits socket events from the native handle, outside the context of any client work.
+  // Node emits socket events from the native handle, which is outside any error boundary.
   socket.emit = (event, ...values) => {
     let hasListeners = false;
     guard.run(work, () => {

@@ -1,6 +1,6 @@
 import type { Index, NodeId, Term } from "../base/ids.ts";
 
-/** The last entry of a member's log, with that member's applied position. */
+/** The last entry of a member's log, together with the last entry that the member has applied. */
 export interface LogEnd {
   readonly index: Index;
   readonly term: Term;
@@ -20,17 +20,21 @@ export interface LogEnd {
 export interface LogComparison {
   /** Returns the end of this member's log. */
   end(): LogEnd;
-  /** Returns the applied index for peers to record. 0 means that they keep the index that they have. */
+  /**
+   * Returns the applied index that peers should record for this member. A result of 0 means that they keep the index
+   * that they have recorded.
+   */
   appliedIndexToReport(): Index;
   /** Handles the applied index that a peer has recorded for this member. The peer need not be a known member. */
   onRecordedIndex(peer: NodeId, applied: Index): void;
   /**
-   * Checks whether this member has a different request at the same index and term, or has committed a different entry.
+   * Checks whether this member's log conflicts with a peer's. The logs conflict if they hold different requests at the
+   * same index and term, or have committed different entries at the same index.
    */
   contradicts(end: LogEnd): boolean;
   /**
-   * Handles the first contact with a peer's process. Returns true if the peer lacks entries that it has acknowledged to
-   * this member.
+   * Handles the first contact with a peer since that peer started. Returns true if the peer lacks entries that it has
+   * acknowledged to this member.
    */
   onFirstContact(peer: NodeId, end: LogEnd): boolean;
 }

@@ -11,7 +11,7 @@ import type {
 import type { PeerAddress, SnapshotBody } from "./network.ts";
 import type { PeerRequestHandlers } from "./peer-handlers.ts";
 
-/** Whether Raft took a proposal. A "dropped" proposal is in no member's log and may be offered again. */
+/** Whether Raft accepted a proposal. A "dropped" proposal is in no member's log and may be submitted again. */
 export type ProposalResult = "accepted" | "dropped";
 
 /** A summary of the log's Raft state. */
@@ -23,11 +23,16 @@ export interface LogStatus {
 
 /** The progress and connectivity of one member, which may be this one. */
 export interface MemberProgress {
-  /** The last entry that the member is known to have. Only the leader tracks it, and on other members it is 0. */
+  /**
+   * The index of the last entry that the member is known to have. Only the leader tracks this index. On other members
+   * it is 0.
+   */
   readonly match: Index;
   /** The monotonic time since which the member has been continuously connected; undefined if it is not connected. */
   readonly activeSinceMs: number | undefined;
-  /** Whether any message has arrived from the member since this process last paused. */
+  /**
+   * Whether any message has arrived from the member since the last process pause, such as a long garbage collection.
+   */
   readonly isSeenSincePause: boolean;
 }
 
@@ -38,30 +43,43 @@ export interface ClusterProgress {
   readonly members: ReadonlyMap<NodeId, MemberProgress>;
 }
 
-/** The position up to which the store is flushed. Only followers still need the entries before it. */
+/** The log position up to which the store is flushed to disk. Earlier entries are needed only for lagging followers. */
 export interface StoredPosition {
   readonly index: Index;
   readonly confState: ConfState;
 }
 
-/** The Raft log, with its WAL and its peers, as the state machine's side uses it. The log never waits for that side. */
+/**
+ * The interface through which the state machine uses the Raft log, including its WAL and its peers. The log never waits
+ * for the state machine.
+ */
 export interface Log {
   readonly status: LogStatus;
-  /** Signals that proposals are queued. The log takes them from `LogClient.proposals` when this iteration ends. */
+  /**
+   * Signals that proposals are queued. The log takes them from `LogClient.proposals` at the end of this event-loop
+   * iteration.
+   */
   wake(): void;
-  /** Requests the index that must be applied before a read is linearizable. `LogClient.onReadState` delivers it. */
+  /**
+   * Requests the index that must be applied before a read is linearizable. The result arrives through
+   * `LogClient.onReadState`.
+   */
   readIndex(context: Uint8Array): void;
-  /** Proposes a configuration change. It is also dropped if there is no leader or no connection to the leader. */
+  /**
+   * Proposes a configuration change. The result is "dropped" if the change cannot be proposed now, for example because
+   * there is no leader or no connection to the leader.
+   */
   proposeConfChange(change: ConfChange | ConfChangeV2): Promise<ProposalResult>;
   /**
-   * Activates a committed change in the form that the state machine accepted. Call it before the entry counts as
-   * applied.
+   * Activates a committed configuration change. `effective` is the change as the state machine accepted it. Call this
+   * before reporting the entry as applied.
    */
   applyConfChange(effective: ConfChange | ConfChangeV2): void;
   /** Transfers leadership to a member. A follower forwards the request to the leader. */
   transferLeader(to: NodeId): void;
   /**
-   * Signals that a proposal was abandoned. If the leader is silent, the connection that may still carry it is closed.
+   * Signals that a proposal was abandoned. If nothing has arrived from the leader since the last proposal was sent, the
+   * connection to the leader is closed, because the proposal may still be buffered in it.
    */
   withdrawProposals(): void;
   clusterProgress(): Promise<ClusterProgress>;
@@ -71,8 +89,8 @@ export interface Log {
   /** Compacts the log, given that the store holds everything up to this position. Resolves when compaction is done. */
   compact(stored: StoredPosition): Promise<void>;
   /**
-   * Reads the entries that follow both `after` and the last compaction, in order, up to `maxBytes` but at least one.
-   * Returns none at the end of the log.
+   * Reads the entries that follow both `after` and the last compaction, in order. Returns up to `maxBytes`, but at
+   * least one entry. Returns an empty list at the end of the log.
    */
   read(after: Index, maxBytes: number): Promise<readonly Entry[]>;
   /** Stops sending and receiving. Resolves once the pending writes are done. */
@@ -100,20 +118,26 @@ export interface ProposalBatch {
 /** The queue of proposals that are waiting for the log to accept them. */
 export interface ProposalSource {
   readonly hasQueued: boolean;
-  /** Takes the next proposals that are still wanted, up to a size limit; undefined if there are none. */
+  /**
+   * Removes the next proposals that have not been abandoned from the queue, up to a size limit. Returns undefined if
+   * there are none.
+   */
   nextBatch(): ProposalBatch | undefined;
 }
 
-/** The state machine's side, as the log uses it. */
+/** The interface through which the log uses the state machine. */
 export interface LogClient {
   readonly proposals: ProposalSource;
   /** Delivers committed entries to apply, in log order. */
   onCommitted(batch: ApplyBatch): void;
-  /** The result of `readIndex`: `index` covers every entry that was committed when the request was made. */
+  /** Delivers the result of `readIndex`. `index` covers every entry that was committed when the request was made. */
   onReadState(context: Uint8Array, index: Index): void;
   /** Called when the leader changes or is lost, or when this member's role changes. */
   onLeader(leader: NodeId, isLeader: boolean): void;
-  /** Takes a snapshot of the current state; undefined if it is no longer wanted or could not be read completely. */
+  /**
+   * Takes a snapshot of the current state. Returns undefined if the snapshot is not needed anymore or could not be read
+   * completely.
+   */
   offerSnapshot(isStillNeeded: () => boolean): Promise<OfferedSnapshot | undefined>;
   /** Saves the leader's snapshot to disk as a second store beside the current one, and resolves with its name. */
   receiveSnapshot(
@@ -121,7 +145,10 @@ export interface LogClient {
     body: AsyncIterable<Uint8Array>,
     onProgress?: () => void,
   ): Promise<string>;
-  /** Raft has accepted a received store and will have it installed. If Raft rejects it, `dropSnapshot` is called. */
+  /**
+   * Called when Raft has accepted a received snapshot, which will be installed next. If Raft rejects the snapshot,
+   * `dropSnapshot` is called instead.
+   */
   keepSnapshot(index: Index, store: string): void;
   dropSnapshot(store: string): Promise<void>;
   /** Replaces this member's state with the received store, and resolves when that is done. */
@@ -130,36 +157,39 @@ export interface LogClient {
   readonly requestHandlers: PeerRequestHandlers;
   /** Called when these peers' reports show that the cluster has removed this member. */
   onRemoved(reporters: readonly NodeId[]): void;
-  /** Called when peers report a removal that this member doubts or has refuted. It must be saved for the next start. */
+  /**
+   * Called when peers report this member as removed, and the report is unconfirmed or has proved wrong. The dispute
+   * must be saved for the next start.
+   */
   onRemovalDisputed(dispute: RemovalDispute): void;
   /**
-   * Called when a peer has a different data origin, which means that its log began with different data. `isOutvoted`
-   * means that the voters not known to differ are not a majority.
+   * Called when a peer has a different data origin, which means that its log began with different data. `isOutvoted` is
+   * true if so many voters have a different origin that the remaining voters are not a majority.
    */
   onOriginMismatch(isOutvoted: boolean): void;
   /**
-   * Called when these peers report that they knew this member with another log ID, and that their cluster has continued
-   * without it.
+   * Called when these peers report that their cluster has continued without this member, and that they recorded a
+   * different log ID for it (see `LogStart.logId`).
    */
   onSuperseded(reporters: readonly NodeId[]): void;
 }
 
-/** What must be persisted about peers that report this member as removed. */
+/** The state to persist about peers that report this member as removed. */
 export interface RemovalDispute {
   /** The peers that reported the removal before this process had a leader. It is empty once there is a leader. */
   readonly unconfirmed: readonly NodeId[];
   /**
-   * The peers whose report was wrong, because the cluster has worked with this member since. They are not counted
-   * again.
+   * The peers whose report proved wrong, because the cluster continued to work with this member. Their later reports
+   * are ignored.
    */
   readonly refuted: readonly NodeId[];
 }
 
-/** A report, made to an earlier process of this member, that the cluster had continued without it. */
+/** A report that the cluster had continued without this member, which the member received before it restarted. */
 export interface PastRemoval {
-  /** The peers that reported it; empty if the marker file is damaged. */
+  /** The peers that made the report. Empty if the marker file that stores the report is damaged. */
   readonly reporters: readonly NodeId[];
-  /** What an administrator can do if those peers do not return. */
+  /** Advice for the administrator, in case those peers do not return. */
   readonly advice: string;
 }
 
@@ -172,14 +202,14 @@ export interface LogStart {
   readonly preVote: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
   readonly peerDialWindowMs: number;
-  /** The most entries, and bytes, that are kept in memory for slow followers. */
+  /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;
   readonly requestTimeoutMs: number;
   readonly recovered: RecoveredLog;
   /**
-   * Identifies the data that the log began with. Peers compare it, and also `logId`, a random ID from the log's first
-   * start.
+   * Identifies the data that the log began with. Peers compare this value to detect members that started from different
+   * data.
    */
   readonly dataOrigin: string | undefined;
   /**
@@ -189,7 +219,7 @@ export interface LogStart {
   readonly logId: bigint;
   /** Whether this is the member's first start. */
   readonly isFirstStart: boolean;
-  /** Undefined if no removal was reported, or the report is settled. */
+  /** A removal report from before this start. Undefined if there was none, or if it has been resolved. */
   readonly pastRemoval: PastRemoval | undefined;
   /** The peers that have wrongly reported this member as removed before. */
   readonly refutedReporters: readonly NodeId[];
@@ -202,7 +232,7 @@ export interface LogStart {
 
 /** The log as it was recovered from disk at startup. */
 export interface RecoveredLog {
-  /** Where the log begins. The store holds everything up to this snapshot. */
+  /** The snapshot after which the log begins. The store holds everything up to this snapshot. */
   readonly snapshot: SnapshotMetadata | undefined;
   readonly entries: readonly Entry[];
   readonly hardState: HardState;

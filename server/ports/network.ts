@@ -8,7 +8,7 @@ export interface PeerAddress {
   readonly peerUrls: readonly string[];
 }
 
-/** The bbolt file that accompanies a MsgSnap. It is opened again for each attempt. */
+/** The bbolt file that accompanies a MsgSnap. The file is opened again for each attempt to send it. */
 export interface SnapshotBody {
   readonly sizeBytes: number;
   /**
@@ -31,15 +31,18 @@ export interface Network {
   sendSnapshot(message: Message, body: SnapshotBody): void;
   /**
    * Checks whether a message to the peer would be sent immediately. Proposals are sent only in that case. Until then
-   * they stay in a queue from which they can be removed when their deadline passes.
+   * they stay in the proposal queue, so that they can be dropped when their deadline passes.
    */
   canSendNow(id: NodeId): boolean;
   /**
-   * Signals that a sent proposal was abandoned. Closes the connections to silent peers, in which it may still be
-   * buffered.
+   * Signals that a proposal was abandoned after it had been sent. If nothing has arrived from a peer since the last
+   * proposal was sent to it, the connection to that peer is closed, because the proposal may still be buffered in it.
    */
   withdrawProposals(): void;
-  /** Signals that this process was paused. The pause must not count as silence of any peer. */
+  /**
+   * Signals that this process was paused, for example by a long garbage collection. The pause must not count toward any
+   * peer's timeout.
+   */
   afterPause(): void;
   addPeer(peer: PeerAddress): void;
   updatePeer(peer: PeerAddress): void;
@@ -79,7 +82,7 @@ export interface PeerVersion {
   /** The cluster version, or "not_decided" before the cluster has one. */
   readonly etcdcluster: string;
   readonly storage: string;
-  /** The Kvorum release, which etcd members omit. Its presence allows ConfChangeV2. */
+  /** The Kvorum release, which etcd members omit. A member that reports it supports ConfChangeV2. */
   readonly kvorum?: string;
 }
 

@@ -4,16 +4,17 @@ import type { LogComparison } from "./log-comparison.ts";
 import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMember } from "./network.ts";
 
 /**
- * The reason why a peer's data is incompatible with this member's:
+ * The reason why a peer's data is incompatible with this member's. Each log has a random ID, and members record each
+ * other's log IDs to detect a replaced disk.
  *
  * - "origin": the two logs began with different data.
- * - "peer-lost-disk": the peer has lost the disk that this member knew it with.
- * - "self-lost-disk": this member has lost the disk that the peer knew it with.
+ * - "peer-lost-disk": the peer has lost the disk whose log ID this member recorded.
+ * - "self-lost-disk": this member has lost the disk whose log ID the peer recorded.
  * - "superseded": like "self-lost-disk", and the peer's cluster works without this member.
  * - "rejoin-pending": this member has rejoined with an empty disk, and the peer has yet to record its new log ID.
  * - "diverged": the logs have different entries at one index, which Raft cannot repair.
  * - "duplicate-peer": a second process uses the peer's ID, besides the one at the peer's URLs.
- * - "duplicate-self": this process is such a second process.
+ * - "duplicate-self": this process uses the ID of another running process.
  */
 export type DataMismatch =
   | "origin"
@@ -47,15 +48,21 @@ export interface PeerHandlers extends PeerRequestHandlers {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly comparison: LogComparison;
-  /** Checks whether this process was paused. Call it before deciding that a peer has been silent for too long. */
+  /**
+   * Checks whether this process was paused, for example by a long garbage collection. Call it before deciding that a
+   * peer has timed out.
+   */
   checkForPause(): void;
   onMessage(message: Message): void;
   /**
-   * Receives the body of a MsgSnap, and resolves once the message has been passed to Raft. The import calls
-   * `onProgress`.
+   * Receives the body of a MsgSnap, and resolves once the message has been passed to Raft. `onProgress` is called
+   * repeatedly while the snapshot is imported.
    */
   onSnapshot(message: Message, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<void>;
-  /** Checks whether the incoming snapshot transfer should continue although another snapshot is offered. */
+  /**
+   * Checks whether the transfer of the `incoming` snapshot should continue, although a second transfer (`offered`) has
+   * started.
+   */
   isSnapshotStillUseful(incoming: Message, offered: Message): boolean;
   onUnreachable(id: NodeId): void;
   onSnapshotSent(id: NodeId, isDelivered: boolean): void;
@@ -69,7 +76,7 @@ export interface PeerHandlers extends PeerRequestHandlers {
   onPeerConnected(id: NodeId): void;
   /** Called when a peer has disconnected, which may mean that it has abandoned its proposals. */
   onPeerDisconnected(id: NodeId): void;
-  /** Checks whether this member knows a leader. */
+  /** Checks whether this member currently has a leader. */
   hasLeader(): boolean;
   isKnown(id: NodeId): boolean;
   isRemoved(id: NodeId): boolean;

@@ -1,4 +1,4 @@
-/** The claims of a signed token: the user, and the revision of the auth store at the login. */
+/** The claims of a signed token: the user, and the revision of the auth store at the time of the login. */
 export interface TokenClaims {
   readonly username: string;
   readonly revision: number;

@@ -6,8 +6,8 @@ import {
 } from "./gen/rpc_pb.js";
 
 /**
- * The fields of a key that a compare can test. Counters are numbers in the store and bigints in messages. The lease and
- * the value are read only when needed.
+ * The fields of a key that a compare can test. The version and the revisions are numbers in the store and bigints in
+ * protobuf messages. The lease and the value are read only when needed.
  */
 export interface ComparedKey {
   readonly version: number | bigint;
@@ -37,7 +37,7 @@ export function compareHolds(compare: Compare, key: ComparedKey | undefined): bo
     case CompareResult.LESS:
       return order < 0;
     default:
-      // An unknown result holds, as in etcd.
+      // As in etcd, a compare with an unknown operator succeeds.
       return true;
   }
 }
@@ -62,7 +62,7 @@ function compareWithKey(compare: Compare, key: ComparedKey): number {
   }
 }
 
-/** Returns the number to compare with, or 0 if the request sets another member of the oneof, or none. */
+/** Returns the number to compare with. Returns 0 if the `targetUnion` oneof is unset or holds a different field. */
 function expectedNumber(compare: Compare, name: "version" | "createRevision" | "modRevision" | "lease"): bigint {
   const { targetUnion } = compare;
   return targetUnion.case === name ? targetUnion.value : 0n;

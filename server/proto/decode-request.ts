@@ -9,7 +9,7 @@ const CONTINUATION_BIT = 0x80;
 
 /**
  * Decodes a client's request as etcd does, which is stricter than the generated decoder. A known field with the wrong
- * wire type is an error. If a oneof is set more than once, the last member wins and earlier ones are not merged into
+ * wire type is an error. If a oneof is set more than once, the last value wins, and earlier values are not merged into
  * it. Throws if the bytes are not a valid message of this type.
  */
 export function decodeRequest<T extends DescMessage>(
@@ -20,7 +20,7 @@ export function decodeRequest<T extends DescMessage>(
   const { replacedTags } = scanMessage(type, bytes);
   if (replacedTags.length === 0) return fromBinary(type, bytes, options);
   const patched = Uint8Array.from(bytes);
-  // Turn each replaced member into an unknown field, which the decoder skips.
+  // Turn each overridden oneof field into an unknown field, which the decoder skips.
   for (const offset of replacedTags) {
     patched[offset] = (UNUSED_FIELD << 3) | ((patched[offset] ?? 0) & (CONTINUATION_BIT | 7));
     // A tag may be encoded in more bytes than necessary.

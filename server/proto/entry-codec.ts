@@ -20,7 +20,10 @@ const HEADER_FIELD_TAG = { id: 0x08, username: 0x12, authRevision: 0x18 } as con
 /** Usernames with other characters are left to the generated codec. */
 const PRINTABLE_ASCII = /^[\x20-\x7e]*$/;
 
-/** Entries share a slab because they have similar lifetimes: they stay in the Raft log until the store has them. */
+/**
+ * Entries are allocated from shared buffers (slabs) because they have similar lifetimes: they stay in the Raft log
+ * until it is compacted.
+ */
 const entrySlab = new Slab();
 
 /** The ID of a request and the user who made it. */

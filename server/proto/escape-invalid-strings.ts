@@ -6,8 +6,8 @@ import { utf8Text } from "../base/utf8-text.ts";
 const MAX_DEPTH = 4;
 
 /**
- * Re-encodes a message, replacing each string that is not valid UTF-8 with the result of `decodeOrEscapeUtf8`, so that
- * distinct names stay distinct. Throws if the bytes are not a valid message.
+ * Re-encodes a message, replacing each string that is not valid UTF-8 with the result of `decodeOrEscapeUtf8`. Escaping
+ * keeps different invalid strings, such as user names, distinct. Throws if the bytes are not a valid message.
  */
 export function escapeInvalidStrings(type: DescMessage, bytes: Uint8Array, depth = 0): Uint8Array {
   if (depth > MAX_DEPTH) return bytes;

@@ -3,9 +3,9 @@ import { WireError } from "./wire-error.ts";
 import { WireType } from "./wire.ts";
 
 /**
- * The most objects that decoding a message may create. Nested messages, list elements and unknown fields each count as
- * one. A million of them fit into a request and would block the event loop for seconds. A transaction with 50,000
- * operations needs half of this limit.
+ * The maximum number of objects that decoding a message may create. Each nested message, list element and unknown field
+ * counts as one object. A request can hold a million objects, and decoding them would block the event loop for seconds.
+ * A transaction with 50,000 operations needs half of this limit.
  */
 const MAX_OBJECTS = 200_000;
 /** The approximate memory that one decoded object uses. */
@@ -14,7 +14,10 @@ const OBJECT_BYTES = 200;
 const GROUP_START = 3;
 const GROUP_END = 4;
 const MAX_TAG = 0xffff_ffff;
-/** The scan stops at this depth. The decoder goes no deeper than the permitted nesting of transactions. */
+/**
+ * The scan does not descend below this nesting depth. The decoder itself never goes deeper than the nesting limit for
+ * transactions.
+ */
 const MAX_DEPTH = 1000;
 
 /** Properties of an encoded message, determined without decoding it. */
@@ -23,11 +26,11 @@ export interface MessageScan {
   readonly hasTooManyObjects: boolean;
   /** The estimated memory that the decoded message uses. */
   readonly decodedBytes: number;
-  /** The tag offsets of oneof members that a later member replaces. */
+  /** The offsets of the tags of oneof fields that are overridden by a later field of the same oneof. */
   readonly replacedTags: readonly number[];
 }
 
-/** Checks whether a message would take too long to decode. */
+/** Checks whether a message holds more than `MAX_OBJECTS` objects, and would therefore take too long to decode. */
 export function hasTooManyObjects(type: DescMessage, bytes: Uint8Array): boolean {
   return bytes.length > MAX_OBJECTS && scanMessage(type, bytes).hasTooManyObjects;
 }
@@ -114,8 +117,8 @@ class MessageScanner {
   }
 
   /**
-   * Rejects oversized tags. The decoder keeps only the lower 32 bits of a tag or length, so it would diverge from this
-   * scan.
+   * Reads a tag, and rejects one that exceeds 32 bits. The decoder keeps only the lower 32 bits of a tag or length, so
+   * it would see different fields than this scan.
    */
   #readTag(): number {
     const tag = this.#readVarint();

@@ -17,13 +17,13 @@ import { WireError } from "./wire-error.ts";
 import { WireReader } from "./wire.ts";
 
 /**
- * The nesting limit for a client's transaction. Each level takes two messages, and etcd's operation limit allows 128
- * levels.
+ * The protobuf recursion limit for a client's transaction. Each nested transaction adds two levels of messages, and
+ * etcd's operation limit allows 128 nested transactions.
  */
 const MAX_TXN_DEPTH = 300;
 /**
- * The nesting limit for a log entry, which wraps the transaction in another message. It is higher, because every member
- * must be able to decode any request that was accepted.
+ * The protobuf recursion limit for a log entry, which wraps the transaction in another message. It is higher than
+ * `MAX_TXN_DEPTH`, because every member must be able to decode any request that was accepted.
  */
 const MAX_ENTRY_DEPTH = 1000;
 
@@ -32,7 +32,10 @@ export function decodeTxn(bytes: Uint8Array): TxnRequest {
   return finishTxnDecode(bytes, tryFastDecode(bytes, readTxn));
 }
 
-/** Decodes a transaction in time slices. Unusual input falls back to the generated codec, which does not yield. */
+/**
+ * Decodes a transaction in time slices, yielding between them so that other work can run. Unusual input falls back to
+ * the generated codec, which does not yield.
+ */
 export function* decodeTxnInSlices(bytes: Uint8Array): Slices<TxnRequest> {
   let fastResult: TxnRequest | undefined;
   try {
@@ -52,8 +55,9 @@ function finishTxnDecode(bytes: Uint8Array, fastResult: TxnRequest | undefined):
 /**
  * Decodes the request in a log entry.
  *
- * Under an etcd 3.5 leader, some entries are bare v2 API requests: the cluster's initial version and member names. Such
- * an entry is recognized because its string field does not parse as a message.
+ * An etcd 3.5 leader writes some entries as v2 API requests without the InternalRaftRequest wrapper: the cluster's
+ * initial version and the member names. Such an entry is recognized because its string field does not parse as a
+ * message.
  *
  * etcd 3.6 accepts and applies names that are not valid UTF-8, so this member must apply them too.
  */

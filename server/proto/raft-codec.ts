@@ -4,9 +4,9 @@ import { WireError } from "./wire-error.ts";
 import { bigVarintSize, lengthDelimitedSize, readNested, varintSize, WireReader, WireWriter } from "./wire.ts";
 
 /**
- * The codec for raftpb, byte for byte equal to etcd's (raft v3.6.0). Scalars are written even when zero, byte strings
- * unless they are undefined, and repeated numbers one by one. Fields are written in ascending order. Tags appear as the
- * byte `field << 3 | wire type`. Decoded byte strings are views of the input.
+ * The codec for raftpb. Its output is byte for byte equal to etcd's (raft v3.6.0). Scalars are written even when they
+ * are zero. Byte strings are written unless they are undefined. Repeated numbers are not packed. Fields are written in
+ * ascending order. Tags appear as the byte `field << 3 | wire type`. Decoded byte strings are views of the input.
  */
 
 /** Returns the encoded size of an entry, without tag or length. */

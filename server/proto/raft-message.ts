@@ -1,8 +1,8 @@
 import type { Index, NodeId, Term } from "../base/ids.ts";
 
 /**
- * The messages of etcd's raftpb package as plain data. Counters are numbers and IDs are bigints. `raft-codec.ts`
- * encodes and decodes them, and `raftpb.proto` lists the field numbers.
+ * The messages of etcd's raftpb package as plain data. Terms and indexes are numbers, and IDs are bigints.
+ * `raft-codec.ts` encodes and decodes the messages, and `raftpb.proto` lists the field numbers.
  */
 
 /** EntryType of raftpb. */
@@ -50,7 +50,7 @@ export interface Entry {
   readonly type: EntryType;
   readonly term: Term;
   readonly index: Index;
-  /** Absent on the wire when undefined; an empty array is written. */
+  /** The payload. The field is omitted from the encoding if it is undefined, but an empty array is written. */
   readonly data: Uint8Array | undefined;
 }
 

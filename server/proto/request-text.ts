@@ -1,12 +1,12 @@
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
 
-/** The log truncates a field at this length, so the rest of a large request is not even visited. */
+/** The logger truncates a log field at this length, so formatting stops here and skips the rest of a large request. */
 const MAX_LENGTH = 1024;
 const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t", '"': '\\"', "\\": "\\\\" };
 
 /**
- * Describes a key-value request for the log, in protobuf's text format, as etcd does. Each value is replaced by its size.
- * Requests that can hold other secrets, such as passwords, must not be passed.
+ * Formats a key-value request for the log in protobuf's text format, as etcd does. Each value is replaced by its size.
+ * Do not pass requests that can hold other secrets, such as passwords.
  */
 export function requestText(schema: DescMessage, request: object): string {
   let text = "";

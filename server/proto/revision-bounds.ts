@@ -19,7 +19,7 @@ export function hasRevisionBounds(bounds: RevisionBounds): boolean {
 }
 
 /**
- * Checks whether a key passes the filters. A key that is filtered out is still included in the count (etcd
+ * Checks whether a key passes the filters. A key that is filtered out is still included in the response's `count` (etcd
  * txn/range.go).
  */
 export function isWithinRevisionBounds(bounds: RevisionBounds, { modRevision, createRevision }: KeyRevisions): boolean {

@@ -1,7 +1,13 @@
-/** An encoded message in two parts. The second part is shared with other messages. Neither part may be modified. */
+/**
+ * An encoded message in two parts: `own`, which is specific to this message, followed by `shared`, whose buffer other
+ * messages also use. Neither part may be modified.
+ */
 export interface SharedEncoding {
   readonly own: Uint8Array;
   readonly shared: Uint8Array;
-  /** The bytes allocated for this message. The shared part counts only for the first message that uses it. */
+  /**
+   * The number of bytes that were newly allocated for this message. This includes `shared` only for the first message
+   * that uses it.
+   */
   readonly allocatedBytes: number;
 }

@@ -36,8 +36,8 @@ const RANGE_END_TAG_BYTES = [0x82, 0x04] as const;
 const MAX_ENUM = 4;
 
 /**
- * The deepest nesting of transactions, including the outermost. It is limited because each enclosing level computes the
- * size of a nested transaction again.
+ * The maximum nesting depth of transactions that this codec handles, including the outermost one. The depth is limited
+ * because the size of a nested transaction is computed again at each enclosing level.
  */
 const MAX_NESTING_LEVELS = 8;
 
@@ -146,7 +146,8 @@ function readOp(reader: WireReader, remainingLevels: number): RequestOp | undefi
   let request: RequestOp["request"] = { case: undefined };
   while (!reader.done) {
     const tag = reader.tag();
-    // A second request would have to be merged with the first, so leave that to the generated codec.
+    // A second request in the same operation would have to be merged with the first, so leave that to the generated
+    // codec.
     if (request.case !== undefined || (tag & 7) !== 2) return undefined;
     const outer = reader.enter();
     if (tag === OP_TAG.put) {
@@ -286,8 +287,8 @@ function compareSize({ result, target, key, targetUnion, rangeEnd }: Compare): n
 }
 
 /**
- * Returns the encoded size of the oneof. Unlike other fields, the member that is set is written even if it is zero or
- * empty.
+ * Returns the encoded size of the `targetUnion` oneof. Unlike other fields, a oneof field that is set is written even
+ * if it is zero or empty.
  */
 function unionSize(union: Compare["targetUnion"]): number {
   if (union.case === undefined) return 0;

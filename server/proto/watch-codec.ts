@@ -18,15 +18,15 @@ const EVENT_TAG = { type: 0x08, kv: 0x12, prevKv: 0x1a } as const;
 const KV_TAG = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
 
 /**
- * The key under which a header, event or event list caches its encoding, because the same one often goes to thousands
- * of watchers. The bytes are stored on the message itself, which is immutable by then. A WeakMap would cost more than
- * encoding again.
+ * The property under which a header, event or event list caches its encoding, because the same object is often sent to
+ * thousands of watchers. The bytes are stored on the object itself, which is not modified once it has been encoded. A
+ * WeakMap would be slower than encoding again.
  */
 const CACHED_ENCODING = Symbol("cached encoding");
 
 /**
- * The largest event list whose encoding is cached. The cache is not charged to any memory account while the list is
- * queued.
+ * The maximum encoded size of an event list that is cached. While the list is queued, its cached bytes do not count
+ * toward any client's memory limit.
  */
 const MAX_CACHED_LIST_BYTES = 64 * 1024;
 
@@ -62,7 +62,7 @@ function encodeAndCacheList(events: EventList): Uint8Array | undefined {
   return (events[CACHED_ENCODING] = writeEventList(new WireWriter(new Uint8Array(size)), events).buffer);
 }
 
-/** Writes all fields except the events, and reserves `eventBytes` for them. */
+/** Writes all fields except the events, into a new buffer that has `eventBytes` of space left for the events. */
 function beginResponse(response: WatchResponse, header: ResponseHeader, eventBytes: number): WireWriter {
   const { watchId, created, canceled, compactRevision, fragment } = response;
   const headerBytes = cachedHeaderBytes(header);

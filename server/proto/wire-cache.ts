@@ -2,10 +2,12 @@ import type { InternalRaftRequest } from "./gen/raft_internal_pb.js";
 import type { TxnRequest } from "./gen/rpc_pb.js";
 
 /*
- * Encoding or decoding a transaction with tens of thousands of operations takes tens of milliseconds. A transaction is
- * decoded on arrival, encoded into a log entry, and decoded again to be applied. Code that has both representations
- * caches them here to avoid that work. Each cached value is meant for one use: the log keeps an entry's bytes for a
- * long time, and must not keep the decoded request alive with them.
+ * Caches the encoded and decoded forms of large transactions. A transaction is decoded on arrival, encoded into a log
+ * entry, and decoded again to be applied. With tens of thousands of operations, each step takes tens of milliseconds.
+ * Code that has both forms stores them here to avoid that work.
+ *
+ * Each cached value is meant to be used once. The log keeps an entry's bytes for a long time, and must not keep the
+ * decoded request in memory with them.
  */
 
 /** Smaller messages are faster to encode and decode than to look up. */
@@ -30,8 +32,8 @@ export function cacheDecodedRequest(data: Uint8Array, request: InternalRaftReque
 }
 
 /**
- * Removes and returns the cached request for this exact array. Only large entries that were encoded in this process
- * have one.
+ * Removes and returns the request that was cached for `data`, which is matched by identity. Only large entries that
+ * were encoded in this process have a cached request.
  */
 export function takeCachedRequest(data: Uint8Array): InternalRaftRequest | undefined {
   if (data.length < MIN_CACHED_BYTES) return undefined;

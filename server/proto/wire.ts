@@ -85,7 +85,7 @@ export class WireWriter {
     this.raw(value);
   }
 
-  /** Writes a bytes field with a one-byte tag. Omits an empty value, as Go does. */
+  /** Writes a bytes field with a one-byte tag. Omits an empty value, as Go's protobuf encoder does. */
   bytesField(tag: number, value: Uint8Array): void {
     if (value.length === 0) return;
     this.byte(tag);
@@ -115,7 +115,7 @@ export class WireWriter {
 
   /** Writes bytes without a length prefix. */
   raw(value: Uint8Array): void {
-    // For a few dozen bytes, a loop is faster than the call into the engine.
+    // For a few dozen bytes, a loop is faster than calling the native `set`.
     if (value.length > 32) this.buffer.set(value, this.position);
     else for (let i = 0; i < value.length; i++) this.buffer[this.position + i] = value[i] ?? 0;
     this.position += value.length;
@@ -136,7 +136,7 @@ export class WireReader {
     this.#end = end;
   }
 
-  /** Whether the message (or the nested message just entered) has ended. */
+  /** Whether the reader has reached the end of the message, or of the nested message that it has entered. */
   get done(): boolean {
     return this.#position >= this.#end;
   }
@@ -201,7 +201,7 @@ export class WireReader {
     const length = this.#readLength();
     const start = this.#position;
     this.#position += length;
-    // Many fields are empty, and a view takes a hundred bytes.
+    // Many fields are empty, and each new view would use about a hundred bytes of memory.
     if (length === 0) return EMPTY;
     return new Uint8Array(this.#buffer.buffer, this.#buffer.byteOffset + start, length);
   }
@@ -219,8 +219,8 @@ export class WireReader {
   }
 
   /**
-   * Skips an unknown field. Throws if the field number is at most `lastKnown`, because that is a known field with the
-   * wrong wire type.
+   * Skips an unknown field. Throws if the field number is at most `lastKnownField`, because it is then a known field
+   * with the wrong wire type.
    */
   skip(tag: number, lastKnownField: number): void {
     if (tag >>> 3 <= lastKnownField) throw new WireError(`field ${tag >>> 3} cannot have wire type ${tag & 7}`);

@@ -29,9 +29,12 @@ export interface GrpcProxyOptions {
   readonly metrics: Metrics;
   /** The prefix for all keys. Empty means no namespace. */
   readonly namespace: string;
-  /** Whether the revisions of responses must never decrease. */
+  /** Whether a read must never return a lower revision than an earlier read did. */
   readonly enforcesRevisionOrder: boolean;
-  /** The prefix of the leasing keys, which record the proxy that owns each key. Empty disables leasing. */
+  /**
+   * The prefix of the leasing keys. Empty disables leasing. With leasing, a proxy takes ownership of the keys that it
+   * reads and serves them from its cache. A leasing key records which proxy owns a key.
+   */
   readonly leasingPrefix: string;
   /** The name and address that this proxy advertises. If it is undefined, clients see the cluster's members. */
   readonly self: RegisteredProxy | undefined;
@@ -50,7 +53,8 @@ export interface GrpcProxy {
 }
 
 /**
- * Creates all services of a proxy. With `keepsOrder`, it first waits until it has read the cluster's current revision.
+ * Creates all services of a proxy. With `enforcesRevisionOrder`, it first waits until it has read the cluster's current
+ * revision.
  */
 export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const { upstream, logger, metrics, self, group } = options;

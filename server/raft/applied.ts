@@ -27,6 +27,7 @@ export function snapshotApplied(raft: RaftState, { metadata }: Snapshot): void {
 function appliedTo(raft: RaftState, index: Index, size: number): void {
   raft.log.appliedTo(Math.max(index, raft.log.applied), size);
   const isLeaderWithoutPendingChange = raft.log.applied >= raft.pendingConfIndex && raft.role === "leader";
-  // The proposal is dropped during a leadership transfer, so it is retried whenever entries are applied.
+  // The leader proposes to leave a joint configuration once it has applied that configuration. The proposal is dropped
+  // during a leadership transfer, so it is retried whenever entries are applied.
   if (isLeaderWithoutPendingChange && raft.tracker.configuration.autoLeave) propose(raft, [leaveJointEntry]);
 }

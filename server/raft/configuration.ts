@@ -28,7 +28,7 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.size > 0;
 }
 
-/** Converts a configuration to the ConfState that snapshots and the backend store. */
+/** Converts a configuration to a ConfState, which is the form that is stored in snapshots and in the backend. */
 export function confStateOf(configuration: Configuration): ConfState {
   return {
     voters: sortedIds(configuration.incoming),

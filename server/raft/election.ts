@@ -82,8 +82,8 @@ function voteResponseType(type: MessageType): MessageType {
 }
 
 /**
- * Checks for a committed but unapplied membership change, with which votes would be counted in an outdated
- * configuration.
+ * Checks whether a membership change is committed but not yet applied. A campaign would then count votes in an outdated
+ * configuration. Also returns true if the unapplied entries cannot be read.
  */
 function hasUnappliedConfChange(raft: RaftState): boolean {
   const { applied, committed } = raft.log;

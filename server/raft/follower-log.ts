@@ -29,9 +29,9 @@ export function handleAppend(raft: RaftState, message: Message): void {
 }
 
 /**
- * Throws if the leader's entries conflict with committed ones. A leader has every committed entry (Raft thesis 3.6.3),
- * so a conflict means that it was elected by members that lost their data. In this case etcd responds with its commit
- * index, and both sides retry forever.
+ * Throws if the leader's entries conflict with entries that this member has committed. A leader has every committed
+ * entry (Raft thesis 3.6.3), so a conflict means that the leader was elected by members that lost their data. In this
+ * case etcd responds with its commit index, and both sides retry forever.
  */
 function checkLogNotDiverged({ log }: RaftState, { index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
@@ -56,8 +56,8 @@ export function handleHeartbeat(raft: RaftState, { from: to, commit, context }: 
 }
 
 /**
- * Restores a snapshot unless the log already contains its entries. Responds with the index up to which the log matches
- * the leader's.
+ * Restores a snapshot, unless the log already contains its entries or its configuration does not include this member.
+ * Responds with the index up to which the log matches the leader's.
  */
 export function handleSnapshot(raft: RaftState, { from: to, snapshot }: Message): void {
   const isRestored = snapshot !== undefined && restore(raft, snapshot);
@@ -66,9 +66,10 @@ export function handleSnapshot(raft: RaftState, { from: to, snapshot }: Message)
 }
 
 /**
- * Checks whether a snapshot that was sent in an earlier term may be accepted in this one. The snapshot holds only
- * committed entries. However, the current leader counts the acknowledgment toward its own log, so it must be known to
- * have those entries. etcd ignores all such snapshots, so its transfers restart after each election.
+ * Checks whether a snapshot that was sent in an earlier term may be accepted in the current term. The snapshot holds
+ * only committed entries. However, the current leader treats the acknowledgment as a match with its own log, so that
+ * leader must be known to have those entries. etcd ignores all snapshots of earlier terms, so its transfers restart
+ * after each election.
  */
 export function isSnapshotKnownToLeader(raft: RaftState, { from, snapshot }: Message): boolean {
   if (raft.role !== "follower" || raft.leader === NO_NODE || snapshot === undefined) return false;

@@ -65,8 +65,8 @@ export class Inflights {
   }
 
   /**
-   * Doubles the ring buffer and moves its contents to the front. It grows on demand, because the limit may be far above
-   * actual use.
+   * Doubles the ring buffer and moves its contents to the front. The buffer grows on demand, because the message limit
+   * may be far above actual use.
    */
   #grow(): void {
     const capacity = Math.max(INITIAL_CAPACITY, this.#indexes.length * 2);

@@ -59,9 +59,9 @@ function checkQuorum(raft: RaftState): void {
 }
 
 /**
- * Handles an append that was rejected because the logs differ at its preceding entry. The follower's hint is an index
- * at which they may match. If the hint includes the follower's term, the leader skips its own entries of higher terms,
- * so that it needs at most one probe per term.
+ * Handles an append that the follower rejected because the logs differ at the preceding entry. The follower's hint is
+ * an index at which the logs may match. If the hint includes the follower's term, the leader skips its own entries of
+ * higher terms, so that it needs at most one probe per term.
  */
 function handleRejection(raft: RaftState, message: Message, progress: Progress): void {
   const { rejectHint, logTerm } = message;
@@ -96,8 +96,8 @@ function advanceState(raft: RaftState, progress: Progress, acked: number): void 
       progress.becomeReplicate();
       break;
     case "snapshot":
-      // Replication can resume once the log connects to the follower's match index, regardless of which snapshot it
-      // applied.
+      // Replication can resume once the leader's log has every entry after the follower's match index, regardless of
+      // which snapshot the follower applied.
       if (progress.match + 1 < raft.log.firstIndex) break;
       progress.becomeProbe();
       progress.becomeReplicate();

@@ -7,7 +7,10 @@ export const LOCAL_APPEND_TARGET: NodeId = 0xffff_ffff_ffff_ffffn;
 /** The recipient of messages that carry committed entries to apply. */
 export const LOCAL_APPLY_TARGET: NodeId = 0xffff_ffff_ffff_fffen;
 
-/** Checks whether an ID is one of the local targets instead of a member. */
+/**
+ * Checks whether an ID belongs to a local target, which is this member's own log writer or apply loop, instead of to a
+ * member.
+ */
 export function isLocalTarget(id: NodeId): boolean {
   return id === LOCAL_APPEND_TARGET || id === LOCAL_APPLY_TARGET;
 }

@@ -246,8 +246,8 @@ export class Log {
     const remainingBytes = maxSize - entriesSize(stored);
     if (remainingBytes <= 0) return stored;
     const unstable = limitEntries(this.#unstable.slice(offset, hi), remainingBytes);
-    // limitEntries returns one entry regardless of its size. The result is already non-empty, so leave an oversized one
-    // out.
+    // limitEntries returns at least one entry, regardless of its size. The result already has entries from storage, so
+    // omit that entry if it is too large.
     if (unstable.length === 1 && entriesSize(unstable) > remainingBytes) return stored;
     return [...stored, ...unstable];
   }

@@ -7,7 +7,10 @@ import { limitEntries } from "./limit-entries.ts";
 import { PackedEntries } from "./packed-entries.ts";
 import type { Storage } from "./storage.ts";
 
-/** An in-memory Storage. Tests use it alone. Together with a WAL, it holds the readable tail of the log. */
+/**
+ * An in-memory Storage. Tests use it on its own. A server uses it alongside the WAL, to keep the tail of the log
+ * readable.
+ */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: NO_NODE, commit: 0 };
   #snapshot: Snapshot = {
@@ -16,7 +19,10 @@ export class MemoryStorage implements Storage {
   };
   /** The last compacted entry, which precedes the first available one. */
   #base: { readonly index: Index; readonly term: Term } = { index: 0, term: 0 };
-  /** The entries after `#base`, up to `#packedIndex`. */
+  /**
+   * The entries after `#base`, up to `#packedIndex`. They are packed, which means stored in shared byte pages instead
+   * of as separate objects.
+   */
   readonly #packed = new PackedEntries();
   #packedIndex: Index = 0;
   /** The entries after `#packedIndex`. */
@@ -79,7 +85,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Moves the entries up to `index` into packed pages. They must be applied, so they never change and are rarely read.
+   * Moves the entries up to `index` into packed pages. The entries must already be applied, which means that they never
+   * change and are rarely read.
    */
   pack(index: Index): void {
     const count = Math.min(index - this.#packedIndex, this.#entries.length);

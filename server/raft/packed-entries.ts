@@ -6,9 +6,12 @@ import { EntryType, type Entry } from "../proto/raft-message.ts";
 
 const PAGE_ENTRIES = 512;
 const PAGE_BYTES = 64 * 1024;
-/** Larger data already has its own allocation, so it is not copied. */
+/** The maximum size of entry data that is copied into a page. Larger data already has its own allocation. */
 const MAX_COPIED_BYTES = PAGE_BYTES / 8;
-/** The limit on pages kept for reuse. It amounts to 4 MiB, about what one compaction of small entries frees. */
+/**
+ * The maximum number of empty pages that are kept for reuse. They total 4 MiB, which is about as much as one compaction
+ * of small entries frees.
+ */
 const MAX_SPARE_PAGES = 64;
 
 /**

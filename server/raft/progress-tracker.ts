@@ -118,7 +118,10 @@ export class ProgressTracker {
     return jointVoteResult(this.#configuration, this.#votes);
   }
 
-  /** Returns whether the acknowledgments form a quorum. A missing one counts as pending, not as a rejection. */
+  /**
+   * Counts acknowledgments like votes, and returns "won" if they form a quorum. A missing acknowledgment counts as
+   * pending, not as a rejection.
+   */
   ackResult(acks: ReadonlyMap<NodeId, boolean>): VoteResult {
     return jointVoteResult(this.#configuration, acks);
   }

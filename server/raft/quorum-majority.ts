@@ -4,7 +4,7 @@ import { must } from "../base/assert.ts";
 /** Members that decide by majority. */
 export type MajorityConfig = ReadonlySet<NodeId>;
 
-/** The result of a vote. It is pending until the missing votes cannot change the outcome. */
+/** The result of a vote. It is pending as long as the missing votes can still change the outcome. */
 export type VoteResult = "pending" | "lost" | "won";
 
 /** Returns the last index that a voter has acknowledged, or undefined if there is none. */

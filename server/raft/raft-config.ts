@@ -47,11 +47,14 @@ export interface RaftConfig {
   /** A leader that is removed or demoted steps down. */
   readonly stepDownOnRemoval: boolean;
   /**
-   * Checks whether a member is unable to apply a ConfChangeV2, like etcd's server. Such a member gets a snapshot
-   * instead, and the application must put its current state into that message.
+   * Checks whether a member is unable to apply a ConfChangeV2, as etcd's server is. Such a member is sent a snapshot
+   * instead of the change, and the application must put its current state into that snapshot message.
    */
   readonly lacksJointConsensus?: ((id: NodeId) => boolean) | undefined;
-  /** Whether a follower is replaying a backlog, given its next index. It gets empty probes and a smaller window. */
+  /**
+   * Checks whether a follower is catching up on old entries, given the next index that it needs. The leader probes such
+   * a follower with empty appends, and keeps fewer bytes in flight to it.
+   */
   readonly isCatchingUp?: ((id: NodeId, next: number) => boolean) | undefined;
   readonly random: Random;
 }

@@ -28,7 +28,7 @@ import { applyConfChange, switchToConfiguration } from "./switch-configuration.t
 import { resumeAfterPause, tick } from "./tick.ts";
 
 /**
- * The result of `step`. It rejects local message types that come from the network, and responses from unknown peers.
+ * The result of `step`, which rejects local message types that come from the network, and responses from unknown peers.
  */
 export type StepResult = ProposalResult | "local-message" | "unknown-peer";
 
@@ -126,8 +126,9 @@ export class RawNode {
   }
 
   /**
-   * Checks whether the entries can be proposed now. If a membership change is proposed while another is in progress,
-   * the leader appends an empty entry instead, and the proposer is never notified.
+   * Checks whether the entries contain no membership change that the leader would currently discard. If a membership
+   * change is proposed while another is in progress, the leader appends an empty entry instead, and the proposer is
+   * never notified. Always returns true on other members.
    */
   canPropose(entries: readonly Entry[]): boolean {
     return this.#raft.role !== "leader" || areConfChangesAllowed(this.#raft, entries);

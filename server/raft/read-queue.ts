@@ -24,8 +24,9 @@ const CONTEXT_BYTES = 8;
 
 /**
  * Queues the reads of one term that wait for confirmation, in arrival order. A heartbeat's context is the number of
- * reads added so far, in little-endian order, as in etcd 3.7. The context must not be a read's own ID. An ID can arrive
- * twice, and a late response to the first heartbeat would then confirm reads that began after the response was sent.
+ * reads added so far, encoded as little-endian, as in etcd 3.7. The context must not be a read's own ID, because the
+ * same ID can arrive twice. A late response to the first heartbeat would then confirm reads that began after the
+ * response was sent.
  */
 export class ReadQueue {
   readonly #waiting = new Fifo<PendingRead>();
@@ -48,7 +49,10 @@ export class ReadQueue {
     this.#confirmed.set(leader, ++this.#count);
   }
 
-  /** Records the context from a member's heartbeat response. Ignores a context that no heartbeat can have carried. */
+  /**
+   * Records the context from a member's heartbeat response. Ignores a context that is malformed or counts more reads
+   * than were added.
+   */
   acknowledge(id: NodeId, context: Uint8Array): void {
     if (context.length !== CONTEXT_BYTES) return;
     const count = context.reduceRight((high, byte) => high * 256 + byte, 0);

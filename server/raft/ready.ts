@@ -32,8 +32,8 @@ export interface Ready {
   readonly committedEntries: readonly Entry[];
   readonly messages: readonly Message[];
   /**
-   * Whether the write must be synced. Votes and acknowledgments depend on a changed term, a changed vote or new
-   * entries.
+   * Whether the write must be synced. It must be if the term or the vote has changed or there are new entries, because
+   * votes and acknowledgments depend on them.
    */
   readonly mustSync: boolean;
 }

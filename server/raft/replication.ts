@@ -8,7 +8,10 @@ import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";
 
-/** The bytes in flight to a follower that is catching up. Its backlog could otherwise overflow the transport's queue. */
+/**
+ * The soft limit on bytes in flight to a follower that is catching up. Without it, the entries that the follower lacks
+ * could overflow the transport's queue.
+ */
 const CATCH_UP_WINDOW_BYTES = 8 * 1024 * 1024;
 
 /** Sends each follower its next entries, or just the commit index if there are none. */
@@ -42,8 +45,9 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
 }
 
 /**
- * Returns the entries to send next. If the window is full, only empty messages are sent. Should all in-flight messages
- * be lost, the response to an empty one frees the window.
+ * Returns the entries to send next, or undefined if they are compacted. Returns no entries if the in-flight window is
+ * full, so that only empty appends are sent. If all in-flight messages were lost, the response to an empty append frees
+ * the window.
  */
 function nextEntries(raft: RaftState, progress: Progress): readonly Entry[] | undefined {
   if (progress.state === "replicate" && progress.inflights.isFull) return [];
@@ -61,8 +65,8 @@ function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean 
 }
 
 /**
- * Sends a snapshot to move a follower past a joint change that it cannot apply. Does nothing until the joint
- * configuration has been left.
+ * Sends a snapshot to move a follower past a joint change that it cannot apply. Does nothing until the leader has
+ * applied that change and left the joint configuration.
  */
 function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, changeIndex: Index): boolean {
   const { applied } = raft.log;

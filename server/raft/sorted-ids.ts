@@ -1,6 +1,6 @@
 import type { NodeId } from "../base/ids.ts";
 
-/** Returns the IDs in ascending order. Members are always iterated in this order, so that runs are reproducible. */
+/** Returns the IDs in ascending order. Raft sends messages to members in this order, so that runs are reproducible. */
 export function sortedIds(ids: Iterable<NodeId>): NodeId[] {
   return [...ids].toSorted((a, b) => (a < b ? -1 : a > b ? 1 : 0));
 }

@@ -67,8 +67,8 @@ function enterTerm(raft: RaftState, message: Message): boolean {
   const isVoteRequest = type === MessageType.Vote || type === MessageType.PreVote;
   if (isVoteRequest && from === raft.leader) endLease(raft);
   if (isVoteRequest && isInLease(raft, message)) return false;
-  // A pre-vote and its grant carry a future term, so the local term stays. A rejection carries the sender's actual,
-  // later term.
+  // A pre-vote request and a granted pre-vote carry a future term, so the local term does not change. A rejected
+  // pre-vote carries the sender's actual term, which is later.
   if (type === MessageType.PreVote || (type === MessageType.PreVoteResp && !message.reject)) return true;
   const isFromLeader = type === MessageType.App || type === MessageType.Heartbeat || type === MessageType.Snap;
   becomeFollower(raft, term, isFromLeader ? from : NO_NODE);

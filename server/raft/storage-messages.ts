@@ -8,7 +8,8 @@ import type { Ready } from "./ready.ts";
 type Writes = Pick<Ready, "entries" | "hardState" | "snapshot">;
 
 /**
- * Builds a write request. Returns undefined if there is nothing to write and no response is waiting for earlier writes.
+ * Builds a write request. Returns undefined if there is nothing to write and no response is waiting for earlier writes
+ * to complete.
  */
 export function storageAppend(raft: RaftState, writes: Writes): Message | undefined {
   const { entries, hardState, snapshot } = writes;

@@ -15,7 +15,10 @@ export function tick(raft: RaftState): void {
   else tickElection(raft);
 }
 
-/** The ticks allowed after a process pause for reading the leader's heartbeats or the followers' responses. */
+/**
+ * The number of ticks that a member gets after a process pause to read the leader's heartbeats or the followers'
+ * responses.
+ */
 const GRACE_TICKS = 3;
 
 /**

@@ -29,7 +29,10 @@ export class AppliedIndex {
     });
   }
 
-  /** Like `atLeast`, but resolves with true, or with false if the timeout expires first. */
+  /**
+   * Like `waitFor`, but with a timeout. Resolves with true once `index` is applied, or with false if the timeout
+   * expires first.
+   */
   async waitForWithTimeout(index: Index, timeoutMs: number, clock: Clock): Promise<boolean> {
     if (this.#index >= index) return true;
     return new Promise<boolean>((resolve, reject) => {

@@ -28,7 +28,10 @@ export interface ApplyEffectsOptions {
   readonly onSelfRemoved: () => void;
 }
 
-/** Carries out the side effects that applied entries have outside the replicated state. */
+/**
+ * Handles the events that the state machine reports when it applies an entry, such as a new member or a scheduled
+ * compaction. It carries out their side effects on components outside the replicated state.
+ */
 export class ApplyEffects {
   readonly #options: ApplyEffectsOptions;
 

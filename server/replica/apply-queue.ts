@@ -25,8 +25,8 @@ import type { StoreFlusher } from "./store/store-flusher.ts";
 import type { StoreReader } from "./store/store-reader.ts";
 
 /**
- * A larger entry takes milliseconds to decode. The queue yields first, so that pending output is sent, above all the
- * commit index for the followers.
+ * An entry that is larger than this takes milliseconds to decode. The queue first yields to the event loop, so that
+ * pending messages are sent, especially the commit index for the followers.
  */
 const LARGE_ENTRY_BYTES = 64 * 1024;
 /** How many entries are applied between two readings of the clock. */
@@ -35,9 +35,12 @@ const ENTRIES_PER_CLOCK_CHECK = 16;
 /** An entry that is being applied. */
 interface PendingEntry {
   readonly entry: Entry;
-  /** Undefined for the empty entry that starts a new leader's term. */
+  /**
+   * The decoded request. Undefined for the empty entry that starts a new leader's term, and for an entry that cannot be
+   * decoded.
+   */
   readonly request: InternalRaftRequest | undefined;
-  /** When applying began. */
+  /** The monotonic time at which the queue began to apply the entry. */
   readonly nowMs: number;
 }
 
@@ -50,7 +53,9 @@ export interface ApplyQueueOptions {
   readonly flusher: StoreFlusher;
   /** Reports the outcome of a configuration change to Raft. Called before any later entry is applied. */
   readonly onConfOutcome: (outcome: ConfOutcome, change: ConfChange | ConfChangeV2) => void;
-  /** Reports the effects of an applied entry to which other components must react. */
+  /**
+   * Reports the events of an applied entry, such as a scheduled compaction, so that other components can react to them.
+   */
   readonly onApplyEvents: (applyEvents: readonly ApplyEvent[]) => void;
   readonly onBatchApplied: () => void;
   /**
@@ -63,14 +68,15 @@ export interface ApplyQueueOptions {
 
 /**
  * Applies committed entries to the state machine in log order, notifies watchers, and completes the waiting proposals.
- * It works in time slices. A large entry takes several, and later entries wait for it.
+ * It works in time slices, and yields to the event loop between them. A large entry takes several slices, and later
+ * entries wait for it.
  */
 export class ApplyQueue {
   readonly #options: ApplyQueueOptions;
   readonly #stats: NodeStats;
   readonly #batches = new Fifo<ApplyBatch>();
   readonly #batchSlice: TimeSlice;
-  /** For the work within one large entry. */
+  /** The time slice for the work within one large entry. */
   readonly #entrySlice: TimeSlice;
   readonly #prefetcher: Prefetcher;
   #isRunning = false;
@@ -113,7 +119,10 @@ export class ApplyQueue {
     });
   }
 
-  /** Applies the queued batches. It does not await while the data is in memory and the time slice lasts. */
+  /**
+   * Applies the queued batches. Small entries whose data is in memory are applied synchronously, until the time slice
+   * is over or the write buffer must be flushed.
+   */
   async #drain(): Promise<void> {
     const { clock, flusher, applied, onBatchApplied } = this.#options;
     this.#batchSlice.start();
@@ -162,7 +171,10 @@ export class ApplyQueue {
     }
   }
 
-  /** Applies one request. Synchronous unless the entry is large or needs values that are not in memory. */
+  /**
+   * Applies one request. Finishes synchronously unless the entry is large, needs values that are not in memory, or
+   * fails.
+   */
   #applyRequest(pendingEntry: PendingEntry): Promise<void> | undefined {
     const { entry, request, nowMs } = pendingEntry;
     const applying = this.#options.replica.machine.apply(entry, request, {
@@ -209,7 +221,7 @@ export class ApplyQueue {
     return records;
   }
 
-  /** Handles an entry that a bug keeps from applying. Later entries wait until the members agree to skip it. */
+  /** Handles an entry that failed to apply because of a bug. Later entries wait until the members agree to skip it. */
   async #skipFailedEntry(pendingEntry: PendingEntry, error: unknown): Promise<void> {
     if (!(error instanceof EntryFailure)) throw error;
     await this.#options.onEntryFailed(pendingEntry.entry.index, error.cause);
@@ -262,7 +274,9 @@ export class ApplyQueue {
   }
 }
 
-/** Decodes an entry's request; undefined for an empty entry. Throws an EntryFailure if the data is malformed. */
+/**
+ * Decodes an entry's request. Returns undefined for an empty entry. Throws an EntryFailure if the data is malformed.
+ */
 function decodeRequest({ data }: Entry): InternalRaftRequest | undefined {
   if (data === undefined || data.length === 0) return undefined;
   try {

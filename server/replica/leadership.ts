@@ -11,8 +11,8 @@ const ALWAYS_CONFIRMED: Pick<PauseDetector, "isLeaderConfirmed" | "check"> = {
 /** Tracks the leader as this member sees it, and notifies listeners of changes. */
 export class Leadership {
   /**
-   * The request context for work that only the leader may do. It is canceled whenever another member may be the leader,
-   * so that such work does not start.
+   * The request context for work that only the leader may do. The context counts as canceled whenever this member is
+   * not the confirmed leader, so that such work does not start.
    */
   readonly context: RequestContext;
   readonly #pauseDetector: Pick<PauseDetector, "isLeaderConfirmed" | "check">;
@@ -42,8 +42,8 @@ export class Leadership {
   }
 
   /**
-   * Whether this member is the leader, and the cluster has confirmed that since its election and since its last process
-   * pause. A leader does timed work (lease expiry, compaction, checks) only while this is true.
+   * Whether this member is the leader, and a quorum has confirmed its leadership since its election and since its last
+   * process pause. A leader does timed work (lease expiry, compaction, checks) only while this is true.
    */
   get isConfirmedLeader(): boolean {
     return this.#isLeader && this.#pauseDetector.isLeaderConfirmed;
@@ -69,8 +69,8 @@ export class Leadership {
   }
 
   /**
-   * Excludes a process pause from the time without a leader, because this member could not have learned of a leader
-   * during it.
+   * Excludes a process pause from the time without a leader, because this member could not have detected a new leader
+   * during the pause.
    */
   afterPause(pausedMs: number): void {
     if (this.#leaderlessSinceMs !== undefined) this.#leaderlessSinceMs += pausedMs;

@@ -15,12 +15,15 @@ import type { WorkQueue } from "../scheduling/work-queue.ts";
 import type { Replica } from "../data-dir/replica.ts";
 
 /**
- * How often the leader checks for expired leases, and how many it may revoke each time. That makes 1,000 per second, as
- * in etcd's lessor.
+ * How often the leader checks for expired leases, and how many it may revoke each time. Together they allow 1,000
+ * revocations per second, as in etcd's lessor.
  */
 const EXPIRY_TICK_MS = 500;
 const REVOKES_PER_TICK = 500;
-/** How many remaining TTLs one tick may write to the log (feature LeaseCheckpoint). */
+/**
+ * The maximum number of checkpoints that one tick writes to the log. A checkpoint records a lease's remaining TTL
+ * (feature gate LeaseCheckpoint).
+ */
 const CHECKPOINTS_PER_ENTRY = 1000;
 /** How long a lease request waits for committed entries to be applied (etcd's applyTimeout). */
 const APPLY_TIMEOUT_MS = 1000;
@@ -29,8 +32,9 @@ const ATTEMPT_TIMEOUT_MS = 2 * APPLY_TIMEOUT_MS;
 /** The poll interval while a keep-alive waits for an expired lease to be revoked, or for a leader. */
 const POLL_MS = 50;
 /**
- * The retry interval after the leader has responded that the request must wait. It is longer, because thousands of
- * leases may expire at once, and their requests share a few connections.
+ * The retry interval after the leader has responded that the request must wait, for example for an expired lease to be
+ * revoked. It is longer than `POLL_MS`, because thousands of leases may expire at once, and their requests share a few
+ * connections.
  */
 const EXPIRED_RETRY_MS = 500;
 
@@ -41,7 +45,7 @@ export interface LeaseExpiryOptions {
   readonly replica: Replica;
   readonly leadership: Leadership;
   readonly applied: AppliedIndex;
-  /** Returns the commit index that this member knows. */
+  /** Returns this member's commit index. */
   readonly commitIndex: () => Index;
   /** Resolves once this member has applied everything that the cluster had committed when it was called. */
   readonly catchUp: () => Promise<void>;
@@ -61,7 +65,7 @@ export interface LeaseExpiryOptions {
 export class LeaseExpiry {
   readonly #options: LeaseExpiryOptions;
   readonly #timer: Timer;
-  /** When this member last became the primary lessor, which reset the TTLs of all leases. */
+  /** The time at which this member last became the primary lessor, which reset the TTLs of all leases. */
   #promotedMs = 0;
   readonly #stats: NodeStats;
 
@@ -121,8 +125,8 @@ export class LeaseExpiry {
 
   /**
    * Like `renew`, but for a request that another member forwarded to the leader. An expired lease exists until it is
-   * revoked. Instead of waiting for that and blocking other requests, this rejects, and the peer retries later. Faults:
-   * not-primary-lessor, timeout-wait-applied.
+   * revoked, and waiting for the revocation would block the peer's other requests. This method therefore rejects for an
+   * expired lease, and the peer retries later. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied.
    */
   async renewAsLeader(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#renewLocally(id, context, () => Promise.reject(new DomainError("timeout-wait-applied")));
@@ -184,11 +188,12 @@ export class LeaseExpiry {
   }
 
   /**
-   * Waits until this member can give an authoritative response about a lease. It must be the confirmed leader and have
-   * applied all committed entries, so that it knows every lease that was granted.
+   * Waits until this member can give an authoritative response about a lease. The member must be the confirmed leader
+   * and have applied all committed entries, so that it has every lease that was granted.
    *
-   * The fault lease-not-found makes the owner stop renewing permanently, so it requires confirmation by a quorum. For
-   * an election timeout, a partitioned leader does not know that another leader is granting leases.
+   * A client stops renewing a lease permanently when it receives lease-not-found, so that fault requires confirmation
+   * by a quorum. Without it, a partitioned leader could miss leases that a new leader has granted, for up to an
+   * election timeout.
    */
   async #waitUntilAuthoritative(id: LeaseId): Promise<void> {
     const { leadership, applied, commitIndex, catchUp, clock, replica } = this.#options;
@@ -221,14 +226,14 @@ export class LeaseExpiry {
         if (leadership.isLeader) return await runLocally();
         const leader = leadership.leader === NO_NODE ? undefined : replica.machine.membership.member(leadership.leader);
         const timeoutMs = deadlineMs - clock.monotonicMs();
-        // A paused leader does not respond, and the lease may expire before it does. The request therefore moves on to
-        // the next leader.
+        // A paused leader does not respond, and the lease may expire in the meantime. The request is therefore retried
+        // as soon as there is a new leader.
         if (leader && timeoutMs > 0) {
           return await this.#rejectOnLeaderChange(forward(leader.peerUrls, Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS)));
         }
       } catch (error) {
         // A retry may get a different response, from another leader or from the same one. An error that is neither a
-        // fault nor a failed peer call is a bug.
+        // DomainError nor a PeerCallError is a bug.
         const isTransient =
           error instanceof DomainError ? !NON_RETRYABLE_FAULTS.has(error.fault) : error instanceof PeerCallError;
         if (!isTransient) throw error;

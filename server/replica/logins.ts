@@ -3,8 +3,8 @@ import type { Clock } from "../ports/clock.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 
 /**
- * The maximum number of calls that may wait for this member to apply a login. The limit is needed because a caller can
- * forge a token that names a future index.
+ * The maximum number of calls that may wait for this member to apply a login. A token contains the log index of its
+ * login, so a caller could forge a token with an index far in the future.
  */
 const MAX_WAITING_CALLS = 1000;
 
@@ -16,7 +16,10 @@ export interface LoginsOptions {
   readonly timeoutMs: number;
 }
 
-/** Tracks the users who have logged in with a simple token, as far as this member has applied the log. */
+/**
+ * Tracks the users who have logged in with one of etcd's simple tokens. Each login is a log entry, so this member
+ * accepts a token only after it has applied that entry.
+ */
 export class Logins {
   readonly #options: LoginsOptions;
   readonly #tokens: SimpleTokens;
@@ -49,8 +52,8 @@ export class Logins {
   }
 
   /**
-   * Returns the user that a token belongs to, or undefined if the token is invalid. Waits only if this member has not
-   * applied the login yet.
+   * Returns the user that a token belongs to. Waits only if this member has not applied the login yet. Returns
+   * undefined if the token is invalid, if the wait times out, or if too many calls are already waiting.
    */
   userOf(token: string): string | undefined | Promise<string | undefined> {
     const index = tokenIndex(token);

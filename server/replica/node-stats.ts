@@ -17,8 +17,9 @@ export interface NodeStatsOptions {
 }
 
 /**
- * A member's counters and histograms since its process started. The components update these plain numbers, and the code
- * that exports the metrics names them. They outlive the replicated state, which a snapshot replaces.
+ * A member's counters and histograms since its process started. The components update these plain numbers, and the
+ * metrics exporter gives them their metric names. They are kept outside the replicated state, because installing a
+ * snapshot replaces that state.
  */
 export class NodeStats {
   readonly #nowMs: () => number;
@@ -37,7 +38,10 @@ export class NodeStats {
     receivedSeconds: new Distribution(doublingBounds(0.1, 10)),
     receivedSyncSeconds: new Distribution(DISK_BOUNDS_S),
   };
-  /** The snapshots that began to arrive from a leader, and the bytes of them that were received, imported and loaded. */
+  /**
+   * The number of snapshots that this member has begun to receive from a leader, and the sum of the bytes that it has
+   * received, imported and loaded.
+   */
   readonly catchUp = { snapshots: 0, bytes: 0 };
   readonly hash = {
     wholeSeconds: new Distribution(doublingBounds(0.01, 15)),

@@ -38,8 +38,8 @@ export class OperationDurations {
 }
 
 /**
- * Returns etcd's name for the single operation in a Raft request, which is its field name, capitalized. Put and Txn are
- * the most frequent, so they are checked directly instead of searched for.
+ * Returns etcd's name for the single operation in a Raft request, which is the capitalized name of the operation's
+ * field. Put and Txn are the most frequent operations, so they are checked before the search through all fields.
  */
 export function operationName(request: { readonly put?: unknown; readonly txn?: unknown }): string {
   if (request.put !== undefined) return "Put";

@@ -13,9 +13,12 @@ export interface PeerRequestHandlersOptions {
   readonly replica: Replica;
   readonly hashing: Hashing;
   readonly failureCheck: ApplyFailureCheck;
-  /** The members to report until the log has defined the membership. */
+  /** The members to report while the applied state has no members yet. */
   readonly initialMembers: readonly RemoteMember[];
-  /** These are getters, because the components send requests to peers themselves and are therefore created later. */
+  /**
+   * `leases` and `changes` are getters, because those components send requests to peers and are therefore created after
+   * these handlers.
+   */
   readonly leases: () => LeaseExpiry;
   readonly changes: () => MemberChanges;
   readonly linearizable: () => Promise<void>;

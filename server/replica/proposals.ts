@@ -14,19 +14,28 @@ import type { OperationDurations } from "./operation-durations.ts";
 const MAX_APPLY_LAG = 5000;
 /** How often waiting proposals are checked for timeouts and cancellation. */
 const SWEEP_MS = 250;
-/** The most proposals that may be queued while there is no leader or Raft's log is full. */
+/** The maximum number of proposals that may be queued while there is no leader or Raft's log is full. */
 export const MAX_QUEUED_PROPOSALS = 20_000;
-/** The most bytes that may be queued. The proposal that crosses the limit is still accepted. */
+/** The limit on the total size of the queued proposals. The proposal that crosses the limit is still accepted. */
 export const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
-/** The most bytes offered to Raft in one batch. The proposal that crosses the limit is the last in the batch. */
+/**
+ * The limit on the size of one batch that is offered to Raft. The proposal that crosses the limit is the last in the
+ * batch.
+ */
 const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 
-/** The context of a request. Once it is canceled, the caller has seen a failure, and no work may start for it. */
+/**
+ * The context of a request. Once the request is canceled, its caller has seen a failure, so no new work may start for
+ * it.
+ */
 export interface RequestContext {
   readonly isCancelled: boolean;
   /** The consumer of the response, if the request came from a client. */
   readonly consumer?: ResponseConsumer | undefined;
-  /** Whether the request has already taken effect. If so, its response does not wait for memory. */
+  /**
+   * Whether the request is a write that has already been applied. If so, its response is built without waiting for free
+   * memory.
+   */
   readonly isWriteApplied?: boolean;
 }
 
@@ -66,10 +75,12 @@ export interface ProposalsOptions {
 }
 
 /**
- * Tracks this member's proposals. Each is queued until Raft accepts it, and then waits for the outcome of applying it.
+ * Tracks this member's proposals. A proposal is queued until Raft accepts it, and then waits until its entry is
+ * applied.
  *
- * This is the only place where a proposal waits before it is submitted, and it is removed at its deadline. A write that
- * was reported as failed must not be submitted later, when it could overwrite newer writes.
+ * This queue is the only place where a proposal waits before it is submitted to Raft, and a proposal is removed from
+ * the queue at its deadline. A write that was reported as failed must not be submitted later, when it could overwrite
+ * newer writes.
  */
 export class Proposals<Outcome> implements ProposalSource {
   readonly #options: ProposalsOptions;
@@ -111,7 +122,7 @@ export class Proposals<Outcome> implements ProposalSource {
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
-      // Checked here as well, because merely calling `armSweep` allocates its closure's context.
+      // `#armSweep` checks for the timer too, but merely calling it allocates the context of its closure.
       if (!this.#sweepTimer) this.#armSweep();
       if (this.#queue.length === 1) this.#options.onQueued();
     });
@@ -123,7 +134,7 @@ export class Proposals<Outcome> implements ProposalSource {
 
   /**
    * Takes the next batch from the queue, in order and without expired or canceled proposals. If Raft drops the batch,
-   * it returns to the front of the queue.
+   * its proposals return to the front of the queue.
    */
   nextBatch(): ProposalBatch | undefined {
     this.#rejectStaleQueued();
@@ -210,7 +221,10 @@ export class Proposals<Outcome> implements ProposalSource {
     waiter.reject(new DomainError(fault));
   }
 
-  /** One timer serves all waiters. They have the same timeout, so the map is ordered by deadline. */
+  /**
+   * Starts the timer that rejects expired and canceled proposals. One timer serves all waiters. They have the same
+   * timeout, so the map is ordered by deadline.
+   */
   #armSweep(): void {
     this.#sweepTimer ??= this.#options.clock.after(SWEEP_MS, () => {
       this.#sweepTimer = undefined;

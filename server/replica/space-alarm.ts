@@ -9,9 +9,9 @@ import type { Command } from "./command.ts";
 import type { Compactor } from "./store/compactor.ts";
 import type { StoreFlusher } from "./store/store-flusher.ts";
 
-/** The longest time for which a member that is over a limit defers the alarm. */
+/** The maximum time for which a member that is over a limit defers the alarm. */
 const MAX_DEFERRAL_MS = 60_000;
-/** A member that has caught up may grow by this share of a limit while it waits for its compactions. */
+/** A member that has caught up may grow by this fraction of a limit while it waits for its compactions. */
 const MAX_GROWTH_FRACTION = 1 / 2;
 const POLL_MS = 20;
 
@@ -29,18 +29,22 @@ export interface SpaceAlarmOptions {
 }
 
 /**
- * Decides when this member raises NOSPACE. The alarm stops every writer of the cluster, so an outdated size must not cause
- * it. A member that replays its log or catches up can be over a limit only because it has not reached a later deletion,
- * or has not finished a compaction. It therefore catches up and finishes its compactions first, and then checks again.
- * The other members keep accepting writes meanwhile, so that wait is limited in time and in growth.
+ * Decides when this member raises NOSPACE. There are two limits: the storage quota, and the memory limit of the key
+ * index. A write "fits" if it stays within the quota and the index has not reached its limit.
+ *
+ * The alarm stops every writer of the cluster, so an outdated size must not cause it. A member that is replaying its
+ * log or catching up may be over a limit merely because it has not applied a later deletion yet, or has not finished a
+ * compaction. The member therefore catches up and finishes its compactions first, and then checks again. The other
+ * members keep accepting writes in the meantime, so both the duration of that wait and the growth during it are
+ * limited.
  */
 export class SpaceAlarm {
   readonly #options: SpaceAlarmOptions;
-  /** The check in progress, which all writes that do not fit share. */
+  /** The check in progress. All writes that do not fit share one check. */
   #check: Promise<void> | undefined;
-  /** The cost of the largest of those writes. */
+  /** The estimated size of the largest write that is waiting for the check. */
   #largestWriteBytes = 0;
-  /** How many applied writes have been passed to a check. */
+  /** The number of applied writes that did not fit and have triggered or joined a check. */
   #deferredWrites = 0;
   #isStopped = false;
 
@@ -49,8 +53,9 @@ export class SpaceAlarm {
   }
 
   /**
-   * Handles a write that does not currently fit. Resolves if it fits after another check. Otherwise raises the alarm
-   * and rejects.
+   * Handles a new write that does not currently fit. `costBytes` is its estimated size. Resolves if the write fits
+   * after another check. If it still does not fit, raises the alarm and rejects with no-space. Also rejects if the
+   * check fails or times out.
    */
   async admit(costBytes: number): Promise<void> {
     const { requestTimeoutMs, replica } = this.#options;
@@ -60,7 +65,9 @@ export class SpaceAlarm {
     throw new DomainError("no-space");
   }
 
-  /** Handles an applied write that did not fit. `isCurrent` means that the member's size is known to be up to date. */
+  /**
+   * Handles an applied write that did not fit. `isSizeCurrent` is true if the member's size is known to be up to date.
+   */
   onExceeded(costBytes: number, isSizeCurrent: boolean): void {
     if (isSizeCurrent) return this.#raiseAlarm();
     this.#deferredWrites++;
@@ -75,7 +82,7 @@ export class SpaceAlarm {
     this.#largestWriteBytes = Math.max(this.#largestWriteBytes, costBytes);
     if (!this.#check) {
       this.#check = this.#checkAgain();
-      // The next write that does not fit starts another check.
+      // A failed check is only logged, because the next write that does not fit starts another check.
       this.#check.catch(this.#warn);
     }
     return this.#check;
@@ -97,7 +104,10 @@ export class SpaceAlarm {
     }
   }
 
-  /** Resolves at the deadline at the latest. A failed attempt is repeated only if the member grew during it. */
+  /**
+   * Waits until this member has caught up with the cluster, but not beyond the deadline. A failed attempt is retried
+   * only if more writes that did not fit were applied during it.
+   */
   async #catchUp(deadlineMs: number): Promise<void> {
     const { clock, catchUp } = this.#options;
     while (clock.monotonicMs() < deadlineMs) {
@@ -115,7 +125,7 @@ export class SpaceAlarm {
     const { replica, compactor } = this.#options;
     const { mvcc, alarms, quota } = replica.machine;
     if (this.#isStopped || mvcc.compactionJobs.length === 0 || compactor.isWaitingForScan) return false;
-    // While an alarm is active, the write fails whatever a compaction frees.
+    // While an alarm is active, the write fails regardless of how much space a compaction frees.
     return !alarms.has(AlarmType.NOSPACE) && !quota.fits(this.#largestWriteBytes) && quota.usedShare < maxUsedFraction;
   }
 
@@ -130,11 +140,12 @@ export class SpaceAlarm {
   #raiseAlarm(): void {
     const { selfId, replica, flusher, logger, propose } = this.#options;
     const { indexMemory, alarms, mvcc } = replica.machine;
-    // Another member's alarm cut the wait for a compaction short, so this member's size is not final.
+    // An active alarm ends the wait for compactions early. This member's size is then not final, so it must not raise
+    // an alarm of its own.
     if (mvcc.compactionJobs.length > 0 && alarms.has(AlarmType.NOSPACE)) return;
     if (indexMemory.isFull && !indexMemory.hasCausedNoSpaceAlarm) {
       indexMemory.setCausedNoSpaceAlarm(true);
-      // The log does not hold the cause, so only the store can keep it through a crash.
+      // The cause of the alarm is not in the Raft log, so it survives a crash only if it is flushed to the store.
       flusher.flushForRequest().catch(this.#warn);
       logger.warn("the key index has reached its memory limit; raising NOSPACE", {
         "index-memory-bytes": indexMemory.usedBytes,

@@ -2,8 +2,8 @@ import { DomainError, type Fault } from "../base/domain-error.ts";
 import { Code, RpcError, type Status } from "./status.ts";
 
 /**
- * Maps every fault to its gRPC status code and message. The compiler rejects a missing row. Go clients compare the
- * messages, so they match etcd's exactly (rpctypes of 3.6.16).
+ * Maps every fault (the error code of a `DomainError`) to its gRPC status code and message. The compiler rejects a
+ * missing row. Go clients compare the messages, so they match etcd's exactly (rpctypes of 3.6.16).
  */
 export const faultStatus = {
   "empty-key": [Code.INVALID_ARGUMENT, "etcdserver: key is not provided"],

@@ -20,7 +20,10 @@ export interface CallContext {
    * happened, it calls `run` immediately.
    */
   onCancelled(run: () => void): void;
-  /** The call's handle for the memory budgets. Undefined if the caller bounds the memory of its responses itself. */
+  /**
+   * The handle through which the call's responses are counted against the member's memory budgets. Undefined if the
+   * caller limits the memory of its responses itself.
+   */
   readonly consumer?: ResponseConsumer | undefined;
 }
 
@@ -72,7 +75,7 @@ interface MethodCodec {
   readonly input: DescMessage;
   readonly output: DescMessage;
   readonly name: string;
-  /** Decodes a request. Throws request-too-large if decoding would take too long. */
+  /** Decodes a request. Throws request-too-large if it holds so many objects that decoding would take too long. */
   readonly decode: (bytes: Uint8Array) => unknown;
   /** Decodes a request in time slices. Defined for methods whose requests may have thousands of sub-messages. */
   readonly decodeInSlices: ((bytes: Uint8Array) => PendingDecode) | undefined;

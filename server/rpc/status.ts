@@ -29,7 +29,7 @@ export interface Status {
 /** The status of a call that failed because of a bug. */
 export const INTERNAL_ERROR_STATUS: Status = { code: Code.INTERNAL, message: "internal error" };
 
-/** Fails an RPC with a status that has no corresponding fault. */
+/** An error that fails an RPC with an explicit gRPC status. Use it when no `DomainError` maps to that status. */
 export class RpcError extends Error {
   override readonly name = "RpcError";
   readonly code: Code;

@@ -11,7 +11,7 @@ export function isSecure(socket: Socket): boolean {
   return socket instanceof TLSSocket;
 }
 
-/** Reads the client's identity from its certificate, on every call. Returns undefined without TLS. */
+/** Reads the client's identity from its certificate. The result is not cached. Returns undefined without TLS. */
 export function tlsPeerOf(socket: Socket): TlsPeer | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
   // Contrary to its declared type, this returns null once the socket is closed. Without a certificate it returns an

@@ -3,29 +3,32 @@ import { TOTAL_INPUT_MS } from "./limits.ts";
 
 /** A connection that has unparsed input. */
 export interface ScheduledConnection {
-  /** Whether it used all of its time when it last read. */
+  /** Whether the connection used up its time limit the last time that it processed input. */
   readonly isExpensive: boolean;
-  /** Called when its wait is over. */
+  /** Called when the connection may process its input again. */
   readNow(): void;
 }
 
 /**
- * Divides each event-loop iteration among connections by the time that their input takes. Counting frames would not
- * work, because one frame may hold 3,000 requests, and one byte may complete a request of 30,000 parts. Expensive
- * connections wait behind all others.
+ * Shares the time of each event-loop iteration among connections, by measuring how long their input takes to process.
+ * Counting frames would not work, because one frame may hold 3,000 requests, and one byte may complete a request of
+ * 30,000 parts. Expensive connections wait behind all others.
  */
 export class InputScheduler {
   readonly #clock: LoopClock;
   readonly #cheap = new Set<ScheduledConnection>();
   readonly #expensive = new Set<ScheduledConnection>();
-  /** Undefined until a connection reads in this iteration. */
+  /**
+   * The time at which input processing must stop in this iteration. Undefined until a connection reads in this
+   * iteration.
+   */
   #deadlineMs: number | undefined;
 
   constructor(clock: LoopClock) {
     this.#clock = clock;
   }
 
-  /** Whether a connection may read now. If not, it must call `wait`. */
+  /** Checks whether a connection may read now. If not, the connection must call `wait`. */
   hasTime(nowMs: number): boolean {
     if (this.#deadlineMs === undefined) {
       this.#deadlineMs = nowMs + TOTAL_INPUT_MS;

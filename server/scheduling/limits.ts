@@ -3,31 +3,46 @@
  * starts within a limit may end beyond it.
  */
 
-/** How a `WorkQueue` resumes its waiters. */
+/**
+ * The limits and options with which a `WorkQueue` resumes its waiters, which are tasks that wait to run their next
+ * step.
+ */
 export interface QueueLimits {
-  /** The most waiters that resume in one iteration. */
+  /** The maximum number of waiters that resume in one iteration. */
   readonly maxWaiters: number;
   /** Once the resumed waiters have used this much time, the rest wait for the next iteration. */
   readonly timeMs?: number;
-  /** Serves the waiters' keys round-robin instead of in order of arrival. */
+  /** Whether the queue groups its waiters by key and serves the keys round-robin, instead of in order of arrival. */
   readonly isFair?: boolean;
-  /** Never resumes a canceled waiter. By default it resumes, so that it can release what it holds. */
+  /**
+   * Whether a canceled waiter is dropped without being resumed. By default it is resumed, so that it can release its
+   * resources.
+   */
   readonly dropsCancelled?: boolean;
 }
 
-/** Slices of long work, such as large reads and compaction. Ten such jobs delay an iteration no more than one does. */
+/**
+ * The limits for long jobs, such as large reads and compaction. One slice runs per iteration, so ten such jobs delay an
+ * iteration no more than one job does.
+ */
 export const SLICED_WORK: QueueLimits = { maxWaiters: 1 };
 
-/** Steps of up to a millisecond. One is harmless, but sixty connections may each need one in the same iteration. */
+/**
+ * The limits for steps of up to a millisecond. A single step is harmless, but sixty connections may each need a step in
+ * the same iteration.
+ */
 export const SHORT_WORK: QueueLimits = { maxWaiters: 16, timeMs: 1 };
 
 /**
- * TLS handshake steps of one listener, keyed by host. Each may cost a signature, which takes OpenSSL 2 to 20 ms and
- * costs the client nothing.
+ * The limits for the TLS handshake steps of one listener, keyed by client host. Each step may require a signature,
+ * which takes OpenSSL 2 to 20 ms and costs the client nothing.
  */
 export const HANDSHAKES: QueueLimits = { maxWaiters: 1, isFair: true, dropsCancelled: true };
 
-/** Canceled waiters do not count against a queue's limit. One step removes at most this many. */
+/**
+ * The maximum number of canceled waiters that a queue removes in one step. Canceled waiters do not otherwise count
+ * against the queue's limit.
+ */
 export const MAX_CANCELLED_WAITERS = 1000;
 
 /** The time limit for processing the input of all HTTP/2 connections together. */

@@ -1,17 +1,19 @@
 import { Fifo } from "../base/fifo.ts";
 import type { Clock } from "../ports/clock.ts";
 
-/** A waiter that may leave the queue. `grant` is undefined once it has left. */
+/** A waiter that can be canceled. `grant` is undefined once the waiter has been canceled. */
 interface CancellableWaiter {
   grant: (() => void) | undefined;
 }
 
-/** A waiter that cannot leave is only its function, which saves an allocation. */
+/** A waiter that cannot be canceled is stored as a bare callback, which saves an allocation. */
 type Waiter = (() => void) | CancellableWaiter;
 
 /** Limits how many asynchronous operations run at a time. The others wait in order of arrival. */
 export class Semaphore {
-  /** A waiter that leaves stays here as an empty entry, so that leaving and releasing both take constant time. */
+  /**
+   * A canceled waiter stays in the queue as an empty entry, so that canceling and releasing both take constant time.
+   */
   readonly #queue = new Fifo<Waiter>();
   #waiterCount = 0;
   #freeSlots: number;
@@ -69,7 +71,10 @@ export class Semaphore {
     this.#freeSlots++;
   }
 
-  /** `watch` arranges for `leave` to be called, and returns the function that undoes this. */
+  /**
+   * Waits for a slot unless the wait is canceled. `subscribe` registers the `cancel` callback, and returns a function
+   * that unregisters it.
+   */
   #acquire(subscribe: (cancel: () => void) => () => void): Promise<boolean> {
     if (this.tryAcquire()) return Promise.resolve(true);
     return new Promise((resolve) => {

@@ -3,12 +3,14 @@ import type { Slices } from "../base/slices.ts";
 import type { LoopClock } from "../ports/clock.ts";
 import { MAX_CANCELLED_WAITERS, type QueueLimits } from "./limits.ts";
 
-/** The request or connection that a waiter works for. */
+/** The request or connection that owns a waiting task. */
 export interface Cancellable {
   readonly isCancelled: boolean;
 }
 
-/** A waiter without an owner is only its function, which saves an allocation. */
+/**
+ * A task that waits in the queue. A waiter without an owner is stored as a bare callback, which saves an allocation.
+ */
 type Waiter = (() => void) | { readonly resume: () => void; readonly owner: Cancellable };
 
 /**
@@ -19,7 +21,7 @@ export class WorkQueue {
   readonly #clock: LoopClock;
   readonly #limits: QueueLimits;
   readonly #waiting: Waiters;
-  /** Steps that are scheduled and have not run yet. */
+  /** The number of steps that are scheduled and have not run yet. */
   #scheduledSteps = 0;
   #deadlineMs: number | undefined;
 
@@ -29,7 +31,10 @@ export class WorkQueue {
     this.#waiting = limits.isFair ? new RoundRobin() : new Fifo<Waiter>();
   }
 
-  /** Resolves when the caller may take its next step, never before pending I/O is handled. Only a fair queue uses `key`. */
+  /**
+   * Resolves when the caller may take its next step, which is never before pending I/O has been handled. Only a fair
+   * (round-robin) queue uses `key`.
+   */
   next(owner?: Cancellable, key = ""): Promise<void> {
     return new Promise((resume) => {
       this.#waiting.push(owner ? { resume, owner } : resume, key);
@@ -37,14 +42,17 @@ export class WorkQueue {
     });
   }
 
-  /** Runs sliced work to its end, and waits in this queue between slices. */
+  /** Runs sliced work to completion, and waits in this queue between slices. */
   async run<T>(slices: Slices<T>): Promise<T> {
     let step = slices.next();
     for (; step.done !== true; step = slices.next()) await this.next();
     return step.value;
   }
 
-  /** Callbacks that are scheduled together run in one iteration, and each resumed waiter runs before the next callback. */
+  /**
+   * Schedules the steps of the next iteration, one callback per step. Callbacks that are scheduled together run in the
+   * same iteration, and each resumed waiter runs before the next callback.
+   */
   #schedule(): void {
     this.#deadlineMs = undefined;
     this.#scheduledSteps = Math.min(this.#waiting.length, this.#limits.maxWaiters);
@@ -83,7 +91,7 @@ interface Waiters {
 /** One queue for each key. The keys are served round-robin. */
 class RoundRobin implements Waiters {
   length = 0;
-  /** The first key is served next. */
+  /** The queues in the order in which they will be served. */
   readonly #queues = new Map<string, Fifo<Waiter>>();
 
   push(waiter: Waiter, key: string): void {

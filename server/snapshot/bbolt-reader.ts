@@ -23,7 +23,10 @@ const PAGE_SIZES = [4096, 8192, 16384, 32768, 65536, 2048, 1024];
 const MAX_DEPTH = 32;
 /** The pages of a tree are often consecutive. While reads are sequential, the read-ahead doubles up to this size. */
 const MAX_READ_AHEAD_BYTES = 1024 * 1024;
-/** Rows are returned in slices of about this size, because a promise per page costs more than its rows do. */
+/**
+ * Rows are returned in batches of about this size, because a promise per page would cost more than reading the page's
+ * rows.
+ */
 const BATCH_BYTES = 128 * 1024;
 
 /**
@@ -70,7 +73,7 @@ export class BboltReader {
     return names;
   }
 
-  /** Yields the rows of a bucket in slices. Yields nothing if the bucket does not exist. */
+  /** Yields the rows of a bucket in batches. Yields nothing if the bucket does not exist. */
   async *rows(name: string): AsyncGenerator<readonly BboltRow[]> {
     for await (const bucket of this.#buckets())
       if (bucket.name === name) {
@@ -88,7 +91,10 @@ export class BboltReader {
       }
   }
 
-  /** The page IDs of a bucket's leaves in key order, a branch at a time. A bucket that is stored inline has none. */
+  /**
+   * Yields the page IDs of a bucket's leaves in key order, grouped by their parent branch. Yields nothing for a bucket
+   * that is stored inline.
+   */
   async *leafIds(name: string): AsyncGenerator<readonly number[]> {
     for await (const bucket of this.#buckets()) {
       const root = getUint64(new DataView(bucket.value.buffer, bucket.value.byteOffset), 0);
@@ -96,7 +102,10 @@ export class BboltReader {
     }
   }
 
-  /** Reads only the branches, and one leaf below each of them. */
+  /**
+   * Yields the IDs of the leaves at or below these sibling pages. Reads only the branches and the first leaf of each
+   * group of siblings.
+   */
   async *#leafIds(siblings: readonly number[], depth: number): AsyncGenerator<readonly number[]> {
     if (depth > MAX_DEPTH) throw this.#formatError("the tree is too deep");
     for (const id of siblings) this.#checkRange(id);
@@ -196,8 +205,8 @@ export class BboltReader {
   }
 
   /**
-   * Reads through the read-ahead buffer. A single jump, such as to a branch between two runs of leaves, keeps the
-   * buffer.
+   * Reads bytes through the read-ahead buffer. An isolated non-sequential read of one page, such as a branch between
+   * two runs of leaves, does not replace the buffer.
    */
   async #read(position: number, length: number): Promise<Uint8Array> {
     let { start, bytes } = this.#readAhead;
@@ -247,7 +256,7 @@ class Page {
     return this.#view.getUint32(PAGE_HEADER_BYTES + i * ELEMENT_BYTES, true);
   }
 
-  /** Element i of a leaf. */
+  /** Returns the key and value of a leaf's element `i`. */
   row(i: number): BboltRow {
     const element = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
     const start = element + this.#view.getUint32(element + 4, true);
@@ -264,8 +273,8 @@ class Page {
 }
 
 /**
- * Reads the valid meta pages. The first one's page size locates the second. If the first is invalid, all page sizes are
- * tried.
+ * Reads the valid meta pages. The page size in the first meta page gives the offset of the second. If the first is
+ * invalid, all page sizes are tried.
  */
 async function readMetas(file: DiskFile): Promise<Meta[]> {
   const first = decodeMeta(await file.read(0, PAGE_HEADER_BYTES + 64));

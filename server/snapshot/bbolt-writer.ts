@@ -25,7 +25,10 @@ export type PageAllocator = (bytes: number) => Uint8Array;
 export interface DatabaseLayout {
   readonly root: number;
   readonly pages: number;
-  /** Rows are added to a leaf of the bucket `key` until it has at least this size. */
+  /**
+   * The minimum leaf size in the bucket `key`, which holds the MVCC records. Rows are added to a leaf until it reaches
+   * this size.
+   */
   readonly minRecordLeafBytes?: number;
 }
 
@@ -83,7 +86,10 @@ export class BboltWriter {
     this.#rootPage = this.#root.finish();
   }
 
-  /** Writes the root as the last page, and returns the number of pages. The caller fills any gap before `id`. */
+  /**
+   * Writes the root as the last page, with page ID `id`, and returns the total number of pages. The caller must write
+   * any unused pages before `id`.
+   */
   writeRoot(id: number): number {
     this.#nextPage = id;
     this.#writePage(must(this.#rootPage, "the buckets have ended"));

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 
 /**
- * The number of 32-bit words in a key's fingerprint. With ten million keys, the chance of a collision is below one in
- * 10^14.
+ * The number of 32-bit words in a key's fingerprint, which is a truncated SHA-256 hash of the key. With ten million
+ * keys, the chance of a collision is below one in 10^14.
  */
 const FINGERPRINT_WORDS = 3;
 const INITIAL_SLOTS = 1024;
@@ -38,7 +38,10 @@ export class ChangedKeys {
     this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
   }
 
-  /** Sets the row unless the key already has one, for rows that arrive newest first. Returns whether it was set. */
+  /**
+   * Sets a key's newest row unless the key already has one. Use it for rows that arrive newest first. Returns whether
+   * the row was set.
+   */
   setIfAbsent(key: Uint8Array, { main, sub, isTombstone }: NewestRow): boolean {
     if (this.#size >= this.#mainRevisions.length * MAX_LOAD_FACTOR) this.#grow();
     const fingerprint = fingerprintOf(key);
@@ -105,7 +108,10 @@ export class ChangedKeys {
   }
 }
 
-/** The digest is taken as a string, because allocating a Buffer costs more than hashing a key. */
+/**
+ * Computes a key's fingerprint. The digest is requested as a string, because allocating a Buffer costs more than
+ * hashing a key.
+ */
 function fingerprintOf(key: Uint8Array): Fingerprint {
   const digest = hash("sha256", key, "hex");
   const word = (wordIndex: number): number => Number.parseInt(digest.slice(8 * wordIndex, 8 * wordIndex + 8), 16);

@@ -7,12 +7,12 @@ import type { SnapshotRow } from "./snapshot-file.ts";
 /** Pages are yielded once about this many bytes are buffered. A page with a large value can make a chunk larger. */
 const CHUNK_BYTES = 256 * 1024;
 
-/** Slices of rows, ordered by bucket and then by key. */
+/** Batches of rows, ordered by bucket and then by key. */
 export type RowBatches = AsyncIterable<readonly SnapshotRow[]>;
 
 /**
  * Reads the rows once to compute the database's size and the values for its meta pages. The database includes all of
- * `buckets`, even empty ones. Both here and in `databaseChunks`, memory use is limited to one slice and a few pages.
+ * `buckets`, even empty ones. Both here and in `databaseChunks`, memory use is limited to one batch and a few pages.
  */
 export async function layOutDatabase(
   buckets: readonly string[],
@@ -32,8 +32,8 @@ export function databaseBytes({ pages }: DatabaseLayout): number {
 }
 
 /**
- * Yields the database from its start. Each chunk is valid until the next one is requested. If the rows do not fit the
- * layout, throws a LayoutOverflowError before it has yielded the full size.
+ * Yields the bytes of the database in chunks. Each chunk is valid until the next one is requested. If the rows do not
+ * fit the layout, throws a LayoutOverflowError before the output reaches the layout's size.
  */
 export async function* databaseChunks(
   layout: DatabaseLayout,

@@ -18,9 +18,9 @@ interface LeafMap {
 }
 
 /**
- * Reads all rows of a database from its end, and truncates the file as it goes, so that an import needs little more
- * disk space than the file did. That requires leaves in key order, as Kvorum writes them. Any other file, such as
- * etcd's, is read in key order and stays whole.
+ * Reads all rows of a database, starting at the end of the file, and truncates the file after each step. An import
+ * therefore needs little more disk space than the file did. This requires the leaves to be stored in key order, as
+ * Kvorum writes them. Any other file, such as one from etcd, is read in key order and is not truncated.
  */
 export async function* drainDatabase(file: DiskFile): AsyncGenerator<readonly SnapshotRow[]> {
   const reader = await BboltReader.open(file);

@@ -3,7 +3,10 @@ import type { DatabaseLayout } from "./bbolt-writer.ts";
 
 /** Each leaf wastes less than one page, so leaves of this size make the database at most 3.2% larger than its rows. */
 export const MIN_LEAF_BYTES = 128 * 1024;
-/** A branch holds 120 revisions. Counting half as many also covers the levels above it. */
+/**
+ * A conservative number of leaves per branch page. A branch page holds 120 revision keys. Assuming half as many also
+ * reserves enough pages for the higher levels of the tree.
+ */
 const LEAVES_PER_BRANCH = 60;
 /**
  * Extra pages for the last branch of each level, and for the tree of buckets, whose shape may change when a bucket gets
@@ -11,21 +14,22 @@ const LEAVES_PER_BRANCH = 60;
  */
 const SPARE_PAGES = 12;
 
-/** The number of rows in the bucket `key`, and the bytes of their keys and values. Either may be too high. */
+/** The number of rows in the bucket `key`, and the total size of their keys and values. Both are upper bounds. */
 export interface RecordTotals {
   readonly rows: number;
   readonly bytes: number;
 }
 
-/** The rows need more pages than the layout has reserved. */
+/** Thrown when the rows need more pages than the layout has reserved. */
 export class LayoutOverflowError extends Error {}
 
 /**
- * Extends the layout of a database without records by enough pages for them.
+ * Takes the layout of a database whose bucket `key` is empty, and adds enough pages for that bucket's rows.
  *
- * A bbolt file begins with its size. The exact size depends on the order of the rows' lengths, so computing it would
- * require reading all records. With leaves of many pages, the totals alone give a close upper bound. No branch points
- * to the unused pages, so bbolt treats them as free. bbolt splits a large leaf when it first modifies it.
+ * A bbolt file stores its size in its first pages. The exact size depends on the length of each row and on their order,
+ * so computing it would require reading all rows. If each leaf spans many pages, the totals alone give a close upper
+ * bound. No branch points to the unused pages, so bbolt treats them as free. bbolt splits a large leaf when it first
+ * modifies that leaf.
  */
 export function reservedLayout({ root, pages }: DatabaseLayout, { rows, bytes }: RecordTotals): DatabaseLayout {
   const elementBytes = bytes + rows * ELEMENT_BYTES;

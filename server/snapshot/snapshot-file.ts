@@ -64,7 +64,7 @@ export async function hashFilePrefix(file: DiskFile, bytes: number): Promise<Uin
   return new Uint8Array(hash.digest());
 }
 
-/** Yields all rows of a database in slices, ordered by bucket and then by key. */
+/** Yields all rows of a database in batches, ordered by bucket and then by key. */
 export async function* readDatabase(file: DiskFile): AsyncGenerator<readonly SnapshotRow[]> {
   const reader = await BboltReader.open(file);
   for (const bucket of await reader.buckets())
@@ -85,8 +85,8 @@ export interface SnapshotStatus {
 }
 
 /**
- * Computes the status by reading the whole database, as etcdutl does. Memory use is bounded, except for one fingerprint
- * per user key.
+ * Computes the status by reading the whole database, as etcdutl does. Memory use is bounded, except for one fixed-size
+ * hash table entry per user key.
  */
 export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   const reader = await BboltReader.open(file);
@@ -106,7 +106,7 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   return { hash, revision, totalKey: keys.countLive(), totalSize: reader.databaseBytes, version };
 }
 
-/** Adds or removes the user key of a row and returns the row's main revision. */
+/** Records whether a row's user key is live or deleted, and returns the row's main revision. */
 function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: ChangedKeys): Revision {
   if (key.length < REVISION_KEY_BYTES)
     throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);

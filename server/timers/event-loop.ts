@@ -1,7 +1,7 @@
 /** The part of a `Clock` that schedulers use, backed by Node's event loop. */
 export const eventLoop = {
   monotonicMs: (): number => performance.now(),
-  /** Runs after the poll phase, when all socket input of this iteration has been read. */
+  /** Calls `run` after the event loop's poll phase, when all socket input of this iteration has been read. */
   nextIteration(this: void, run: () => void): void {
     setImmediate(run);
   },

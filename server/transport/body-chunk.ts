@@ -12,11 +12,12 @@ export interface Chunk {
 }
 
 /**
- * Writes a chunk to a response whose headers have been sent. `onWritten` runs whenever the kernel has accepted some of
- * it.
+ * Writes a chunk to a response whose headers have been sent. `onWritten` runs whenever the kernel has accepted a part
+ * of the chunk.
  *
- * The chunk is framed here (RFC 9112 7.1), because the response would split it into four writes and delay them until
- * the next tick. No other code may write to this body, because these chunks would overtake its writes.
+ * This function adds the chunked encoding itself (RFC 9112 7.1), because Node's `response.write` would split the chunk
+ * into four writes and delay them until the next tick. No other code may write to this body, because these chunks would
+ * overtake that code's writes.
  */
 export function writeChunk(response: ServerResponse, { parts, bytes }: Chunk, onWritten: () => void): void {
   const { socket } = response;

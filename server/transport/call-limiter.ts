@@ -3,9 +3,9 @@ import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import { Semaphore } from "../scheduling/semaphore.ts";
 
-/** Concurrent calls, and therefore connections, to one peer URL. */
+/** The maximum number of concurrent calls, and therefore of connections, to one peer URL. */
 export const MAX_CALLS = 32;
-/** Calls that may wait for a free connection. */
+/** The maximum number of calls that may wait for a free connection. */
 export const MAX_WAITING_CALLS = 10_000;
 
 /** Limits the calls to one peer URL, so that requests forwarded by a follower cannot exhaust the leader's file descriptors. */
@@ -17,7 +17,10 @@ export class CallLimiter {
     this.#clock = clock;
   }
 
-  /** Rejects with too-many-requests if the queue is full, and with a PeerCallError if the deadline passes in the queue. */
+  /**
+   * Runs a call once a connection is free. Rejects with the fault "too-many-requests" if the queue is full, and with a
+   * PeerCallError if the deadline passes while the call is queued.
+   */
   async run<T>(deadlineMs: number, call: () => Promise<T>): Promise<T> {
     if (!this.#slots.tryAcquire()) {
       if (this.#slots.waiting >= MAX_WAITING_CALLS) throw new DomainError("too-many-requests");
@@ -27,7 +30,7 @@ export class CallLimiter {
     try {
       return await call();
     } finally {
-      // The connection becomes free one iteration later, and the next call can then reuse it.
+      // The connection becomes free one event-loop iteration later, and the next call can then reuse it.
       this.#clock.nextIteration(() => this.#slots.release());
     }
   }

@@ -4,8 +4,8 @@ import type { Clock, Timer } from "../ports/clock.ts";
 const FIRST_WAIT_MS = 100;
 const MAX_WAIT_MS = 1000;
 /**
- * The limit if the port is closed. Dialing a closed port is cheap, and a process that opens it on an empty disk must be
- * contacted by its cluster soon (`main/listeners/early-peers`).
+ * The maximum delay if the peer's port is closed. Dialing a closed port is cheap, and a peer that starts with an empty
+ * disk must be contacted by its cluster soon after it opens the port (see `main/listeners/early-peers`).
  */
 const MAX_REFUSED_WAIT_MS = 200;
 

@@ -1,6 +1,6 @@
 /**
- * When connections to peers use TLS: according to each URL's scheme, always, or if the peer accepts it. The last mode
- * is for clusters that switch to or from TLS while they serve, without changing their URLs.
+ * The policy for using TLS on connections to peers: according to each URL's scheme, always, or if the peer accepts TLS.
+ * The last mode is for clusters that switch to or from TLS while they are running, without changing their URLs.
  */
 export type PeerSecurity = "by-url-scheme" | "always" | "where-possible";
 

@@ -22,10 +22,12 @@ const LINK_HEARTBEAT = 0;
 const APPEND_ENTRIES = 1;
 const WHOLE_MESSAGE = 2;
 
-/** Frames share a slab, because a separate allocation would cost more than encoding a small frame. */
+/**
+ * Frames are allocated from a shared buffer, because a separate allocation would cost more than encoding a small frame.
+ */
 const frameSlab = new Slab();
 
-/** Keeps an idle msgappv2 stream alive. */
+/** The frame that keeps an idle msgappv2 stream alive. */
 export const MSGAPP_LINK_HEARTBEAT: Uint8Array = Uint8Array.of(LINK_HEARTBEAT);
 
 /**
@@ -51,8 +53,9 @@ export function encodeMessageFrame(message: Message): Uint8Array {
 }
 
 /**
- * Caches encoded entries, so that followers that get the same entries in one event-loop iteration share one encoding.
- * Entries are compared by object identity, because the log returns the same objects for every follower.
+ * Caches encoded entries, so that entries are encoded only once when they are sent to several followers in one
+ * event-loop iteration. Entries are compared by object identity, because the log returns the same objects for every
+ * follower.
  */
 export class EncodedEntries {
   readonly #byLastEntry = new Map<Entry, { readonly first: Entry | undefined; readonly bytes: Uint8Array }>();
@@ -114,8 +117,8 @@ export class MsgAppEncoder {
 }
 
 /**
- * The result of reading at a position: a complete frame and its end, or the minimum number of bytes that the frame
- * needs.
+ * The result of reading a frame. A complete frame has an end offset and may have a message. For an incomplete frame,
+ * `needed` is the minimum size of the frame in bytes.
  */
 type FrameResult =
   | { readonly end: number; readonly message: Message | undefined }

@@ -11,7 +11,7 @@ export interface NetworkIdentity {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly etcdVersion: string;
-  /** This member's peer URLs, so that a peer that does not know it yet can respond. */
+  /** This member's peer URLs. A peer needs them to respond if its member list does not include this member yet. */
   readonly localPeerUrls: readonly string[];
 }
 

@@ -20,8 +20,8 @@ export interface PeerCallsOptions {
   readonly client: PeerClient;
   readonly clock: Clock;
   /**
-   * The cluster ID, which is sent with the requests for which the peer checks it. It is unknown before this member has
-   * joined.
+   * The cluster ID, which is sent with HashKV requests so that the peer can check it. It is unknown before this member
+   * has joined.
    */
   readonly clusterId?: ClusterId | undefined;
 }
@@ -88,8 +88,8 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         const request = { path: `${ENTRY_PREFIX}${String(index)}`, toFault: entryFault };
         return await send(urls, timeoutMs, request, ({ body }) => parseEntryOutcome(decodeUtf8(body)));
       } catch (error) {
-        // etcd does not have this endpoint. It exits if it cannot apply an entry, so a running etcd counts as having
-        // applied it.
+        // etcd does not have this endpoint. etcd exits if it cannot apply an entry, so a running etcd member counts as
+        // having applied the entry.
         if (error instanceof DomainError && error.fault === "not-capable") return "applied";
         throw error;
       }
@@ -102,7 +102,10 @@ interface CallSpec {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | string;
-  /** Maps a response with a status other than 200 to a fault. Undefined means that this URL failed. */
+  /**
+   * Maps a response with a status other than 200 to the error that the call throws. If it returns undefined, the next
+   * URL is tried.
+   */
   readonly toFault?: (response: PeerResponse) => DomainError | undefined;
 }
 
@@ -128,7 +131,8 @@ function makeSender(client: PeerClient, clock: Clock) {
     read: (response: PeerResponse) => T,
   ): Promise<T> => {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    // These calls are safe to repeat: a second renewal only renews again, and a second promotion is rejected.
+    // These calls are safe to repeat: a second lease renewal only extends the lease again, and a second promotion is
+    // rejected.
     const call = { method, path, headers, body, isIdempotent: true };
     let failure = new PeerCallError(`${method} ${path}: the peer has no URL`);
     for (const [i, url] of urls.entries()) {

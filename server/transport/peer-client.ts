@@ -12,11 +12,11 @@ import { DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
  * connection.
  */
 const IDLE_CONNECTION_MS = 4000;
-/** The most idle connections that are kept for one peer URL. */
+/** The maximum number of idle connections that are kept for one peer URL. */
 const MAX_IDLE_CONNECTIONS = 32;
 /** The TCP keepalive time. The kernel closes a connection after about ten probes without a response. */
 const TCP_KEEPALIVE_MS = 5000;
-/** The size limit of a response. The largest one is that of /members. */
+/** The size limit of a response. The /members endpoint returns the largest responses. */
 const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 
 /** Opens a TLS connection to a peer. Nothing is sent to a peer that fails verification. */
@@ -79,7 +79,7 @@ export class PeerClient {
   /** Sends a request over a pooled connection and reads the whole response. Rejects with a PeerCallError. */
   async call(call: PeerCall): Promise<PeerResponse> {
     const deadlineMs = this.#options.clock.monotonicMs() + call.timeoutMs;
-    // Without a length Node sends the body of a GET as if it were the next request.
+    // Without a Content-Length header, Node sends the body of a GET as if it were the next request.
     const lengthHeader = call.body === undefined ? {} : { "Content-Length": String(Buffer.byteLength(call.body)) };
     let hasSwitchedScheme = false;
     for (;;) {
@@ -123,8 +123,8 @@ export class PeerClient {
   }
 
   /**
-   * Uses a failed connection to learn whether the peer expects TLS or plaintext. If both are allowed, a certificate
-   * that either side rejects must not keep the members from communicating.
+   * Uses a failed connection to learn whether the peer expects TLS or plaintext. If both are allowed, the members must
+   * still be able to communicate when either side rejects a certificate.
    */
   #trackScheme(request: ClientRequest, address: string, useTls: boolean): Attempt {
     const attempt = { canSwitchScheme: false };

@@ -16,7 +16,7 @@ export const PEER_FAULT_MESSAGES = {
   "cluster-id-mismatch": "cluster ID mismatch",
 } as const satisfies Partial<Record<Fault, string>>;
 
-/** Returns etcd's message for a fault, or the fault's name if etcd has none. */
+/** Returns the message for a fault in `PEER_FAULT_MESSAGES`, or the fault's name if it is not listed there. */
 export function peerFaultMessage({ fault }: DomainError): string {
   return (PEER_FAULT_MESSAGES as Partial<Record<Fault, string>>)[fault] ?? fault;
 }

@@ -24,7 +24,7 @@ function stringArrayJson(values: readonly string[]): string {
   return `[${values.map(goJsonString).join(",")}]`;
 }
 
-/** The inverse of `membersJson`; throws a SyntaxError on anything else. */
+/** Parses the response of /members. Throws a SyntaxError if it is malformed. */
 export function parseMembers(text: string): readonly RemoteMember[] {
   const members = parseIdJson(text);
   if (!Array.isArray(members)) throw new SyntaxError("the response is not a member list");
@@ -47,7 +47,7 @@ export function versionJson({ etcdserver, etcdcluster, storage, kvorum }: PeerVe
   return JSON.stringify({ etcdserver, etcdcluster, storage, ...(kvorum !== undefined && { kvorum }) });
 }
 
-/** The inverse of `versionJson`; throws a SyntaxError on anything else. */
+/** Parses the response of /version. Throws a SyntaxError if it is malformed. */
 export function parseVersion(text: string): PeerVersion {
   const { etcdserver, etcdcluster, storage, kvorum } = requireObject(JSON.parse(text));
   if (typeof etcdserver !== "string") throw new SyntaxError("the response is not a version");
@@ -69,7 +69,7 @@ export function hashKvJson({ revision, hash, compactRevision, hashRevision }: Pe
   });
 }
 
-/** The inverse of `hashKvJson`; throws a SyntaxError on anything else. */
+/** Parses a HashKV response. Throws a SyntaxError if it is malformed. */
 export function parseHashKv(text: string): PeerHashKv {
   const response = requireObject(JSON.parse(text));
   return {

@@ -20,11 +20,14 @@ import type { StreamKind } from "./stream-writer.ts";
 
 /** As in etcd, the dial timeout is one second plus the election timeout. */
 const BASE_DIAL_TIMEOUT_MS = 1000;
-/** A third of the silence after which a stream counts as dead. Deadlines are checked twice per interval. */
+/**
+ * The interval between the heartbeats that keep idle streams alive. It is a third of the 5 seconds after which a silent
+ * stream counts as dead. Deadlines are checked twice per interval.
+ */
 const LINK_HEARTBEAT_MS = 5000 / 3;
 /**
- * The most senders that are tracked without being known members. A lagging member needs them to respond to peers that
- * joined recently.
+ * The maximum number of remotes, which is etcd's term for senders that are not known members. A lagging member tracks
+ * remotes so that it can respond to peers that joined recently.
  */
 export const MAX_REMOTES = 32;
 
@@ -171,7 +174,7 @@ export class PeerNetwork implements Network {
     return this.#peers.get(id)?.pendingBytes ?? 0;
   }
 
-  /** Adds a sender that is not a known member, so that responses can reach it through the pipeline. */
+  /** Adds a sender that is not a known member, so that responses can be sent to it by POST. */
   addRemote(id: NodeId, peerUrls: readonly string[]): void {
     const { handlers, logger } = this.#options;
     if (this.#isClosed || id === this.identity.selfId || this.#peers.has(id) || handlers.isRemoved(id)) return;
@@ -183,8 +186,8 @@ export class PeerNetwork implements Network {
   }
 
   /**
-   * Attaches a member's stream request, so that its messages are sent on the response. Returns false if the member is
-   * unknown.
+   * Attaches a stream that a peer has opened, so that messages for that peer are written to `response`. Returns false
+   * if the peer is not a known member.
    */
   attach(id: NodeId, kind: StreamKind, response: ServerResponse): boolean {
     const peer = this.#peers.get(id);

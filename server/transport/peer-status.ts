@@ -3,7 +3,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 
-/** The most distinct reasons that are logged while a peer is unreachable. */
+/** The maximum number of distinct failure reasons that are logged while a peer is unreachable. */
 const MAX_LOGGED_REASONS = 16;
 
 export interface PeerStatusOptions {
@@ -15,8 +15,8 @@ export interface PeerStatusOptions {
 }
 
 /**
- * Tracks whether a peer is reachable, and since when. It always counts as reachable while a stream that this member
- * dialed is up.
+ * Tracks whether a peer is active, which means reachable, and since when. The peer always counts as active while a
+ * stream that this member dialed is open.
  */
 export class PeerStatus {
   readonly #options: PeerStatusOptions;
@@ -53,7 +53,10 @@ export class PeerStatus {
     logger.info("peer became active", { "peer-id": hexId(peerId) });
   }
 
-  /** Records a failure to reach the peer. Each reason is logged once. */
+  /**
+   * Records a failure to reach the peer, and marks the peer as inactive unless a stream is open. While the peer stays
+   * inactive, each reason is logged at most once.
+   */
   recordFailure(reason: string): void {
     const { selfId, peerId, logger, metrics } = this.#options;
     const fields = { "peer-id": hexId(peerId), error: reason };

@@ -38,7 +38,10 @@ export interface PeerOptions {
 
 const STREAM_KINDS: readonly StreamKind[] = ["msgapp", "message"];
 
-/** Manages all channels to one peer: the streams in both directions, the pipeline and snapshot transfers. */
+/**
+ * Manages all channels to one peer: the streams in both directions, snapshot transfers, and the pipeline, which sends
+ * single messages by POST while there is no stream.
+ */
 export class Peer {
   readonly id: NodeId;
   readonly #options: PeerOptions;
@@ -79,7 +82,7 @@ export class Peer {
       peerId: address.id,
       urls: this.#urls,
       status: this.#status,
-      // Without streams, only the pipeline can find out whether the peer is reachable.
+      // If this member dials no streams to the peer, only the pipeline can find out whether the peer is reachable.
       mayPost: () => !this.isStarted || this.#dialBackoff.isReachable,
       onSent: (bytes) => {
         metrics.sentBytes(this.id, bytes);
@@ -91,7 +94,10 @@ export class Peer {
     });
   }
 
-  /** False if the peer is not a known member (etcd's "remote"). Only the pipeline is used then. */
+  /**
+   * Whether `start` has been called. False for a peer that is not a known member (etcd's "remote"), to which messages
+   * are sent only through the pipeline.
+   */
   get isStarted(): boolean {
     return this.#prober !== undefined;
   }
@@ -167,7 +173,7 @@ export class Peer {
     this.#dialBackoff.retryNow();
   }
 
-  /** Attaches the peer's stream request, so that messages for the peer are sent on its response. */
+  /** Attaches a stream that the peer has opened, so that messages for the peer are written to `response`. */
   attach(kind: StreamKind, response: ServerResponse): void {
     this.#writers[kind].attach(response);
     this.#dialBackoff.retryNow();
@@ -179,7 +185,7 @@ export class Peer {
 
   /**
    * Queues a message on the best available channel, for `flush` to send. A proposal is dropped unless it can be sent
-   * immediately, because it may be abandoned later and could not be removed from this queue.
+   * immediately, because its client may abandon it later, and a queued message cannot be withdrawn.
    */
   queue(message: Message, entryCache: EncodedEntries): void {
     const { msgapp, message: messageWriter } = this.#writers;
@@ -202,14 +208,17 @@ export class Peer {
     this.#reportSendFailure();
   }
 
-  /** Drops the messages in the pipeline, because they assume log entries that the peer has lost. */
+  /**
+   * Drops the messages that are queued in the pipeline. Call it when the peer has lost log entries, because those
+   * messages assume that the peer still has them.
+   */
   dropQueued(): void {
     this.#pipeline.drop();
   }
 
   /**
    * Closes the message stream if nothing has arrived from the peer since the last proposal was sent. That proposal may
-   * still be in transit.
+   * still be buffered in the connection, and has been abandoned.
    */
   withdrawProposals(): void {
     const sentMs = this.#lastProposalMs;
@@ -231,14 +240,16 @@ export class Peer {
     this.#transfer = { done, abort };
   }
 
-  /** Restarts the stream deadlines after a process pause, which must not count as silence of the peer. */
+  /**
+   * Restarts the stream deadlines after a process pause, so that the pause does not count toward the peer's timeout.
+   */
   afterPause(): void {
     for (const reader of this.#readers) reader.afterPause();
     this.#lastPauseEndMs = this.#options.clock.monotonicMs();
     for (const writer of Object.values(this.#writers)) writer.afterPause();
   }
 
-  /** Closes streams that have timed out. Call it several times per deadline. */
+  /** Closes streams that have timed out. Call it several times per timeout period. */
   checkDeadlines(): void {
     for (const reader of this.#readers) reader.checkDeadline();
     for (const writer of Object.values(this.#writers)) writer.checkDeadline();

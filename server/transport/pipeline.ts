@@ -11,7 +11,7 @@ import type { UrlPicker } from "./url-picker.ts";
 /** The limits on concurrent requests and on queued messages, as in etcd's pipeline. */
 const MAX_REQUESTS = 4;
 export const MAX_PIPELINED_MESSAGES = 64;
-/** The limit on the bytes of queued entries. The message that exceeds it is the last one accepted. */
+/** The size limit of the queued entries. The message that exceeds the limit is the last one accepted. */
 const MAX_PIPELINED_BYTES = 64 * 1024 * 1024;
 /**
  * A message that the peer has not accepted within this time counts as lost (etcd's connection write deadline). No
@@ -114,8 +114,8 @@ export class Pipeline {
 }
 
 /**
- * Checks whether a response reports that this member was removed. etcd's response refers to the author of the message.
- * That may be another member, because a forwarded proposal keeps its original sender.
+ * Checks whether a response reports that this member was removed. etcd's response refers to the `from` field of the
+ * message. That field may name another member, because a forwarded proposal keeps its original sender.
  */
 export function isRemovalReport(
   response: PeerResponse,

@@ -14,8 +14,8 @@ import { SnapshotReceiver } from "./snapshot-receiver.ts";
 const MAX_POST_BYTES = 64 * 1024 * 1024;
 
 /**
- * Serves the endpoints under /raft: the pipeline, streams, snapshots and probing. Requests are validated in etcd's
- * order.
+ * Serves the endpoints under /raft: single messages, streams, snapshots and probing. Requests are validated in the same
+ * order as in etcd.
  */
 export class RaftHttp {
   readonly #options: PeerPortOptions;
@@ -120,8 +120,8 @@ export class RaftHttp {
     else if (mismatch) sendError(exchange, 412, "the members' data has diverged");
     if (from === undefined) return !mismatch;
     if (mismatch) handlers.onDataMismatch(from, mismatch);
-    // Record the peer even while a rejoin is pending. Otherwise two members that both have new disks would wait for
-    // each other.
+    // "rejoin-pending" means that this member has a new disk, which the peer has not recorded yet. Record the peer's
+    // log ID in that case too. Otherwise two members that both have new disks would wait for each other.
     if ((!mismatch || mismatch === "rejoin-pending") && handlers.isKnown(from)) dataCheck.recordPeer(from, headers);
     return !mismatch;
   }
@@ -135,7 +135,8 @@ export class RaftHttp {
     const mismatch = dataCheck.processes.isDuplicate(from, headers)
       ? "duplicate-peer"
       : dataCheck.checkPeer(from, headers);
-    // A removed member's messages are dropped anyway, and it must get the response that reports its removal.
+    // A removed member's messages are dropped anyway, and that member must receive the response that reports its
+    // removal.
     return handlers.isRemoved(from) && (mismatch === "diverged" || mismatch === "peer-lost-disk")
       ? undefined
       : mismatch;

@@ -1,7 +1,10 @@
 import type { Clock } from "../ports/clock.ts";
 import type { Exchange } from "./http-exchange.ts";
 
-/** The sender of a snapshot sets this header to request progress reports. etcd does not, and gets none. */
+/**
+ * The sender of a snapshot sets this header to request progress reports. An etcd sender does not set it and receives no
+ * reports.
+ */
 export const PROGRESS_HEADER = "x-kvorum-snapshot-progress";
 const REPORT_INTERVAL_MS = 10_000;
 

@@ -12,7 +12,7 @@ const MAX_ENVELOPE_BYTES = 64 * 1024 * 1024;
 /** A transfer is aborted if a read gets no data for this long (etcd's connection read deadline). */
 const SILENCE_DEADLINE_MS = 5000;
 
-/** A transfer whose Raft message has arrived. Its data is being imported, or is waiting for that. */
+/** A transfer whose Raft message has arrived. Its data is being imported, or is waiting to be imported. */
 interface IncomingTransfer {
   readonly exchange: Exchange;
   readonly message: Message;
@@ -21,8 +21,8 @@ interface IncomingTransfer {
 
 /**
  * Receives snapshots one at a time: first the Raft message, then the data, as fast as the disk allows. A second
- * transfer waits if the current one is still useful, and aborts it otherwise. Only the transfer from the latest leader
- * is kept waiting.
+ * transfer waits if the current snapshot is still useful. Otherwise the current transfer is aborted. Only one transfer
+ * can wait, and the one from the latest leader takes precedence.
  */
 export class SnapshotReceiver {
   readonly #options: PeerPortOptions;

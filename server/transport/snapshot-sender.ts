@@ -69,7 +69,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerResp
   } finally {
     signal.removeEventListener("abort", onAbort);
     request.destroy();
-    // The body must have closed its file before the caller releases it.
+    // Wait until the reader of the body has closed its file, because the caller releases the body next.
     await written.catch(() => undefined);
   }
 }
@@ -129,7 +129,8 @@ async function writeSnapshotChunk(
   const onClose = Promise.withResolvers<void>();
   request.once("close", onClose.resolve);
   const flushed = new Promise<void>((resolve) => {
-    // The request reports a failure itself. Here the callback only means that the buffer is free again.
+    // A failed write is reported through the request's "error" event. This callback only means that the buffer is free
+    // again.
     request.write(chunk, () => {
       resolve();
     });

@@ -14,7 +14,10 @@ import type { PeerStatus } from "./peer-status.ts";
 import type { StreamKind } from "./stream-writer.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** A stream that delivers nothing for this long is dead. Link heartbeats are sent three times per deadline. */
+/**
+ * A stream that delivers nothing for this long counts as dead. The peer sends three heartbeats on an idle stream within
+ * this time.
+ */
 const SILENCE_DEADLINE_MS = 5000;
 /** The minimum interval between two attempts to open this stream. */
 const MIN_REDIAL_INTERVAL_MS = 100;
@@ -125,7 +128,8 @@ export class StreamReader {
     // An error also closes the response, and the "close" handler deals with it.
     response.on("error", () => undefined);
     const { dataCheck, peerId, dialBackoff } = this.#options;
-    // Check before the backoff releases queued messages, because the response may show that they are outdated.
+    // Check the response before `dialBackoff` releases queued messages, because the response may show that those
+    // messages are outdated.
     const mismatch = this.#checkResponse(response);
     if (response.statusCode === 200 && !mismatch) dataCheck.recordPeer(peerId, response.headers);
     dialBackoff.onResponse();
@@ -140,7 +144,7 @@ export class StreamReader {
   #checkResponse({ statusCode, headers }: IncomingMessage): DataMismatch | undefined {
     const { identity, dataCheck, peerId, onRemoved, onDataMismatch } = this.#options;
     if (getHeader(headers, "x-etcd-cluster-id") !== hexId(identity.clusterId)) return undefined;
-    // This is only one peer's report. `RemovalReports` decides whether to believe it.
+    // This is only one peer's report. `RemovalReports` decides whether to accept it.
     if (statusCode === 410) onRemoved();
     const mismatch = statusCode === DUPLICATE_PROCESS_STATUS ? "duplicate-self" : dataCheck.checkPeer(peerId, headers);
     if (mismatch) onDataMismatch(mismatch);
@@ -190,7 +194,7 @@ export class StreamReader {
     if (end) this.#options.onEnded();
     // The failure of an established stream does not mean that the URL is unreachable.
     this.#retry(end ? undefined : attempt.url, reason);
-    // Do this last, because the other stream may dial next and must see which URL failed.
+    // Do this last, because the reader of the peer's other stream may dial next and must see which URL failed.
     if (!attempt.hasResponse) this.#options.dialBackoff.onFailure(isRefused);
   }
 

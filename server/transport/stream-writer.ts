@@ -16,13 +16,13 @@ import {
 /** The two streams between members: appends in etcd's msgappv2 framing, and everything else. */
 export type StreamKind = "msgapp" | "message";
 
-/** The most messages that are queued for one stream (etcd's streamBufSize). */
+/** The maximum number of messages that are queued for one stream (etcd's streamBufSize). */
 export const MAX_QUEUED_MESSAGES = 4096;
-/** The limit on the bytes that are queued for one stream. The message that exceeds it is the last one accepted. */
+/** The size limit of one stream's queue. The message that exceeds the limit is the last one accepted. */
 export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /**
- * The bytes that may be passed to the socket before it has written the earlier ones. Progress is visible only when a
- * write completes.
+ * No more data is passed to the socket while this many bytes are pending in it. Writes must stay small, because
+ * progress is visible only when a write completes.
  */
 const SOCKET_WINDOW_BYTES = 1024 * 1024;
 /** The stream is closed if the peer accepts no data for this long (etcd's connection write deadline). */
@@ -36,8 +36,9 @@ interface Connection {
 }
 
 /**
- * The sending end of a stream that a peer has opened. Messages for the peer are written to the response to its request.
- * If the peer does not read, a limited number of messages and bytes is queued, and further messages are rejected.
+ * The sending end of a stream that a peer has opened. Messages for the peer are written to the body of the HTTP
+ * response. If the peer does not read, a limited number of messages and bytes is queued, and further messages are
+ * rejected.
  */
 export class StreamWriter {
   readonly #kind: StreamKind;
@@ -81,7 +82,8 @@ export class StreamWriter {
   }
 
   /**
-   * Starts writing to the response to a new stream request, and closes the previous one. The framing state is reset.
+   * Starts writing to the response of a newly opened stream, and closes the previous stream. The framing state is
+   * reset.
    */
   attach(response: ServerResponse): void {
     this.#closeConnection();
@@ -112,7 +114,7 @@ export class StreamWriter {
     return true;
   }
 
-  /** Writes as much of the queue as the socket's window allows. */
+  /** Writes queued messages to the socket until `SOCKET_WINDOW_BYTES` are pending in it. */
   flush(): void {
     if (!this.#connection) return;
     const { response, onWritten } = this.#connection;
@@ -165,7 +167,10 @@ export class StreamWriter {
     this.#onLost(hadQueue);
   }
 
-  /** Removes the next frames from the queue, up to the size of the window. */
+  /**
+   * Removes frames from the front of the queue until their total size reaches `SOCKET_WINDOW_BYTES` or the queue is
+   * empty.
+   */
   #takeBatch(): Chunk {
     const parts: Uint8Array[] = [];
     let count = 0;

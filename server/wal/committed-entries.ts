@@ -54,7 +54,7 @@ export class CommittedEntries {
     if (entry.index <= this.#deliveredIndex) return;
     const position = entry.index - this.#deliveredIndex - 1;
     if (position < this.#pending.length) this.#pending.length = position;
-    // A log whose first segments were released starts at a later index.
+    // If the log's first segments were deleted, its entries start at a later index.
     else if (position > this.#pending.length) this.#skipTo(entry.index - 1);
     this.#pending.push({ ...entry, data: entry.data?.slice() });
   }
@@ -69,7 +69,7 @@ export class CommittedEntries {
     }
   }
 
-  /** Reports a gap up to `index` if that is beyond the entries read so far, because a snapshot covers that range. */
+  /** Reports a gap up to `index`, if `index` is beyond the entries read so far. A snapshot covers that range. */
   #skipTo(index: Index): void {
     const last = this.#pending.at(-1)?.index ?? this.#deliveredIndex;
     if (index <= last) return;

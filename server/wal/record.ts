@@ -36,12 +36,12 @@ export interface WalRecord {
 }
 
 /**
- * The maximum size of a record before its data length: the type's tag and value, the CRC's tag and value, and the
- * data's tag.
+ * The maximum size of the part of a record that precedes the data's length: the type's tag and value, the CRC's tag and
+ * value, and the data's tag.
  */
 const RECORD_HEADER_BYTES = 2 + 1 + 5 + 1;
 const NO_DATA = new Uint8Array();
-/** A buffer that a large batch has grown beyond this size is not reused. */
+/** The maximum size of a buffer that is reused for the next batch. A large batch may grow the buffer beyond it. */
 const MAX_RETAINED_BUFFER_BYTES = 4 * 1024 * 1024;
 const INITIAL_BUFFER_BYTES = 64 * 1024;
 
@@ -143,7 +143,8 @@ export class RecordWriter {
     const recordBytes = position - this.#length - FRAME_HEADER_BYTES;
     const padBytes = -recordBytes & 7;
     const frameStart = this.#length;
-    // 64 bits, little-endian: the length in the lower half, the padding in the last byte.
+    // The length field is 64 bits, little-endian. Its lower half holds the record's size, and its last byte the
+    // padding's size.
     for (let i = 0; i < 7; i++) buffer[frameStart + i] = i < 4 ? recordBytes >>> (8 * i) : 0;
     buffer[frameStart + 7] = padBytes === 0 ? 0 : 0x80 | padBytes;
     for (let i = 0; i < padBytes; i++) buffer[position + i] = 0;
@@ -159,7 +160,7 @@ export class RecordWriter {
   }
 }
 
-/** Reads a frame's length. */
+/** Decodes a frame's length field into the sizes of the record and of its padding. */
 export function frameSize(bytes: Uint8Array, position: number): { recordBytes: number; padBytes: number } {
   let recordBytes = 0;
   for (let i = 6; i >= 0; i--) recordBytes = recordBytes * 256 + (bytes[position + i] ?? 0);

@@ -7,7 +7,7 @@ import { decodeRecord, FRAME_HEADER_BYTES, frameSize, RecordType, type WalRecord
 import type { SegmentName } from "./segment-name.ts";
 import { WalError } from "./wal-error.ts";
 
-/** How much of a segment is in memory at a time; a record that is longer is read whole. */
+/** The number of bytes of a segment that are in memory at a time. A longer record is read in full. */
 const WINDOW_BYTES = 1024 * 1024;
 /** The unit that a disk writes atomically (etcd's minSectorSize). */
 const SECTOR_BYTES = 512;
@@ -21,8 +21,8 @@ export interface LogEnd {
 }
 
 /**
- * Receives a record and the file and offset of its frame. The record's data is a view, so copy it to retain it.
- * Returning "enough" stops the replay.
+ * Receives a record and the file and offset of its frame. The record's data is a view of the read buffer, so a visitor
+ * that keeps the data must copy it. The visitor can return the string "enough" to stop the replay.
  */
 export type RecordVisitor = (record: WalRecord, file: string, offset: number) => unknown;
 
@@ -143,7 +143,9 @@ function tryDecode(bytes: Uint8Array, from: number, to: number): WalRecord | und
   }
 }
 
-/** Checks whether the frame's part of any sector is all zeros, which indicates that it was never written. */
+/**
+ * Checks whether the frame's bytes in any one sector are all zeros, which indicates that the sector was never written.
+ */
 function isTorn({ bytes, from, to, padBytes, offset }: Frame): boolean {
   const end = to + padBytes;
   let fileOffset = offset + FRAME_HEADER_BYTES;

@@ -50,8 +50,8 @@ export class SegmentPreparer {
   }
 
   /**
-   * Preallocates a segment. If it does not fit, releases the partial allocation: the log and the store need the
-   * remaining space, and more may become free soon.
+   * Preallocates a segment. If the disk is full, releases the partial allocation and returns undefined. The log and the
+   * store need the remaining space, and more may become free soon.
    */
   async #preallocate(): Promise<DiskFile | undefined> {
     try {

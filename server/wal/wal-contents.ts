@@ -34,9 +34,9 @@ export interface WalContents {
 }
 
 /**
- * Reads all items of a log in order, in bounded memory and without modifying it. Reading stops at a torn tail, or when
- * the visitor returns "enough". Byte arrays may be views of the read buffer. Entries arrive in write order, so a later
- * entry replaces all earlier ones from its index on.
+ * Reads all items of a log in order, in bounded memory and without modifying the log. Reading stops at a torn write at
+ * the end of the log, or when the visitor returns the string "enough". Byte arrays may be views of the read buffer.
+ * Entries arrive in write order, so a later entry replaces all earlier ones from its index on.
  */
 export async function readWal(disk: Disk, folder: string, visit: (item: WalItem) => unknown): Promise<LogEnd> {
   const segments = requireConsecutive(folder, await existingSegments(disk, folder));
@@ -104,7 +104,7 @@ export class WalCollector {
   readonly #entries: Entry[] = [];
   readonly #snapshots: WalSnapshot[] = [];
   #isMarkerFound = false;
-  /** The index of the last entry or of the last snapshot, whichever is ahead. A new segment starts after it. */
+  /** The index of the last entry or of the last snapshot, whichever is higher. A new segment starts after it. */
   lastIndex: Index = 0;
 
   constructor(from: LogPosition) {

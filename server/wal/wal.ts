@@ -29,14 +29,19 @@ export const SEGMENT_BYTES = 64 * 1000 * 1000;
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
 /**
- * A small sync into new blocks takes several times as long as one into allocated blocks, because it must also write
- * metadata. In a segment that was not preallocated, the log therefore writes zeros ahead of itself, unless its batches
- * average this size or more. Large batches would write every block twice for little gain.
+ * The average batch size at which the log stops zero-filling.
+ *
+ * A small sync into new blocks takes several times as long as a sync into allocated blocks, because it must also write
+ * file system metadata. In a segment that was not preallocated, the log therefore allocates blocks by writing zeros
+ * ahead of the write offset. With large batches, that would write every block twice for little gain.
  */
 const LARGE_BATCH_BYTES = 32 * 1024;
-/** The weight of the latest batch in that average. */
+/** The weight of the latest batch in the moving average of batch sizes. */
 const LATEST_BATCH_WEIGHT = 1 / 8;
-/** Each allocation costs a sync. It therefore covers many batches. */
+/**
+ * The number of average batches that one zero-fill allocates space for. It is large because each zero-fill costs a
+ * sync.
+ */
 const ZERO_FILL_BATCHES = 64;
 const MIN_ZERO_FILL_BYTES = 256 * 1024;
 
@@ -58,7 +63,7 @@ export interface WalAppend {
 /** The settings of a log. All have defaults. */
 export interface WalOptions {
   readonly segmentBytes?: number | undefined;
-  /** Keeps released segments on disk, for tools that inspect the whole history. */
+  /** Whether `releaseBelow` keeps old segments on disk, for tools that inspect the whole history. */
   readonly keepReleasedSegments?: boolean | undefined;
 }
 
@@ -290,7 +295,7 @@ export class Wal {
     }
     for (const { resolve } of batch) resolve();
     if (isSegmentFull) return this.#startNextSegment();
-    // Also under large batches: a preallocated segment keeps the log writable when the disk fills up.
+    // Preallocate the next segment even if batches are large, because it keeps the log writable when the disk fills up.
     if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
     if (shouldSync) this.#averageBatchBytes += (bytes.length - this.#averageBatchBytes) * LATEST_BATCH_WEIGHT;
     if (this.#averageBatchBytes >= LARGE_BATCH_BYTES) return;

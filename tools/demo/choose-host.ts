@@ -3,7 +3,7 @@ import { DemoError } from "./demo-error.ts";
 /** The place where a throwaway Kubernetes runs: in Docker with kind, or directly on this machine. */
 export type Host = "kind" | "machine";
 
-/** The facts that determine the choice of host. */
+/** The options and the properties of the environment that determine the choice of host. */
 export interface HostChoiceInputs {
   /** The value of `--on`. */
   readonly requested: string | undefined;

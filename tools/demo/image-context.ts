@@ -34,11 +34,14 @@ export function writeImageContext(): string {
   return imageContextFolder;
 }
 
-/** An installed package bundles exactly what it needs. A checkout's node_modules also holds the development tools. */
+/**
+ * Returns the folders of the runtime dependencies. An installed package's node_modules holds exactly those. A
+ * checkout's node_modules also holds the development tools, so its lock file selects the folders.
+ */
 function packageFolders(): readonly string[] {
   const lock = join(repositoryRoot, "package-lock.json");
   if (!existsSync(lock)) return ["node_modules"];
-  // npm has installed the optional binaries of this platform only.
+  // Skip missing folders, because npm installs optional binaries only for this platform.
   return productionPackages(readFileSync(lock, "utf8"))
     .map(({ path }) => path)
     .filter((path) => existsSync(join(repositoryRoot, path)));

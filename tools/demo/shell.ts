@@ -4,7 +4,7 @@ import { shellQuote } from "../../server/cli/io/shell-quote.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { DemoError } from "./demo-error.ts";
 
-/** Longer than any step of the demo takes on a slow machine. */
+/** The timeout for one command. It is longer than any step of the demo takes on a slow machine. */
 const COMMAND_TIMEOUT_MS = 15 * 60_000;
 
 /** A program that the demo runs, with its path and the name that the demo prints for it. */
@@ -14,7 +14,9 @@ export interface Program {
   readonly args?: readonly string[];
 }
 
-/** This package's own command. `kvorum demo` sets KVORUM_COMMAND to the form in which the user can type it. */
+/**
+ * This package's `kvorum` executable. `kvorum demo` sets KVORUM_COMMAND to the command name that the user would type.
+ */
 export const KVORUM: Program = {
   displayName: process.env["KVORUM_COMMAND"] ?? join(repositoryRoot, "dist/bin/kvorum"),
   path: join(repositoryRoot, "dist/bin/kvorum"),

@@ -14,7 +14,7 @@ import { printHeading, runCommand, type Program } from "./shell.ts";
 export interface Target {
   readonly kubectl: Program;
   readonly helm: Program;
-  /** Repository and tag of the image that runs everything. */
+  /** The repository and tag of the image that the operator and the members run. */
   readonly image: string;
   /** The ID of a locally built image. The tag alone does not identify it, because every build reuses the same tag. */
   readonly imageId?: string;
@@ -41,7 +41,10 @@ export async function prepareTarget({ context, image, on }: TargetOptions): Prom
   return host === "kind" ? startKindTarget(image) : startMachineTarget(image);
 }
 
-/** Removes the throwaway Kubernetes from both hosts, or only from the one that `--on` names. */
+/**
+ * Removes the throwaway Kubernetes, whether it runs in kind or directly on this machine. If `--on` is set, only that
+ * cluster is removed.
+ */
 export async function removeThrowawayCluster({ on }: TargetOptions): Promise<void> {
   const host = parseHost(on);
   rmSync(imageContextFolder, { recursive: true, force: true });

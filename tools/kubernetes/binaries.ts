@@ -26,7 +26,7 @@ const RELEASES: Readonly<Record<string, string>> = {
 export const KUBERNETES_MINORS: readonly string[] = Object.keys(RELEASES);
 export const NEWEST_KUBERNETES_MINOR = "1.37";
 const NEWEST_ON_CONDA = "1.34";
-/** The Kubernetes version in use. The tests default to the newest, and the demo calls `useQuickestKubernetes`. */
+/** The Kubernetes version in use. The tests default to the newest, and the demo calls `preferPrebuiltKubernetes`. */
 export let KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? NEWEST_KUBERNETES_MINOR;
 const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
@@ -39,7 +39,7 @@ const kubernetes = (name: string, seconds: number): GoProgram => ({
 });
 const VERSION = "k8s.io/component-base/version";
 
-/** Returns the Kubernetes programs of one minor version and their sources. */
+/** Describes how to download or build the Kubernetes programs of one minor version. */
 export function kubernetesModule(minor: string): GoModule {
   const release = RELEASES[minor];
   if (release === undefined)
@@ -106,8 +106,9 @@ export function kubernetesBinaries(): string {
 }
 
 /**
- * Selects a Kubernetes that needs no build, if there is one, unless KVORUM_KUBERNETES names a version. Call it before
- * importing `cluster.ts`, whose modules compute their programs' paths when they load.
+ * Selects a Kubernetes version that is cached or can be downloaded, so that nothing has to be built. It falls back to
+ * the newest version, and does nothing if KVORUM_KUBERNETES is set. Call it before importing `cluster.ts`, whose
+ * modules compute their programs' paths when they load.
  */
 export function preferPrebuiltKubernetes(onlyProgram?: string): void {
   if (process.env["KVORUM_KUBERNETES"] !== undefined) return;

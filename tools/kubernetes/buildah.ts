@@ -5,8 +5,8 @@ import { imageFolder } from "./layout.ts";
 
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 /**
- * The maximum number of layers to cache for later builds. Each build of changed sources adds about ten layers of 25 MB
- * each.
+ * The number of cached layers above which the cache is cleared. Each build of changed sources adds about ten layers of
+ * 25 MB each.
  */
 const LAYER_LIMIT = 200;
 /** The number of output lines to show when buildah fails. */

@@ -54,7 +54,7 @@ export function makeCertificates(): void {
   }
 }
 
-/** Returns the path of a client's kubeconfig. Users work with the administrator's. */
+/** Returns the path of a client's kubeconfig. The administrator's kubeconfig is the one that users work with. */
 export function clientKubeconfigPath(client: Client): string {
   return client === "admin" ? kubeconfigPath : join(pkiFolder, `${client}.kubeconfig`);
 }

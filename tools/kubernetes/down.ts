@@ -55,7 +55,7 @@ export function linkExists(): boolean {
 
 /**
  * Unmounts everything under the state folder, so that removing the folder deletes nothing on another file system. There
- * are normally no such mounts, because the machine has its own mount namespace.
+ * are normally no such mounts, because the node runs in its own mount namespace.
  */
 function unmountLeftovers(): void {
   const mountPoints = readFileSync("/proc/self/mountinfo", "utf8")

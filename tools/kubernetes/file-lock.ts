@@ -4,7 +4,10 @@ import { cacheFolder } from "../cache-folder.ts";
 import { pidIfRunning, processIdentity } from "./process-identity.ts";
 import { pollUntil } from "./poll-until.ts";
 
-/** Long enough for the slowest operation that holds a lock, which is the first build of the image. */
+/**
+ * The time to wait for a lock. It is long enough for the slowest operation that holds one, which is the first build of
+ * the image.
+ */
 const LOCK_TIMEOUT_MS = 600_000;
 
 /**

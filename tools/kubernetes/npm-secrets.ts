@@ -7,7 +7,10 @@ import { promisify } from "node:util";
 const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 30_000;
 const OUTPUT_LIMIT_BYTES = 16 << 20;
-/** By default npm waits five minutes for one response, which is too long for a build. */
+/**
+ * Shorter timeouts with more retries. By default npm waits five minutes for one response, which is too long for a
+ * build.
+ */
 const RETRY_SETTINGS = ["fetch-timeout=30000", "fetch-retries=4", "fetch-retry-maxtimeout=10000"] as const;
 
 /** The user's npm settings that an image build inherits. */

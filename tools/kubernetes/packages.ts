@@ -2,7 +2,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
-/** The init process of each pod and of the machine: a static program that only reaps its children. */
+/**
+ * The init process of each pod and of the node's own PID namespace. It is a static program that only reaps its
+ * children.
+ */
 export const PAUSE_COMMAND = ["/usr/bin/catatonit", "-P"] as const;
 
 /** The required Debian packages, each with a file whose presence shows that it is installed. */

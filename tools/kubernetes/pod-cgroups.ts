@@ -4,7 +4,8 @@ import { join } from "node:path";
 /** The cgroup mount point. It is either the cgroup v2 hierarchy or, with v1, holds one folder per controller. */
 const ROOT = "/sys/fs/cgroup";
 /**
- * The cgroup that kubelet creates for its pods. It is the only name that this cluster would share with another kubelet.
+ * The cgroup that kubelet creates for its pods. Its name is the only one that could collide with another kubelet on the
+ * same host.
  */
 const NAME = "kubepods";
 
@@ -13,7 +14,7 @@ export function podCgroupsHaveProcesses(): boolean {
   return podCgroups().some((folder) => hasProcesses(folder));
 }
 
-/** Removes the pod cgroups. They are empty once all of the machine's processes have exited. */
+/** Removes the pod cgroups. They are empty once all of the node's processes have exited. */
 export function removePodCgroups(): void {
   for (const folder of podCgroups()) remove(folder);
 }

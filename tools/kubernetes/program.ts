@@ -18,15 +18,15 @@ const pidFolder = join(stateFolder, "pid");
  */
 const START_SCRIPT = 'log=$1; pid=$2; shift 2; setsid "$@" >>"$log" 2>&1 </dev/null & echo $! >"$pid"';
 
-/** Starts a program inside the machine. */
+/** Starts a program inside the "machine", which is the set of Linux namespaces that the throwaway cluster runs in. */
 export function startProgram({ name, command }: Program): void {
   mkdirSync(pidFolder, { recursive: true });
   runInMachine("sh", "-c", START_SCRIPT, "sh", logFile(name), join(pidFolder, name), ...command);
 }
 
 /**
- * Checks whether the program is running. Its PID is valid only inside the machine, and is assumed not to have been
- * reused there.
+ * Checks whether the program is running. Its PID is valid only in the machine's PID namespace, and is assumed not to
+ * have been reused there.
  */
 export function isRunning(name: string): boolean {
   const pid = readPid(name);

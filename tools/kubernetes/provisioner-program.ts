@@ -4,7 +4,7 @@ import type { Program } from "./program.ts";
 /** The line that the provisioner logs once it is watching claims. */
 export const PROVISIONER_READY = "watching claims and volumes";
 
-/** The provisioner as a program of the cluster. */
+/** The name and command line of the throwaway cluster's volume provisioner. */
 export const provisioner: Program = {
   name: "provisioner",
   command: [

@@ -44,7 +44,7 @@ async function provision(claim: V1PersistentVolumeClaim): Promise<void> {
   await callWithRetry("made", name, () => api.createPersistentVolume({ body: volumeFor(claim, name, volumesFolder) }));
 }
 
-/** A folder has no size, so an expansion only changes the recorded capacities. */
+/** Expands a claim. A folder has no size limit, so this only updates the capacities of the volume and the claim. */
 async function expand(claim: V1PersistentVolumeClaim): Promise<void> {
   const value = pendingExpansionSize(claim);
   const { name = "", namespace = "" } = claim.metadata ?? {};

@@ -13,7 +13,10 @@ const NAMESPACE = "smoke";
 const USER = 65532;
 const POD_TIMEOUT_MS = 240_000;
 const WAIT_TIMEOUT_MS = 120_000;
-/** The image has no shell and no npm, and the pod fails if it finds one. */
+/**
+ * The script that the pod runs. It fails if the image contains a shell or npm. It then runs etcd and etcdctl, and
+ * writes a file to the volume.
+ */
 const SCRIPT = `
 for (const program of ["sh", "bash", "npm", "npx"])
   if (require("node:child_process").spawnSync(program, ["--version"]).error?.code !== "ENOENT") process.exit(1);

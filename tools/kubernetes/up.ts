@@ -24,10 +24,11 @@ import { requireRootOnLinux } from "./require-root.ts";
 import { recordStore, runningStore } from "./running-store.ts";
 import { pollUntil } from "./poll-until.ts";
 
-/** How to start a cluster. */
+/** Options for starting a cluster. */
 export interface UpOptions {
   /**
-   * The API server's store. If unset, a new cluster uses etcd 3.6, and a running cluster is accepted with either store.
+   * The server that stores the API server's data. If unset, a new cluster uses etcd 3.6, and a running cluster is
+   * reused whichever server it has.
    */
   readonly store?: Store;
   readonly log?: (line: string) => void;
@@ -131,8 +132,8 @@ async function waitForProvisioner(logStep: (message: string) => void): Promise<v
 }
 
 /**
- * Checks whether a running cluster is healthy. It allows some time, because the cluster may be in use and the host may
- * only be busy.
+ * Checks whether a running cluster is healthy. It polls until a timeout, because a healthy cluster may respond slowly
+ * while it is in use and the host is busy.
  */
 async function isHealthy(): Promise<boolean> {
   return pollUntil("the node is Ready", HEALTH_CHECK_TIMEOUT_MS, async () => (await isNodeReady()) || undefined).catch(

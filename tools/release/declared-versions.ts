@@ -5,7 +5,7 @@ import { OPERATOR_VERSION } from "../../operator/config/version.ts";
 import { KVORUM_VERSION } from "../../server/base/versions.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
-/** Returns Kvorum's version as each location in the checkout declares it. */
+/** Returns the Kvorum version that each location in the checkout declares, keyed by location. */
 export function declaredVersions(): Readonly<Record<string, string>> {
   const versionIn = (file: string): string => (JSON.parse(read(file)) as { readonly version: string }).version;
   const chart = parse(read("charts/kvorum/Chart.yaml")) as { readonly version: string; readonly appVersion: string };

@@ -8,7 +8,7 @@ import { kubernetesBinary } from "../kubernetes/binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import type { Release } from "./release.ts";
 
-/** Writes kvorum-VERSION.tgz: the chart, with the release's image and manual as its defaults. */
+/** Writes the chart as kvorum-VERSION.tgz. Its default values point to the release's image and documentation. */
 export function packChart({ image, repository, version }: Release, tempFolder: string, folder: string): void {
   const chart = join(tempFolder, "chart");
   cpSync(join(repositoryRoot, "charts/kvorum"), chart, { recursive: true });

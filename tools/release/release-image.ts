@@ -23,7 +23,7 @@ const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satis
 const PROBE_SCRIPT = `require("leveldown"); require("@node-rs/crc32");
 JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime })`;
 
-/** The versions that the image of one architecture has reported. */
+/** The Node.js and glibc versions in the image of one architecture. */
 export interface Runtime {
   readonly architecture: Architecture;
   readonly node: string;

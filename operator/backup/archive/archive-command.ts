@@ -20,7 +20,7 @@ export interface ArchiveFlags extends StoreFlags, Timeline {
   readonly port: number;
 }
 
-/** Runs an archiver until `signal` aborts. */
+/** Runs an archiver, which continuously copies a cluster's changes to a backup store, until `signal` aborts. */
 export async function runArchiver(
   flags: ArchiveFlags,
   log: (line: string) => void,
@@ -50,8 +50,8 @@ export async function runArchiver(
 }
 
 /**
- * Creates the archiver's HTTP server. The port has no authentication, so it reports only revisions and times. It reads
- * the store for one request at a time.
+ * Creates the archiver's HTTP server. The port has no authentication, so the server exposes only the archive's state,
+ * such as revisions and times. It reads the store for one request at a time.
  */
 function createStateServer(archiver: Archiver): Server {
   let isBusy = false;

@@ -2,19 +2,25 @@ import { MAX_UNTIMED_SPANS, type ArchiverState, type ArchiveStatus } from "../..
 import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import { lastGap, lastArchivedRevision, restorableWindows, type Gap, type RestorableWindow } from "./coverage.ts";
 
-/** The revision of the users and roles in a new cluster. */
+/** The auth revision of a new cluster. The auth revision counts changes to users and roles. */
 const FIRST_AUTH_REVISION = 1;
 
 /** The part of an archiver's report that is derived from the store's contents. */
 export type ArchiveState = Pick<ArchiverState, "archive" | "backupCause" | "gapCause" | "isInterrupted">;
 
 /**
- * Returns the range of a timeline that can be restored, and whether the timeline needs a backup. `authRevision` is the
- * cluster's current auth revision.
+ * Returns the range that can be restored for one timeline (one continuous revision history of a cluster), and whether
+ * the timeline needs a new backup.
+ *
+ * The archive stores the cluster's changes in files called segments. A window is a range of revisions that can be
+ * restored from a backup and the segments that follow it without a gap. The archive is interrupted if no window ends at
+ * its last revision.
+ *
+ * `authRevision` is the cluster's current auth revision.
  */
 export function archiveState(catalog: Catalog, authRevision: number | undefined): ArchiveState {
   const lastRevision = lastArchivedRevision(catalog);
-  // A backup may be ahead of the last segment.
+  // A backup may be newer than the last segment, so ignore windows that start after the last archived revision.
   const window = restorableWindows(catalog).findLast(({ first }) => first <= lastRevision);
   const gap = lastGap(catalog);
   const isInterrupted = lastRevision > 0 && window?.last !== lastRevision;
@@ -33,8 +39,9 @@ export function archiveState(catalog: Catalog, authRevision: number | undefined)
 }
 
 /**
- * Converts a window to its status fields. The times keep their milliseconds, because a rounded time may lie outside the
- * window.
+ * Converts a window to its status fields. `untimed` lists the time spans in which the times of writes are unknown, so
+ * that they can be restored only by revision. The times keep their milliseconds, because a rounded time may lie outside
+ * the window.
  */
 function toWindowStatus({ last: revision, times, untimed }: RestorableWindow): ArchiveStatus {
   if (!times) return { revision };

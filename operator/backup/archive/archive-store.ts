@@ -6,7 +6,10 @@ import type { SegmentStore } from "./segment-store.ts";
 /** How often the store is reopened. An archiver runs for months, and must pick up rotated credentials. */
 const REOPEN_INTERVAL_MS = 300_000;
 
-/** Manages an archiver's connections to its store, and records the last error of each task. */
+/**
+ * Manages an archiver's connections to its backup store. The archiver has two tasks, uploading files and scanning the
+ * store, and this class records the last error of each.
+ */
 export class ArchiveStore {
   readonly #open: () => Promise<ObjectStore>;
   readonly #keyFile: string | undefined;

@@ -11,7 +11,10 @@ export interface ArchiveVerifyFlags extends StoreFlags, Timeline {
   readonly workFolder: string;
 }
 
-/** Rebuilds a revision from the archive as a restore would, checks the snapshot, and discards it. */
+/**
+ * Verifies the archive by rebuilding the snapshot of one revision, as a restore would. The snapshot is checked and then
+ * discarded.
+ */
 export function archiveVerify(flags: ArchiveVerifyFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, dependencies) => {
     const { revision, clusterUid: clusterUID, clusterId: clusterID, encryptionKeyFile: keyFile, workFolder } = flags;

@@ -20,11 +20,14 @@ const SCAN_INTERVAL_MS = 60_000;
 /** How often the archiver lists the backups while it waits for one. */
 const BACKUP_POLL_MS = 5000;
 /**
- * The limit on segments listed per scan, on average. Stores charge for each page of a listing, so a larger archive is
- * listed less often.
+ * The average number of segments that may be listed per scan. Object stores bill for each page of a listing, so an
+ * archive with more segments than this is not listed in every scan.
  */
 const LISTED_SEGMENTS_PER_SCAN = 5000;
-/** How many of the newest segments the archiver tries to resume from. */
+/**
+ * The number of segments, starting from the newest, that the archiver tries to read when it looks for the point at
+ * which to resume.
+ */
 const MAX_RESUME_CANDIDATES = 3;
 
 export interface ArchiverOptions {
@@ -40,15 +43,18 @@ export interface ArchiverOptions {
 }
 
 /**
- * Archives one timeline. It resumes after the last stored segment, verifies stored files, deletes expired ones, and
- * reports the range that can be restored.
+ * Archives one timeline, which is one continuous revision history of a cluster. The cluster's changes are stored in
+ * files called segments. A segment also holds marks, each of which records the cluster's revision at a point in time.
+ *
+ * The archiver resumes after the last stored segment, verifies stored files, deletes expired files, and reports the
+ * range that can be restored.
  */
 export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #inventory: Inventory;
   #recorder: Recorder | undefined;
   #startupProblem: string | undefined;
-  /** The last time at which the store was known to hold every write. */
+  /** The latest time up to which the store is known to hold every write. */
   #syncedMs = 0;
   readonly #startedMs = Date.now();
 
@@ -113,8 +119,8 @@ export class Archiver {
   }
 
   /**
-   * Returns the time up to which writes can be restored. Writes after a gap are in the store, but they count as missing
-   * until a backup makes them restorable.
+   * Returns the time up to which writes can be restored. If the archive has a gap, the writes after the gap are in the
+   * store, but they count as missing until a new backup makes them restorable.
    */
   #restorableUntilMs({ archive, isInterrupted }: ArchiveState): number {
     const { catalog } = this.#inventory;
@@ -127,7 +133,7 @@ export class Archiver {
 
   /**
    * Returns the point at which recording starts: the end of the archive, or the cluster's current revision if the
-   * archive is empty. Returns undefined if the store or the cluster cannot be read.
+   * archive is empty. Returns undefined if a request to the store or to the cluster fails.
    */
   async #findStart(): Promise<RecorderStart | undefined> {
     const { feed, store } = this.#options;
@@ -181,12 +187,14 @@ export class Archiver {
           if (!isScanDue) return;
           const earlierCatalogs = isListingDue ? await inventory.listSegments(segmentStore) : [];
           [lastScanMs, lastListingMs] = [nowMs, isListingDue ? nowMs : lastListingMs];
-          // Expire files before every scrub, because another archiver may already have deleted the expired ones.
+          // Delete expired files before every scrub. Another archiver may already have deleted them, and the scrub
+          // would then try to read them.
           await inventory.deleteExpired(segmentStore, earlierCatalogs, retentionMs, signal);
           await inventory.scrub(segmentStore);
         });
       const { archive, isInterrupted } = this.#archiveState();
-      // An idle cluster would otherwise leave a new window without a time for minutes.
+      // The newest restorable range has no end time until a mark is stored. Store the next mark right away, because on
+      // an idle cluster that would otherwise take minutes.
       if (!isInterrupted && archive.time === undefined) this.#recorder?.sealAtNextMark();
       await pause(Math.min(BACKUP_POLL_MS, scanIntervalMs));
     }

@@ -11,28 +11,35 @@ import {
   type Timeline,
 } from "./segment-name.ts";
 
-/** The cause that is recorded for a file if the listing shows it in an archive tier. */
+/**
+ * The cause that is recorded for an unreadable file if the listing shows the file in cold storage, such as S3 Glacier.
+ */
 export const IN_ARCHIVE_TIER = "it is in the store's archive tier";
 
-/** The segments and backups that a store holds for one timeline. */
+/**
+ * The segments and backups that a store holds for one timeline. A timeline is one continuous revision history of a
+ * cluster, and a segment is a file with the changes of consecutive revisions.
+ */
 export interface Catalog {
   readonly timeline: Timeline;
   /** The segments, sorted by their first revision. */
   readonly segments: readonly StoredSegment[];
   /** The time spans in which the times of writes are unknown. Those writes can be restored only by revision. */
   readonly untimed: readonly StoredUntimedSpan[];
-  /** The backups that a rebuild can start from, sorted by revision. */
+  /**
+   * The base backups, sorted by revision. A restore starts from one of them and applies the segments that follow it.
+   */
   readonly bases: readonly Manifest[];
-  /** The keys of the segments and bases that cannot be read, each with the cause. */
+  /** The keys of the segments and base backups that cannot be read, each with the cause. */
   readonly unreadable: ReadonlyMap<string, string>;
-  /** One cause for each backup of the EtcdCluster whose manifest cannot be used. */
+  /** The reasons why backups of this EtcdCluster were skipped, one for each backup whose manifest cannot be used. */
   readonly skipped: readonly string[];
 }
 
 /** The part of a catalog that comes from the archive's own folder. */
 export type ArchiveFolder = Pick<Catalog, "timeline" | "segments" | "untimed" | "unreadable">;
 
-/** Lists the timelines of a cluster that have segments. */
+/** Returns a catalog for each of the cluster's timelines that has segments. */
 export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster): Promise<readonly Catalog[]> {
   const folders = await listArchive(store, cluster);
   const backups = folders.length === 0 ? [] : await listBackups(store, backupPrefix(cluster));
@@ -40,7 +47,8 @@ export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster)
 }
 
 /**
- * Lists the folders of a cluster's timelines. To save memory, it reuses the objects in `known` for unchanged segments.
+ * Lists the folders of a cluster's timelines, and omits those without segments. To save memory, it reuses the objects
+ * in `knownSegments` for unchanged segments.
  */
 export async function listArchive(
   store: ObjectStore,
@@ -71,7 +79,8 @@ export function backupPrefix({ namespace, cluster, clusterUid }: ArchivedCluster
 
 /**
  * Combines a timeline's archive folder with its backups. Only backups that were taken from a running member are
- * included. A volume may hold writes that were never committed, and a rebuilt backup has a recent date but old data.
+ * included. A backup of a volume may hold writes that were never committed, and a backup that was rebuilt from the
+ * archive has a recent date but old data.
  */
 export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBackup[]): Catalog {
   const { clusterUid, clusterId } = folder.timeline;

@@ -3,26 +3,29 @@ import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import type { StoredSegment, TimeSpan } from "./segment-name.ts";
 
 /**
- * The allowance for clock skew. A mark that is this much later than a backup's completion has at least the backup's
- * revision.
+ * The allowance for clock skew between a backup and the archiver. A revision that the archiver read this long after a
+ * backup completed is at least the backup's revision.
  */
 const CLOCK_MARGIN_MS = 2000;
 
 /**
- * A range of a timeline in which every revision can be restored. It runs from a backup to the last segment before a
- * gap.
+ * A range of a cluster's history (its timeline) in which every revision can be restored. It starts at a backup, and
+ * extends through the segments (the archive's files of changes) that follow the backup without a gap.
+ *
+ * Restoring to a time relies on marks. A mark records the cluster's revision at a point in time, and is stored in a
+ * segment.
  */
 export interface RestorableWindow {
   readonly first: number;
   readonly last: number;
   /**
-   * The time range that can be restored. Both ends are times of marks. Undefined until a segment has a mark from after
-   * the backup.
+   * The time range that can be restored. It starts and ends at a mark. Undefined until a segment has a mark that was
+   * recorded after the backup.
    */
   readonly times: TimeSpan | undefined;
   /**
-   * The spans within `times` that cannot be restored by time, oldest first. Their ends are also times of marks, and can
-   * be restored.
+   * The spans within `times` in which the times of writes are unknown, oldest first. A time inside such a span cannot
+   * be restored. Each span starts and ends at a mark, and those two times can be restored.
    */
   readonly untimed: readonly TimeSpan[];
 }
@@ -51,8 +54,9 @@ export function restorableWindows(catalog: Catalog): readonly RestorableWindow[]
 
 /**
  * Returns the newest backup from which the segments reach `revision`, or undefined if no window contains that revision.
- * A change to users does not increase the revision, so a backup from after `timeMs` is used only if the window has no
- * earlier one.
+ *
+ * A backup that started after `timeMs` is used only if the window has no earlier backup. Changes to users do not
+ * increase the revision, so such a backup may have users that differ from those at `timeMs`.
  */
 export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infinity): Manifest | undefined {
   const window = restorableWindows(catalog).find(({ first, last }) => first <= revision && revision <= last);
@@ -64,8 +68,8 @@ export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infi
 }
 
 /**
- * Returns the segments that follow `revision` without a gap, up to `until`. Where the segments of two archivers
- * overlap, it uses the first.
+ * Returns the segments that follow `revision` without a gap, up to `untilRevision`. If two archivers stored the same
+ * revisions, the segment that comes first in the list is used.
  */
 export function segmentChain(
   segments: readonly StoredSegment[],

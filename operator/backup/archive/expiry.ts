@@ -2,8 +2,11 @@ import type { Catalog } from "./catalog.ts";
 import type { StoredSegment } from "./segment-name.ts";
 
 /**
- * Returns the keys of the files that retention deletes, oldest first. An untimed span expires with the segments around
- * it.
+ * Returns the keys of the archive files that have expired under the retention period. The segments, which hold the
+ * cluster's changes, come first, from oldest to newest.
+ *
+ * The other files each record an untimed span, in which the times of writes are unknown. Such a file expires once its
+ * span ends before the time of the oldest retained segment.
  */
 export function expiredKeys(catalog: Catalog, retentionMs: number, nowMs: number): ReadonlySet<string> {
   const keys = new Set(expiredSegments(catalog, retentionMs, nowMs).map(({ key }) => key));
@@ -15,8 +18,12 @@ export function expiredKeys(catalog: Catalog, retentionMs: number, nowMs: number
 }
 
 /**
- * Returns the segments that are superseded by the newest backup older than `keepMs`, or by the oldest backup if none is
- * that old. If there is no backup, or the timeline ended more than `keepMs` ago, segments expire by their own age.
+ * Returns the expired segments. The first rule that applies decides:
+ *
+ * 1. If all segments are older than `retentionMs`, they all expire.
+ * 2. If a backup is older than `retentionMs`, the newest such backup is the cutoff. Otherwise the oldest backup is the
+ *    cutoff. The segments that the cutoff backup supersedes expire.
+ * 3. If there is no cutoff backup, segments expire by their own age.
  */
 function expiredSegments(
   { segments, bases, skipped }: Catalog,
@@ -25,15 +32,18 @@ function expiredSegments(
 ): readonly StoredSegment[] {
   const isPastRetention = (timeMs: number): boolean => nowMs - timeMs > retentionMs;
   if (segments.every(({ timeMs }) => isPastRetention(timeMs))) return segments;
-  // A skipped backup may be the oldest one, and may become readable again.
+  // If a backup was skipped as unusable, the oldest backup is unknown. The skipped backup may be the oldest, and may
+  // become readable again.
   const oldestBackup = skipped.length === 0 ? bases[0] : undefined;
   const cutoffBackup = bases.findLast(({ completedAt }) => isPastRetention(Date.parse(completedAt))) ?? oldestBackup;
-  // A segment without rows still shows that nothing was written after the backup.
+  // Keep the segments that date from after the backup started, even if they hold no changes. They show that nothing was
+  // written after the backup.
   if (cutoffBackup)
     return segments.filter(
       ({ last, timeMs }) => last <= cutoffBackup.revision && timeMs < Date.parse(cutoffBackup.startedAt),
     );
-  // A segment without a mark has the time 0, so it expires by its position in the list.
+  // A segment without a recorded time has `timeMs` 0. It expires only if a segment later in the list has expired by
+  // age.
   const lastOldIndex = segments.findLastIndex(({ timeMs }) => timeMs > 0 && isPastRetention(timeMs));
   return segments.slice(0, lastOldIndex + 1).filter(({ timeMs }) => isPastRetention(timeMs));
 }

@@ -8,19 +8,23 @@ import type { StoredSegment, StoredUntimedSpan, Timeline } from "./segment-name.
 import { readSegment, type SegmentStore } from "./segment-store.ts";
 import { UnreadableFilesError } from "./unreadable-files.ts";
 
-/** The most that one scrub round reads. A larger segment also uses up the budget of the following rounds. */
+/**
+ * The budget for one round of scrubbing, which reads stored segments back to detect corruption. The segment count is a
+ * hard limit. The last segment of a round may exceed the byte budget, and the excess is deducted from later rounds.
+ */
 const SCRUB_BUDGET = { segments: 60, bytes: 2 * 2 ** 20 } as const;
 
 /**
- * Tracks the stored files of an archiver's timeline, based on its uploads, the last listing and the segments that it
- * has read back.
+ * Tracks the files that the store holds for an archiver's timeline (one continuous revision history of a cluster). Most
+ * of them are segments, which hold the changes of consecutive revisions. The inventory is updated from the archiver's
+ * uploads, from listings of the store, and from the segments that are read back.
  */
 export class Inventory {
   readonly #timeline: Timeline;
   readonly #log: (line: string) => void;
   /**
-   * The segments by key. A segment that has disappeared from the store stays here until it expires, so that the loss
-   * shows as a gap.
+   * The segments by key. A segment that has disappeared from the store stays here until it expires, so that the loss is
+   * reported as a gap in the archive.
    */
   readonly #segments = new Map<string, StoredSegment>();
   /** The files that record time spans in which the times of writes are unknown, by key. */
@@ -65,11 +69,12 @@ export class Inventory {
   }
 
   /**
-   * Lists the segments and compares them with the inventory. Returns the catalogs of this EtcdCluster's earlier
-   * timelines. Another cluster of the same name may still be running elsewhere, so it is left out.
+   * Lists the segments in the store and updates the inventory. Returns the catalogs of this EtcdCluster's earlier
+   * timelines. The timelines of other EtcdClusters with the same name are left out, because those clusters may still be
+   * running elsewhere.
    */
   async listSegments({ store }: SegmentStore): Promise<readonly Catalog[]> {
-    // Take the expected keys first, because a listing may miss files that are uploaded while it runs.
+    // Record the expected keys before listing, because a listing may miss files that are uploaded while it runs.
     const missingKeys = new Set(this.#segments.keys());
     const folders = await listArchive(store, this.#timeline, this.#segments);
     const currentFolder = folders.find(({ timeline }) => timeline.clusterId === this.#timeline.clusterId);
@@ -88,8 +93,8 @@ export class Inventory {
   }
 
   /**
-   * Deletes the expired files of this timeline and of `earlierCatalogs`. The next listing finds any file that was not
-   * deleted.
+   * Deletes the expired files of this timeline and of `earlierCatalogs`. If a file is not deleted, the next listing
+   * finds it again.
    */
   async deleteExpired(
     { store }: SegmentStore,
@@ -119,7 +124,8 @@ export class Inventory {
   }
 
   /**
-   * Reads back and verifies the next batch of segments. It works from the newest to the oldest, and then starts over.
+   * Runs one scrub round, which reads back and verifies segments within `SCRUB_BUDGET`. Successive rounds proceed from
+   * the newest segment to the oldest, and then start over.
    */
   async scrub(segmentStore: SegmentStore): Promise<void> {
     if (this.#scrubQueue.length === 0) this.#scrubQueue = [...this.catalog.segments];
@@ -134,7 +140,7 @@ export class Inventory {
     }
   }
 
-  /** Reads a segment back, and records whether it is readable. */
+  /** Reads a segment back, and records whether it is readable. Returns its header, or undefined if it is unreadable. */
   async verify(segmentStore: SegmentStore, segment: StoredSegment): Promise<SegmentHeader | undefined> {
     const { key } = segment;
     try {

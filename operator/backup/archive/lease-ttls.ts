@@ -3,15 +3,15 @@ import type { ChangeFeed } from "../../etcd/change-feed.ts";
 
 const MAX_CONCURRENT_REQUESTS = 16;
 /**
- * How long a segment waits for outstanding responses. A lease whose TTL is unknown gets a default TTL when it is
+ * How long `finish` waits for outstanding responses. A lease whose TTL is unknown gets a default TTL when it is
  * restored.
  */
 const FINISH_TIMEOUT_MS = 5000;
 const RETRY_MS = 200;
 
 /**
- * Collects the granted TTLs of the leases in one segment. It requests a TTL as soon as a write refers to the lease,
- * because the lease may expire soon.
+ * Collects the granted TTLs of the leases that are used in one segment (one file of archived changes). It requests a
+ * TTL as soon as a write refers to the lease, because the lease may expire soon.
  */
 export class LeaseTtls {
   readonly #feed: Pick<ChangeFeed, "leaseSeconds">;

@@ -15,7 +15,10 @@ import type { NewerRows } from "./newer-rows.ts";
 /** The TTL for a lease that expired before the archiver could look it up. */
 const UNKNOWN_LEASE_SECONDS = 60;
 
-/** A base backup and the rows that follow it. `changed` has the newest row of each key that the segments change. */
+/**
+ * The inputs of a merge: a base backup, and the rows that the archive recorded after that backup. A row is one version
+ * of a key in etcd's `key` bucket.
+ */
 export interface MergeInputs {
   readonly base: BboltReader;
   readonly baseRevision: number;
@@ -32,7 +35,7 @@ export interface MergeInputs {
  */
 export async function* mergedDatabase(inputs: MergeInputs): AsyncGenerator<Uint8Array> {
   const revision = await recordBaseHistory(inputs);
-  // A wrong revision in the manifest would skip writes, or repeat them.
+  // If the manifest had the wrong revision, the merge would skip or repeat writes.
   if (revision !== inputs.baseRevision)
     throw new JobError(
       "Damaged",
@@ -44,8 +47,9 @@ export async function* mergedDatabase(inputs: MergeInputs): AsyncGenerator<Uint8
 }
 
 /**
- * Records in `changed` the newest row of each key that the base changed after its last compaction. Up to that
- * compaction, the base has one row for each key, so other keys need no entry. Returns the base's revision.
+ * Adds to `changedKeys` the newest row of each key that changed in the base backup after its last compaction, unless
+ * the archive has a newer row. Other keys need no entry, because the base has only one row for each key up to that
+ * compaction. Returns the base's revision.
  */
 async function recordBaseHistory({ base, baseRevision, changedKeys }: MergeInputs): Promise<number> {
   const finishedValue = await readValue(base, "meta", META.finishedCompactRevision);
@@ -82,8 +86,8 @@ async function* mergedRowBatches(
 }
 
 /**
- * Checks whether a row of the base belongs in the result: it is the newest row of its key, or a deletion at the target
- * revision. Adds the lease of such a row to `leases`.
+ * Checks whether a row of the base backup belongs in the result. A deletion belongs if it is at the target revision.
+ * Any other row belongs if it is the newest of its key, and its lease is then added to `leases`.
  */
 function keepBaseRow({ changedKeys, target }: MergeInputs, [name, record]: BboltRow, leases: Set<bigint>): boolean {
   const { main, sub, isTombstone } = parseRevisionKey(name);

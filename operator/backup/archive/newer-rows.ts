@@ -16,14 +16,17 @@ const SEGMENTS_IN_FLIGHT = 3;
 const ROW_HEADER_BYTES = 5;
 
 /**
- * Collects the rows after a base backup that are still current at a target revision. The segments are read newest
- * first, so the first row found for a key is the one to keep. Only those rows are written to disk, and memory holds one
- * fingerprint for each changed key.
+ * Collects the rows (versions of keys) that were written after a base backup and are still current at a target
+ * revision.
+ *
+ * The rows come from the archive's files, which are called segments. The segments are read newest first, so the first
+ * row found for a key is the one to keep. Only those rows are written to disk, and memory holds one fingerprint for
+ * each changed key.
  */
 export class NewerRows {
-  /** The granted TTLs, in seconds, of the leases that the retained rows refer to. */
+  /** The granted TTLs, in seconds, of the leases that the retained rows refer to. An unknown TTL is 0. */
   readonly leases = new Map<bigint, number>();
-  /** The revision of the users and roles at the target. */
+  /** The revision of the users and roles, as recorded in the segment that contains the target revision. */
   authRevision: number | undefined;
   readonly #file: DiskFile;
   readonly #changedKeys: ChangedKeys;
@@ -86,7 +89,8 @@ export class NewerRows {
       if (main <= afterRevision || main > target) continue;
       const { key, lease } = decodeRecord(record);
       if (!this.#changedKeys.setIfAbsent(key, row)) continue;
-      // A compaction keeps the deletions of its own revision, for watchers that start there.
+      // Keep a deletion only if it is at the target revision. A compaction does the same, for watchers that start at
+      // that revision.
       if (isTombstone && main < target) continue;
       if (lease !== 0n && !this.leases.has(lease)) this.leases.set(lease, 0);
       const revisionKey = encodeRevision(main, sub, isTombstone);
@@ -94,7 +98,8 @@ export class NewerRows {
       lengths.writeUInt32BE(record.length, lengths.writeUInt8(revisionKey.length));
       buffers.push(record, revisionKey, lengths);
     }
-    // The archiver may have missed a lease's TTL for one segment, but recorded it in an earlier one.
+    // Fill in unknown TTLs. The archiver may have missed a lease's TTL for a newer segment, but recorded it in this
+    // segment.
     for (const [id, seconds] of Object.entries(header.leases))
       if (this.leases.get(BigInt(id)) === 0) this.leases.set(BigInt(id), seconds);
     const chunk = Buffer.concat(buffers.toReversed());

@@ -3,7 +3,10 @@ import type { Catalog } from "./catalog.ts";
 import { findBaseBackup, latestCatalog, restorableWindows } from "./coverage.ts";
 import type { Mark } from "./segment-format.ts";
 
-/** Returns the error for a revision that cannot be restored. It names the nearest revisions that can be. */
+/**
+ * Returns the error for a revision that cannot be restored from the archive. The message names the nearest revisions
+ * that can be restored.
+ */
 export function revisionNotCoveredError(catalogs: readonly Catalog[], revision: number): JobError {
   const boundaries = catalogs.flatMap(restorableWindows).flatMap(({ first, last }) => [first, last]);
   const reason = `no backup and unbroken archive lead to ${revisionText(revision)}`;
@@ -11,8 +14,10 @@ export function revisionNotCoveredError(catalogs: readonly Catalog[], revision: 
 }
 
 /**
- * Returns the error for a time that cannot be restored. It names the nearest times that can be. `marks` are the known
- * marks near that time.
+ * Returns the error for a time that cannot be restored from the archive. The message names the nearest times that can
+ * be restored.
+ *
+ * `marks` are the known marks near `timeMs`. A mark records the cluster's revision at a point in time.
  */
 export function timeNotCoveredError(
   catalogs: readonly Catalog[],
@@ -28,7 +33,8 @@ export function timeNotCoveredError(
     findBaseBackup(catalog, revision) ? [ms] : [],
   );
   const times = nearestValues([...boundaries, ...restorableMarkTimes], timeMs);
-  // The last writes of a window may have no mark yet, and can then be restored only by revision.
+  // If no later time can be restored, also suggest the last restorable revision. The newest writes may have no mark
+  // yet, and can then be restored only by revision.
   const latest = times.some((ms) => ms > timeMs) ? undefined : latestCatalog(catalogs);
   const lastRevisionTexts = (latest ? restorableWindows(latest).slice(-1) : []).map((window) =>
     revisionText(window.last),
@@ -36,7 +42,7 @@ export function timeNotCoveredError(
   return notCoveredError(catalogs, reason, [...times.map((ms) => new Date(ms).toISOString()), ...lastRevisionTexts]);
 }
 
-/** Returns the nearest of `values` on each side of `value`. */
+/** Returns the largest of `values` below `value` and the smallest above it, if they exist. */
 function nearestValues(values: readonly number[], value: number): readonly number[] {
   const sorted = values.toSorted((a, b) => a - b);
   return [sorted.findLast((candidate) => candidate < value), sorted.find((candidate) => candidate > value)].filter(

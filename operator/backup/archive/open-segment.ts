@@ -4,8 +4,8 @@ import { encodeRows, isUntimed, type Mark, type SegmentRow } from "./segment-for
 import type { TimeSpan } from "./segment-name.ts";
 
 /**
- * The limit on marks in one segment, which is enough for more than a day. Beyond it, the times of further writes are
- * not recorded.
+ * The maximum number of marks (timestamped revisions) in one segment, which is enough for more than a day. Once it is
+ * reached, the times of further writes are not recorded.
  */
 const MAX_MARKS = 100_000;
 
@@ -17,7 +17,11 @@ export interface SealedSegment {
   readonly marks: readonly Mark[];
 }
 
-/** Collects the rows and marks of the next segment. It holds only complete, consecutive revisions. */
+/**
+ * Collects the content of the next segment, which is one file of the archive. A segment holds rows and marks. A row is
+ * one change of a key, and a mark records the cluster's revision at a point in time. The rows always form complete,
+ * consecutive revisions.
+ */
 export class OpenSegment {
   /** The last revision in this segment or an earlier one. */
   last: number;
@@ -42,7 +46,7 @@ export class OpenSegment {
     return this.last >= this.#first;
   }
 
-  /** Whether a response has arrived only in part. */
+  /** Whether only some fragments of a watch response have arrived. */
   get hasPartialResponse(): boolean {
     return this.#partialRows.length > 0;
   }
@@ -53,8 +57,8 @@ export class OpenSegment {
   }
 
   /**
-   * Adds the changes of a watch response. Returns false, and adds nothing, if a revision is missing before or among
-   * them.
+   * Adds the changes of a watch response, or of one of its fragments. `isComplete` is true for the last fragment.
+   * Returns false, and adds nothing, if the changes skip a revision or repeat one that is already complete.
    */
   add(changes: readonly KeyChange[], isComplete: boolean): boolean {
     const rows: SegmentRow[] = [];
@@ -81,13 +85,16 @@ export class OpenSegment {
     return true;
   }
 
-  /** Discards an incomplete response, because the next watch delivers it again. */
+  /** Discards the fragments of a partial watch response, because the next watch delivers them again. */
   dropPartialResponse(): void {
     this.#partialRows = [];
     this.#lastRowRevision = { main: this.last, sub: 0 };
   }
 
-  /** Adds a mark. Returns the span since the previous mark if that span is untimed. */
+  /**
+   * Adds a mark. If the revision has changed since the previous mark, and the two marks are too far apart to date those
+   * writes, returns the time span between them.
+   */
   addMark(mark: Mark): TimeSpan | undefined {
     const previous = this.#marks.at(-1);
     // In a run of marks with the same revision, only the first and the last are needed.
@@ -98,20 +105,22 @@ export class OpenSegment {
   }
 
   /**
-   * Seals this segment and starts the next. Marks of revisions that have not arrived yet are kept for a later segment.
+   * Returns the finished content of this segment, and starts the next segment. Marks for revisions that the watch has
+   * not delivered yet are kept for a later segment.
    */
   seal(): SealedSegment {
     const { last } = this;
     const marks = this.#marks.filter(([, revision]) => revision <= last);
     const sealed = { first: this.#first, last, rows: this.#rows, marks };
-    // Each segment begins with the last mark of the previous one, so that every segment has a time. A segment without
-    // rows carries all of its marks over, because a listing would show no gap if that segment were lost.
+    // Each segment begins with the last mark of the previous segment, so that every segment has a time. If the sealed
+    // segment has no rows, all of its marks are carried over, because losing that segment would leave no gap in the
+    // revisions that a listing could reveal.
     if (this.hasRows) this.#marks = this.#marks.slice(Math.max(0, marks.length - 1));
     [this.#first, this.#rows, this.bytes] = [last + 1, [], 0];
     return sealed;
   }
 
-  /** Continues after a gap. Call `seal` first. */
+  /** Skips the revisions up to and including `revision`, which leaves a gap in the archive. Call `seal` first. */
   skipTo(revision: number): void {
     [this.last, this.#first] = [revision, revision + 1];
     this.#marks = this.#marks.filter((mark) => mark[1] >= revision);

@@ -18,7 +18,10 @@ import type { ArchivedCluster } from "./segment-name.ts";
 import type { SegmentStore } from "./segment-store.ts";
 import { retryWithoutUnreadable, withUnreadableFileErrors } from "./unreadable-files.ts";
 
-/** Builds the snapshot for a point in time from the newest backup before it and the archive's segments. */
+/**
+ * Builds the snapshot for a target time or revision. It starts from the newest suitable backup, and applies the changes
+ * that the archive's files (segments) recorded after that backup.
+ */
 export async function rebuildSnapshot(
   segmentStore: SegmentStore,
   cluster: ArchivedCluster,

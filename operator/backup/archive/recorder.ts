@@ -11,10 +11,10 @@ const SEAL_THRESHOLD_BYTES = 8 * 2 ** 20;
 /** How often the recorder reads the cluster's revision and records it with the current time. */
 const MARK_INTERVAL_MS = 1000;
 const AUTH_POLL_INTERVAL_MS = 60_000;
-/** How often an idle cluster gets a segment that holds only marks. */
+/** How often a segment is stored while there are no writes. It records that the revision has not changed. */
 const IDLE_SEGMENT_INTERVAL_MS = 300_000;
 const WATCH_RETRY_MS = 500;
-/** A failure counts as resolved once a read succeeds this much later, with no further failure in between. */
+/** How long after the last failure a read of the revision must succeed for that failure to count as resolved. */
 const RECOVERY_DELAY_MS = 3000;
 
 export interface RecorderOptions {
@@ -26,7 +26,7 @@ export interface RecorderOptions {
   readonly log: (line: string) => void;
 }
 
-/** The end of the archive: its last revision, and the marks that are carried over from its last segment. */
+/** The point at which recording starts. */
 export interface RecorderStart {
   /** The recorder archives the changes after this revision. */
   readonly revision: number;
@@ -34,24 +34,40 @@ export interface RecorderStart {
   readonly marks: readonly Mark[];
 }
 
-/** Watches a cluster, and splits its changes into segments. It only reads, so it cannot block the cluster. */
+/**
+ * Watches all keys of a cluster, and batches the changes into segments, which are the files of the archive. The
+ * recorder only reads from the cluster, so it cannot block the cluster.
+ *
+ * A segment holds rows and marks. A row is one change of a key. A mark is a `[timeMs, revision]` pair that records the
+ * cluster's revision at a point in time. Watch events have no timestamps, so a restore to a given time uses the marks
+ * to find the revision.
+ *
+ * New rows and marks are added to the open segment. Sealing that segment finishes it, queues it for upload and opens
+ * the next one.
+ */
 export class Recorder {
-  /** The result of the latest read of the cluster's revision. */
+  /** The most recent mark, which may not have been stored yet. */
   latestMark: Mark | undefined;
-  /** The revision of the users and roles, as last read. */
+  /** The cluster's auth revision, which counts changes to users and roles, as last read. */
   authRevision: number | undefined;
   readonly #options: RecorderOptions;
   readonly #openSegment: OpenSegment;
   /** The TTLs of the leases that the open segment's rows refer to. */
   #leaseTtls: LeaseTtls;
   #lastFailure: { readonly message: string; readonly atMs: number } | undefined;
-  /** Starts as true, so that the first segment is stored immediately and the archive has a beginning. */
+  /**
+   * Whether to seal as soon as a new mark is recorded. Initially true, so that the first segment is stored immediately
+   * and the archive has a starting point.
+   */
   #shouldSealAtNextMark = true;
   /** When the last segment was sealed, on the monotonic clock. */
   #lastSealedAtMs = performance.now();
-  /** The time of the last segment's latest mark. */
+  /** The time of the newest mark in the last sealed segment, or 0 if it has no mark. */
   #lastSealedMarkMs: number;
-  /** Whether the last segment has a mark of its last revision. */
+  /**
+   * Whether the last sealed segment has a mark for its last revision. Without that mark, its final writes can be
+   * restored only by revision.
+   */
   #hasSealedMarkForLastRevision = false;
 
   constructor(options: RecorderOptions, { revision, marks }: RecorderStart) {
@@ -62,14 +78,18 @@ export class Recorder {
   }
 
   /**
-   * The reason why the cluster cannot be read. A watch that keeps failing is reported even while other reads succeed.
+   * The message of the last failure to read the cluster, or undefined if there is no unresolved failure. A watch that
+   * keeps failing is reported even while other requests succeed.
    */
   get problem(): string | undefined {
     const hasRecovered = this.#lastFailure && (this.latestMark?.[0] ?? 0) - this.#lastFailure.atMs >= RECOVERY_DELAY_MS;
     return hasRecovered ? undefined : this.#lastFailure?.message;
   }
 
-  /** Seals the open segment at the next mark, without waiting for the period to end. */
+  /**
+   * Requests that the open segment be sealed as soon as the next mark is recorded, without waiting for `periodMs` to
+   * elapse.
+   */
   sealAtNextMark(): void {
     this.#shouldSealAtNextMark = true;
   }
@@ -103,8 +123,9 @@ export class Recorder {
   }
 
   /**
-   * Watches the cluster and adds its changes to the open segment. The watch stops while the upload queue is full. The
-   * next watch resumes from the cluster's history.
+   * Watches the cluster and adds its changes to the open segment. Returns early if the upload queue is full. No changes
+   * are lost unless they are compacted in the meantime, because the next watch resumes after the last recorded
+   * revision.
    */
   async #watchChanges(signal: AbortSignal): Promise<void> {
     const { feed, uploader } = this.#options;
@@ -119,7 +140,8 @@ export class Recorder {
       }
     } finally {
       this.#openSegment.dropPartialResponse();
-      // The members may have stopped permanently, so store their last writes without waiting for the period to end.
+      // The watch has stopped, and the members may never come back. Store their last writes without waiting for
+      // `periodMs` to elapse.
       if (this.#openSegment.hasRows) this.#seal();
     }
   }
@@ -141,14 +163,14 @@ export class Recorder {
   }
 
   /**
-   * Reads the cluster's revision and adds a mark. The time is taken after the response, so a mark includes no write
-   * that was made after its time.
+   * Reads the cluster's revision and records it as a mark. The time is taken after the response arrives, so the
+   * revision includes no write that was made after that time.
    */
   async #recordMark(): Promise<void> {
     const { feed, uploader } = this.#options;
     const requestStartMs = performance.now();
     const revision = await feed.revision();
-    // Discard a late response, because it may lack all writes that were made during the wait.
+    // Discard a slow response. Its revision may be missing all writes that were made while the request was pending.
     if (performance.now() - requestStartMs > MAX_MARK_DISTANCE_MS) return;
     this.latestMark = [Date.now(), revision];
     const untimedSpan = this.#openSegment.addMark(this.latestMark);
@@ -161,8 +183,12 @@ export class Recorder {
   }
 
   /**
-   * Seals the open segment if it has rows, or if a segment with only marks is due. After writes stop, one more segment
-   * stores the mark that gives them a time.
+   * Seals the open segment if it has rows. A segment that has only marks is sealed if the upload queue is empty and one
+   * of these conditions holds:
+   *
+   * - Sealing at the next mark was requested.
+   * - The last sealed segment has no mark for its last revision, so the time of its final writes has not been stored.
+   * - No segment has been sealed for `IDLE_SEGMENT_INTERVAL_MS`.
    */
   #sealIfDue(): void {
     const isMarkOnlySegmentDue =

@@ -10,12 +10,15 @@ import type { StoredSegment } from "./segment-name.ts";
 import { readSegment, type SegmentStore } from "./segment-store.ts";
 
 /**
- * How many segments after a time are searched for marks. One segment normally has the marks on both sides of the time.
- * More are needed only if archivers overlapped and one of their segments is lost.
+ * The maximum number of segments (archive files) after the target time that are searched for marks. A mark records the
+ * cluster's revision at a point in time. One segment normally has the marks on both sides of the target time. More
+ * segments are needed only if two archivers ran at once and one of their segments is lost.
  */
 const MAX_LATER_SEGMENTS = 3;
 
-/** A revision of one timeline. */
+/**
+ * A revision to restore, with the catalog of its timeline. A timeline is one continuous revision history of a cluster.
+ */
 export interface RestorePoint {
   readonly catalog: Catalog;
   readonly revision: number;
@@ -26,8 +29,9 @@ export interface RestorePoint {
 }
 
 /**
- * Resolves a target to a revision and the backup to start from. It never rounds. If the target cannot be restored, it
- * throws an error that names the nearest points that can.
+ * Resolves a target time or revision to the revision to restore and the backup to start from. It never substitutes a
+ * nearby point. If the target cannot be restored, it throws an error that names the nearest points that can be
+ * restored.
  */
 export async function resolveTarget(
   segmentStore: SegmentStore,
@@ -51,7 +55,10 @@ export async function resolveTarget(
   );
 }
 
-/** Returns the revision that the cluster had at a time, which is that of the last mark at or before it. */
+/**
+ * Returns the revision that the cluster had at `timeMs`, according to the last mark at or before that time. Throws a
+ * JobError if the marks do not determine the revision.
+ */
 export async function pointAtTime(
   segmentStore: SegmentStore,
   catalogs: readonly Catalog[],
@@ -89,8 +96,8 @@ export async function pointAtTime(
 }
 
 /**
- * Checks that no revision between two marks is missing. The marks of a lost segment are lost too, so two marks are
- * adjacent only if all revisions between them are present.
+ * Checks that the segments contain every revision between two marks. If a segment is lost, its marks are lost too, so
+ * two marks that seem consecutive may have had other marks between them.
  */
 function hasAllRevisionsBetween(
   segments: readonly StoredSegment[],
@@ -100,7 +107,11 @@ function hasAllRevisionsBetween(
   return (segmentChain(segments, fromRevision, toRevision).at(-1)?.last ?? fromRevision) >= toRevision;
 }
 
-/** Returns the catalog of the timeline that has the first segment after a time. */
+/**
+ * Returns the catalog of the timeline that was being archived at `timeMs`. If there was none, returns that of the
+ * timeline that started next, or undefined if all timelines end before that time. Among several candidates, the one
+ * with the earliest segment at or after `timeMs` is chosen.
+ */
 function catalogAt(catalogs: readonly Catalog[], timeMs: number): Catalog | undefined {
   const unfinishedCatalogs = catalogs.filter((catalog) => lastMarkMs(catalog) >= timeMs);
   const activeCatalogs = unfinishedCatalogs.filter(({ segments }) =>
@@ -140,8 +151,9 @@ function newestPoint(catalogs: readonly Catalog[]): RestorePoint {
 }
 
 /**
- * Finds the timeline that contains a revision. A timeline matches even if it has a gap at the revision, because the gap
- * would otherwise select another cluster's data. A timeline that has ended and has no backup is ignored.
+ * Finds the timeline whose range includes a revision, and throws unless there is exactly one. A timeline matches even
+ * if it has a gap at that revision, because another cluster's data could otherwise be selected. A timeline without a
+ * backup is ignored unless it is the latest.
  */
 function pointAtRevision(catalogs: readonly Catalog[], revision: number): RestorePoint {
   const latest = latestCatalog(catalogs);

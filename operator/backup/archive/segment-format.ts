@@ -4,7 +4,10 @@ import { zstdCompress, zstdDecompress } from "node:zlib";
 import type { RevisionKey } from "../../../server/backend/revision.ts";
 import { JobError } from "../job/job-error.ts";
 
-/** The format that this release writes. docs/internals/archive.md describes it. */
+/**
+ * The version of the segment format that this release writes. A segment is a file of the archive that holds the changes
+ * of consecutive revisions. docs/internals/archive.md describes the format.
+ */
 export const SEGMENT_FORMAT = 1;
 
 const MAGIC = Buffer.from("KVORUMSG");
@@ -14,8 +17,8 @@ const ROW_HEADER_BYTES = 5;
 const [TOMBSTONE_FLAG, STARTS_REVISION_FLAG] = [1, 2];
 
 /**
- * A revision and the time at which the archiver read it. The cluster had at least this revision at that time, and had
- * exactly this revision at most a moment earlier.
+ * A record of the cluster's revision at a point in time. The time is taken just after the archiver has read the
+ * revision, so the cluster may already have had a higher revision by then, but never a lower one.
  */
 export type Mark = readonly [timeMs: number, revision: number];
 
@@ -25,7 +28,10 @@ export type Mark = readonly [timeMs: number, revision: number];
  */
 export const MAX_MARK_DISTANCE_MS = 3000;
 
-/** Checks whether the cluster's revision between two adjacent marks is unknown. */
+/**
+ * Checks whether the span between two consecutive marks is untimed, which means that writes were made in it and the
+ * marks are too far apart to date them.
+ */
 export function isUntimed(earlierMark: Mark, laterMark: Mark): boolean {
   return earlierMark[1] !== laterMark[1] && laterMark[0] - earlierMark[0] > MAX_MARK_DISTANCE_MS;
 }
@@ -44,7 +50,7 @@ export interface SegmentHeader {
   readonly authRevision: number;
 }
 
-/** A row of etcd's bucket `key`. */
+/** One change of a key, as a row of etcd's `key` bucket. */
 export interface SegmentRow extends RevisionKey {
   readonly record: Uint8Array;
 }

@@ -18,11 +18,14 @@ export interface Timeline {
   readonly clusterId: string;
 }
 
-/** The revision range of a segment. A segment without rows has `first = last + 1`. */
+/**
+ * The revision range of a segment, which is a file of the archive that holds the changes of consecutive revisions. A
+ * segment without changes has `first = last + 1`.
+ */
 export interface SegmentSpan {
   readonly first: number;
   readonly last: number;
-  /** The time of its latest mark. */
+  /** The latest time at which the segment records the cluster's revision, or 0 if it records none. */
   readonly timeMs: number;
 }
 
@@ -38,7 +41,10 @@ export interface TimeSpan {
   readonly toMs: number;
 }
 
-/** The time between two marks that are too far apart to tell when the writes between them were made. */
+/**
+ * A file that records an untimed span. In such a span, the archiver's reads of the revision were too far apart to
+ * determine when the writes were made.
+ */
 export interface StoredUntimedSpan extends TimeSpan {
   readonly key: string;
 }
@@ -55,7 +61,7 @@ export interface ArchivedCluster {
   readonly clusterUid?: string | undefined;
 }
 
-/** Returns the key of a segment. `writer` prevents two archivers from choosing the same key. */
+/** Returns the key of a segment. `uniqueSuffix` prevents two archivers from choosing the same key. */
 export function segmentKey(timeline: Timeline, { first, last, timeMs }: SegmentSpan, uniqueSuffix: string): string {
   const numbers = [first, last].map((revision) => String(revision).padStart(REVISION_DIGITS, "0"));
   return timelineKey(timeline, `${[...numbers, padTime(timeMs), uniqueSuffix].join("-")}.seg`);

@@ -8,14 +8,17 @@ import { decodeSegment, type Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { withUnreadableFileErrors } from "./unreadable-files.ts";
 
-/** The store that holds the segments, and the file with their encryption keys. */
+/** The store that holds the archive's segments (files of recorded changes), and the file with their encryption keys. */
 export interface SegmentStore {
   readonly store: ObjectStore;
   readonly keyFile: string | undefined;
   readonly dependencies: JobDependencies;
 }
 
-/** Stores an encoded segment, and returns its stored size. It reads the keys each time, because they may be rotated. */
+/**
+ * Stores an encoded segment, encrypted if the store has a key file, and returns its stored size. The encryption keys
+ * are reread on each call, because they may be rotated.
+ */
 export async function putSegment(
   { store, keyFile, dependencies }: SegmentStore,
   key: string,
@@ -31,8 +34,8 @@ export async function putSegment(
 }
 
 /**
- * Fetches a segment and checks it against its name. Throws an UnreadableFilesError if the failure is specific to this
- * segment.
+ * Fetches a segment, and checks that its header matches the revisions and the cluster ID in its object key. Throws an
+ * UnreadableFilesError if the failure is specific to this segment.
  */
 export function readSegment(segmentStore: SegmentStore, segment: StoredSegment): Promise<Segment> {
   return withUnreadableFileErrors(segment.key, () => fetchSegment(segmentStore, segment));

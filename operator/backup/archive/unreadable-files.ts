@@ -1,11 +1,12 @@
 import { isObjectError, JobError, toJobError } from "../job/job-error.ts";
 import { IN_ARCHIVE_TIER, type Catalog } from "./catalog.ts";
 
-/** The limit on retries. Each retry excludes at least one more file. */
+/** The maximum number of retries after a failed read. Each retry excludes at least one more file. */
 const MAX_FAILURES = 16;
 
 /**
- * The error for segments or base backups that are corrupt, missing, in an archive tier or encrypted with a lost key.
+ * The error for segments (files of archived changes) or backups that are corrupt, missing, in cold storage (an archive
+ * tier) or encrypted with a lost key.
  */
 export class UnreadableFilesError extends JobError {
   /** The cause for each file, by key. */
@@ -28,15 +29,17 @@ export async function withUnreadableFileErrors<T>(key: string, read: () => Promi
 }
 
 /**
- * Runs `work`, and retries it without the files that it cannot read. An earlier backup or another archiver's segment
- * may then lead to the same target. If none does, the error has the code of the first failure.
+ * Runs `work`, and retries it with the files that it could not read marked as unreadable in the catalogs. The target
+ * may still be restorable from an earlier backup or from another archiver's segment. If it is not, the error that is
+ * thrown has the code of the first failed read.
  */
 export async function retryWithoutUnreadable<T>(
   catalogs: readonly Catalog[],
   work: (catalogs: readonly Catalog[]) => Promise<T>,
 ): Promise<T> {
   const failures: UnreadableFilesError[] = [];
-  // A listing does not show whether an object was restored from Glacier, so archived files are tried until one fails.
+  // A listing does not show whether an object has been restored from Glacier, so files in an archive tier are tried
+  // until one of them turns out to be unavailable.
   let shouldTryArchiveTier = catalogs.some(({ unreadable }) =>
     [...unreadable.values()].some((cause) => cause === IN_ARCHIVE_TIER),
   );
@@ -52,7 +55,8 @@ export async function retryWithoutUnreadable<T>(
       if (!(error instanceof JobError) || error.code !== "TargetNotCovered") throw error;
       if (!shouldTryArchiveTier)
         throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
-      // Retry without the archived files, so that the error does not suggest a point that depends on one.
+      // Retry without the files in an archive tier, so that the error does not suggest a restore point that depends on
+      // such a file.
       shouldTryArchiveTier = false;
     }
   }

@@ -13,10 +13,13 @@ import {
 } from "./segment-name.ts";
 import { putSegment } from "./segment-store.ts";
 
-/** The limit on data that is waiting for upload, measured before compression. */
+/** The amount of queued data, measured before compression, at which the queue counts as full. */
 const MAX_QUEUE_BYTES = 64 * 2 ** 20;
 const RETRY_MS = 2000;
-/** The content of an untimed span's file. It only states the format, because the file's name holds all of the data. */
+/**
+ * The content of a file that records an untimed span, in which the times of writes are unknown. The content only states
+ * the format, because the file's name holds all of the data.
+ */
 const UNTIMED_FILE_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 
 /** A segment that is waiting for upload. */
@@ -27,7 +30,7 @@ export interface PendingSegment {
   readonly bytes: Promise<Uint8Array>;
 }
 
-/** Uploads segments in order, and retries each one until it is stored. */
+/** Uploads the archive's segments (files of recorded changes) in order, and retries each upload until it succeeds. */
 export class Uploader {
   readonly #store: ArchiveStore;
   readonly #timeline: Timeline;
@@ -62,8 +65,8 @@ export class Uploader {
   }
 
   /**
-   * Queues the file for an untimed span. It is stored before any later segment, so a window never includes the span
-   * without reporting it.
+   * Queues the file that records an untimed span. The file is stored before any later segment, so the status never
+   * reports a restorable range that includes the span without also reporting the span.
    */
   addUntimed(span: TimeSpan): void {
     this.#queue = this.#queue.then(async () => {

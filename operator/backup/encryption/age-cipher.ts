@@ -14,7 +14,10 @@ export function decrypterFor(identities: readonly string[]): Decrypter {
   return decrypter;
 }
 
-/** Whether decryption failed because no identity fits the file. The library reports this only in its message. */
+/**
+ * Checks whether decryption failed because no identity (private key) matches the file. The library reports this only in
+ * the error's message.
+ */
 export function isWrongKey(error: unknown): boolean {
   return error instanceof Error && error.message.startsWith("no identity matched");
 }

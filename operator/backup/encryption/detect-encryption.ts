@@ -1,7 +1,7 @@
 import type { DiskFile } from "../../../server/ports/disk.ts";
 
 const AGE_MAGIC = "age-encryption.org/";
-/** The first line of every age file, and the longer prefix of a file that is encrypted with a passphrase. */
+/** The first line of an age file. */
 const AGE_HEADER = `${AGE_MAGIC}v1\n`;
 /** The prefix of an age file that is encrypted with a passphrase. */
 const PASSPHRASE_HEADER = `${AGE_HEADER}-> scrypt `;
@@ -21,7 +21,7 @@ export async function detectEncryption(file: DiskFile): Promise<"Keys" | "Passph
   return header.startsWith(ARMOR_HEADER) ? "Armored" : undefined;
 }
 
-/** Whether the bytes start with the header of any version of the age format. */
+/** Checks whether the bytes start with the header of any version of the age format. */
 export function hasAgeHeader(bytes: Uint8Array): boolean {
   return new TextDecoder().decode(bytes.subarray(0, AGE_MAGIC.length)) === AGE_MAGIC;
 }

@@ -13,7 +13,10 @@ export interface JobDependencies {
   readonly now: () => Date;
   readonly pause: (ms: number) => Promise<void>;
   readonly log: (line: string) => void;
-  /** Reports progress that touches no local file. */
+  /**
+   * Reports bytes that were transferred without local file I/O, so that they count as progress and the Job is not
+   * considered stalled.
+   */
   readonly countBytes?: (bytes: number) => void;
 }
 
@@ -22,7 +25,9 @@ export function createJobDependencies(log: (line: string) => void): JobDependenc
   return { disk: nodeDisk, openMemberStore, freeBytes, now: () => new Date(), pause: (ms) => sleep(ms), log };
 }
 
-/** Only the Jobs that work on a member's volume load LevelDB. */
+/**
+ * Opens a member's store. LevelDB is imported on demand, because only the Jobs that work on a member's volume need it.
+ */
 async function openMemberStore(folder: string): Promise<Store> {
   const { openLeveldownStore } = await import("../../../server/host/leveldb/leveldown-store.ts");
   return openLeveldownStore(folder);

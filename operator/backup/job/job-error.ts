@@ -5,7 +5,7 @@ import type { JobErrorCode } from "../../types/jobs/job-error-code.ts";
 import { diskErrorMessage } from "./disk-error-message.ts";
 import { StoreError, type StoreFault } from "../store/object-store.ts";
 
-/** An error that ends a Job. The message is written for use in a condition. */
+/** An error that makes a Job fail. The message is written for use in a status condition. */
 export class JobError extends Error {
   override readonly name = "JobError";
   readonly code: JobErrorCode;

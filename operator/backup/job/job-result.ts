@@ -4,13 +4,16 @@ import { isTransientJobError } from "../../types/jobs/job-error-code.ts";
 import type { FailedResult, JobResult } from "../../types/jobs/job-result.ts";
 import type { JobError } from "./job-error.ts";
 
-/** The kubelet keeps 4096 bytes of a termination message. The other fields of a result need less than half of that. */
+/**
+ * The maximum length of an error message in a result. The kubelet keeps 4096 bytes of a termination message, and the
+ * other fields of a result need less than half of that.
+ */
 const MAX_MESSAGE_LENGTH = 1500;
 
 /** The default path from which the kubelet reads a container's termination message. */
 const TERMINATION_LOG = "/dev/termination-log";
 
-/** The outputs of a command. */
+/** The destinations of a command's log and result. */
 export interface JobEnvironment {
   /** Writes a line to the pod's log. */
   readonly log: (line: string) => void;

@@ -23,7 +23,7 @@ export async function runJob(flags: StoreFlags, environment: JobEnvironment, job
   const dependencies = createJobDependencies(environment.log);
   const finish = (result: JobResult): Promise<number> => finishJob(dependencies.disk, environment, result);
   const watchdog = new StallWatchdog(dependencies, nodeClock, (error) => {
-    // The stalled work cannot be canceled, and would keep the process alive.
+    // Exit explicitly, because the stalled work cannot be canceled and would keep the process alive.
     void finish(failedResult(error)).then((exitCode) => process.exit(exitCode));
   });
   return finish(await executeJob(flags, watchdog.dependencies, job).finally(() => watchdog.stop()));

@@ -6,7 +6,10 @@ import { JobError } from "./job-error.ts";
 import type { JobDependencies } from "./job-dependencies.ts";
 
 const MINUTE_MS = 60_000;
-/** Longer than the timeouts for members and stores, whose errors name the cause. */
+/**
+ * The number of minutes without progress after which a Job counts as stalled. It exceeds the timeouts for requests to
+ * members and stores, because their errors name the cause and should be reported first.
+ */
 const STALL_MINUTES = 15;
 
 /**

@@ -1,8 +1,8 @@
 import type { JobDependencies } from "../job/job-dependencies.ts";
 
 /**
- * The kubelet checks about once a minute for a Secret or ConfigMap that was missing when the pod started. Including its
- * retries, a Job waits for ten minutes.
+ * How long one attempt of a Job waits for a mounted file. The kubelet checks about once a minute for a Secret or
+ * ConfigMap that was missing when the pod started. Over all of its attempts, a Job waits for ten minutes.
  */
 const TIMEOUT_MS = 120_000;
 const POLL_MS = 5000;

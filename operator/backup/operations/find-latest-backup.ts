@@ -5,7 +5,10 @@ import { JobError } from "../job/job-error.ts";
 import { listBackups, usableManifest, skipCause, type ListedBackup } from "./list-backups.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 
-/** How many other clusters of the same name are reported. If there are more, the user must look in the store. */
+/**
+ * The maximum number of other clusters with the same name that are reported. To find any more, the user must list the
+ * store.
+ */
 const MAX_OTHER_CLUSTERS = 5;
 
 /** The cluster whose backups are searched. */
@@ -26,8 +29,12 @@ export interface LatestBackup {
 
 /**
  * Finds a cluster's newest backup from the manifests in the store, because the EtcdBackups may have been in another
- * Kubernetes cluster. It ignores backups of volumes, because their member may have stopped long before. It skips an
- * unreadable backup only if that backup is older than the result.
+ * Kubernetes cluster.
+ *
+ * Backups that were read from a volume are ignored, because their member may have stopped long before. The exception is
+ * the final backup of a deleted cluster.
+ *
+ * An unreadable backup is skipped if it is older than the result or has no manifest. Otherwise the search fails.
  */
 export async function findLatestBackup(
   store: ObjectStore,
@@ -80,14 +87,15 @@ function unreadableBackupError(newest: ListedBackup, older: ListedBackup | undef
 
 /**
  * Checks whether a backup was read from a volume that may lack recent writes. The final backup of a deleted cluster is
- * also read from a volume, but that volume holds every acknowledged write.
+ * also read from a volume, but that volume holds every acknowledged write unless `logTrouble` reports a problem with
+ * its log.
  */
 function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble }: Manifest): boolean {
   const isFinal = backupName === finalBackupName(clusterName, clusterUID) && logTrouble === undefined;
   return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
 }
 
-/** Compares backups by completion time. Keys break ties, so that every search finds the same backup. */
+/** Checks whether `left` was completed after `right`. Keys break ties, so that every search finds the same backup. */
 function isCompletedLater(left: Manifest, right: Manifest): boolean {
   const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
   return differenceMs > 0 || (differenceMs === 0 && left.key > right.key);

@@ -15,15 +15,15 @@ export interface ListedBackup {
   readonly key: string;
   readonly location: BackupLocation;
   readonly snapshot: ListedObject | undefined;
-  /** Undefined while the backup is being taken, and after a failed attempt. */
+  /** The manifest's object in the store. Undefined while the backup is being taken, and after a failed attempt. */
   readonly manifestFile: ListedObject | undefined;
   /** The manifest, or the error that prevented reading it. */
   readonly content: Manifest | JobError | undefined;
 }
 
 /**
- * Lists the backups below a prefix. It reads each manifest, unless `known` has the backup and its manifest file is
- * unchanged.
+ * Lists the backups below a prefix. It reads each manifest, unless `knownBackups` has the backup and its manifest file
+ * is unchanged.
  */
 export async function listBackups(
   store: ObjectStore,

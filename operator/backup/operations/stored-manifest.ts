@@ -3,7 +3,7 @@ import { parseManifest, type Manifest } from "../../types/backup/manifest.ts";
 import { JobError } from "../job/job-error.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 
-/** A manifest has about a thousand bytes, so an object above this limit cannot be one. */
+/** The size above which an object is rejected as a manifest. A real manifest has about a thousand bytes. */
 const MAX_MANIFEST_BYTES = 64 * 1024;
 
 /**

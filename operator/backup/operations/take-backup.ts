@@ -36,7 +36,10 @@ export interface TakeBackupOptions {
   readonly dataFolder?: string | undefined;
   /** The point in time to rebuild from the store's archive, instead of requesting a snapshot from a member. */
   readonly fromArchive?: ArchiveTarget | undefined;
-  /** The cluster ID that the members must have. The cluster may have been replaced by another with the same name. */
+  /**
+   * The cluster ID that the members must have. It detects that the cluster has been replaced by another with the same
+   * name.
+   */
   readonly clusterId?: HexId | undefined;
   /** Whether to accept a member without a quorum, such as the last survivor of a cluster. */
   readonly allowWithoutQuorum?: boolean;

@@ -26,8 +26,8 @@ export interface VerifyBackupOptions {
 }
 
 /**
- * The result of verifying a stored snapshot. It includes the manifest if there is one. Every backup that Kvorum takes
- * has one.
+ * The result of verifying a stored snapshot. `manifest` is undefined only for a snapshot without a manifest. Every
+ * backup that Kvorum completes has a manifest.
  */
 export interface VerifiedBackup extends CheckedSnapshot {
   readonly manifest: Manifest | undefined;

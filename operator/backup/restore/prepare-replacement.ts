@@ -9,17 +9,19 @@ import { RestoreVolume } from "./restore-volume.ts";
 
 /**
  * Prepares the data for an in-place restore on the volume of a running cluster's first member. The new data is written
- * beside the existing data, which is not modified. A permit later swaps the new data in. Until then, the volume can be
- * returned to the member that owns it.
+ * beside the existing data, which is not modified.
  *
- * Revisions continue above any that clients may have seen, and lower ones count as compacted, so that watchers notice
- * the restore. This volume may be new or out of date, so `highestRevision` is the highest revision that the operator
- * has observed in the cluster.
+ * The new data is swapped in later, when the pod receives a permit (the operator's signed permission to start a member
+ * on the volume). Until then, the volume can be returned to the member that owns it.
+ *
+ * The restored cluster starts above every revision that clients may have seen, and lower revisions count as compacted,
+ * so that watchers notice the restore. The data on this volume may be missing or out of date, so the caller passes
+ * `highestRevision`, the highest revision that the operator has observed in the cluster.
  */
 export async function prepareReplacement(options: RestoreFetchOptions, highestRevision = 0): Promise<RestoreOutcome> {
   const { clusterUid, key, dependencies } = options;
   const folder = dataFolder(options.dataFolder, undefined);
-  // An earlier restore may have been interrupted after it received its permit.
+  // Complete the swap of an earlier restore that was interrupted after it had received its permit.
   await finishReplacement(dependencies.disk, folder);
   const { owner } = await readVolume(dependencies.disk, folder);
   if (owner.kind === "present" && owner.content.permit.clusterUid === clusterUid) return { kind: "Owned" };
@@ -29,7 +31,7 @@ export async function prepareReplacement(options: RestoreFetchOptions, highestRe
     if (marker) return { kind: "Restored", marker };
   }
   const aboveRevision = Math.max(await readExistingRevision(options), highestRevision) + REVISION_BUMP;
-  // Discard any complete or partial data that another restore left there.
+  // Discard any complete or partial data that another restore left in the staging folder.
   await dependencies.disk.remove(stagingFolder);
   return restoreFetch({ ...options, dataFolder: stagingFolder, aboveRevision, minRevisionBump: REVISION_BUMP });
 }

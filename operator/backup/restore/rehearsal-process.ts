@@ -5,7 +5,9 @@ import { JobError } from "../job/job-error.ts";
 /** How many characters are kept from the end of a program's output. */
 const OUTPUT_TAIL_LENGTH = 8192;
 
-/** The remedy for every out-of-memory failure in a rehearsal. */
+/**
+ * The remedy for every out-of-memory failure in a rehearsal, which is a test restore of a backup in a throwaway Job.
+ */
 export const MEMORY_ADVICE = "raise the memory limit in the cluster's spec.resources";
 
 /** The exit status and output of a program. */

@@ -13,12 +13,15 @@ import {
 const MEMBER_NAME = "rehearsal";
 const POLL_MS = 200;
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Six times the startup time of the largest store in the sizing table. */
+/**
+ * How long the member may take to become ready. This is six times the startup time of the largest store in the sizing
+ * table of docs/performance.md.
+ */
 const START_TIMEOUT_MS = 3_600_000;
 
 /** The options of `kvorum-operator rehearse`. */
 export interface RehearseOptions {
-  /** The folder of Kvorum's programs. */
+  /** The folder that contains Kvorum's executables. */
   readonly programFolder: string;
   readonly store: string;
   readonly key: string;
@@ -32,11 +35,14 @@ export interface RehearseOptions {
 
 type StartProgram = (program: string, args: readonly string[]) => RehearsalProcess;
 
-/** Restores a snapshot, compares its hash and starts a member on it. Throws a JobError that names the cause of a failure. */
+/**
+ * Runs a rehearsal, which is a test restore of a backup in a throwaway Job. It restores the snapshot, compares the
+ * data's hash with the backup's, and starts a member on the data. Throws a JobError that names the cause of a failure.
+ */
 export async function rehearse(options: RehearseOptions, log: (line: string) => void): Promise<RehearsalPassed> {
   const start: StartProgram = (program, args) => startRehearsalProcess(options.programFolder, program, args, log);
   await restore(start, options);
-  // Compare the hash before the member starts, because a running member revokes leases and may require a login.
+  // Compare the hash before the member starts, because a running member revokes leases and may require authentication.
   await compareHash(start, options);
   const warning = await checkMemberStarts(start, options);
   return { revision: options.revision, readyAt: new Date().toISOString(), ...(warning !== undefined && { warning }) };
@@ -76,8 +82,8 @@ async function compareHash(start: StartProgram, { dataDir, revision, hashKv }: R
 }
 
 /**
- * Starts a member on the restored data and waits until it is ready. Returns a warning if the member serves but would
- * refuse writes.
+ * Starts a member on the restored data, waits until it is ready, and then stops it. Returns a warning if the NOSPACE
+ * alarm would make the member refuse writes. Throws a JobError for any other problem.
  */
 async function checkMemberStarts(
   start: StartProgram,

@@ -38,8 +38,8 @@ export interface RestoreFetchOptions {
 }
 
 /**
- * The result of a restore. `Restored` means that this run or an earlier one restored the volume. `Owned` means that a
- * member already owns the volume, which is left unchanged.
+ * The result of a restore. `Restored` means that this run or an earlier one restored the volume, and `marker` is the
+ * content of the file that records this. `Owned` means that a member already owns the volume, which is left unchanged.
  */
 export type RestoreOutcome =
   { readonly kind: "Restored"; readonly marker: RestoredMarker } | { readonly kind: "Owned" };

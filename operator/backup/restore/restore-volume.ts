@@ -8,7 +8,8 @@ import { JobError } from "../job/job-error.ts";
 const OWNER_FILE = "owner.json";
 const RESTORED_FILE = "restored.json";
 /**
- * Exists while a restore is in progress. Everything else in the volume then belongs to that restore and may be deleted.
+ * The marker file that exists while a restore is in progress. Everything else in the volume then belongs to that
+ * restore and may be deleted.
  */
 const RESTORING_FILE = "restoring.json";
 const SNAPSHOT_FILE = "restoring.db";
@@ -67,7 +68,7 @@ export class RestoreVolume {
     return marker?.clusterUid === clusterUid && marker.key === key ? marker : undefined;
   }
 
-  /** Marks the volume's contents as belonging to this restore, and removes the partial data of an earlier one. */
+  /** Marks the volume's contents as belonging to this restore, and removes the partial data of an earlier restore. */
   async begin(): Promise<void> {
     await makeDurableFolder(this.#disk, this.#root);
     await this.#writeAtomically(RESTORING_FILE, "{}\n");

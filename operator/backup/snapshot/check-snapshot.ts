@@ -13,7 +13,7 @@ export interface ExpectedSnapshot {
   readonly sha256?: string | undefined;
   /** The age recipient that a stored snapshot is encrypted for, according to its manifest. */
   readonly encryptedFor?: string | undefined;
-  /** Each value that is set must match the snapshot's. */
+  /** The expected revisions, hashes and versions. Each value that is set must match the snapshot's. */
   readonly summary?: Partial<SnapshotSummary> | undefined;
   /** An unencrypted copy whose content has been checked. A snapshot with the same SHA-256 need not be checked again. */
   readonly verifiedCopy?: Pick<CheckedSnapshot, "sha256" | "summary">;

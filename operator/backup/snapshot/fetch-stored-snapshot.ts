@@ -49,8 +49,9 @@ export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<
 }
 
 /**
- * Downloads a snapshot, checks its SHA-256 and decrypts it, as the first half of `fetchStoredSnapshot`. This is enough
- * when a manifest provides the checksum, because that content has already been checked.
+ * Downloads a snapshot, checks its SHA-256, and decrypts it if necessary. Unlike `fetchStoredSnapshot`, it does not
+ * check the content. That is enough if the checksum comes from a manifest, because the content was checked before the
+ * manifest was written.
  */
 export async function fetchDecrypted(
   options: FetchStoredOptions,

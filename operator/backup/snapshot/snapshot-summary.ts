@@ -26,7 +26,7 @@ export interface SnapshotSummary {
   readonly authRevision: number;
   /** The size of the database, without the file's trailing hash. */
   readonly databaseBytes: number;
-  /** Empty in files from etcd releases before 3.6. */
+  /** The version of the storage schema. Empty in files from etcd releases before 3.6. */
   readonly storageVersion: string;
   readonly raftTerm: number;
   readonly raftIndex: number;
@@ -91,7 +91,10 @@ function decodeCounter(bytes: Uint8Array | undefined): number {
   return bytes?.length === 8 ? Number(Buffer.from(bytes).readBigUInt64BE()) : 0;
 }
 
-/** Reads all buckets in order. It computes their hash, and records the key history that HashKV needs in advance. */
+/**
+ * Reads all buckets in order and computes their hash. It also fills `history`, which must be complete before HashKV can
+ * be computed.
+ */
 async function scanBuckets(reader: BboltReader, file: DiskFile, history: KeyHistory) {
   let [statusHash, lastRevision, authRevision] = [0, 0, 0];
   for (const bucket of await reader.buckets()) {
@@ -118,8 +121,8 @@ async function computeHashKv(
 ): Promise<number> {
   const { compactRevision } = history;
   const hasKeysToKeep = compactRevision >= 0 && (await hasLiveKey(reader, file, history));
-  // The loop below skips the rows that a compaction would delete. With an empty keep set, HashKv does not filter them
-  // itself.
+  // The loop below skips the rows that a compaction would delete. `HashKv` is therefore given an empty set of revisions
+  // to keep, which turns off its own filtering.
   const hash = new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
   for await (const rows of reader.rows("key")) {
     for (const [key, value] of rows) {
@@ -130,7 +133,7 @@ async function computeHashKv(
   return hash.result().hash;
 }
 
-/** Checks whether any key exists at the latest revision. The first row nearly always settles this. */
+/** Checks whether any key exists at the latest revision. The scan nearly always stops at the first row. */
 async function hasLiveKey(reader: BboltReader, file: DiskFile, history: KeyHistory): Promise<boolean> {
   if (history.changed.countLive() > 0) return true;
   for await (const rows of reader.rows("key"))
@@ -155,8 +158,8 @@ class KeyHistory {
   }
 
   /**
-   * Records a row of the `key` bucket. Call it for each row in order. If there has been no compaction, all rows count
-   * and nothing needs to be tracked.
+   * Records a row of the `key` bucket. Call it for each row in order. If there has been no compaction, every row is
+   * included in the hash and nothing needs to be tracked.
    */
   record(revision: RevisionKey, value: Uint8Array): void {
     if (this.compactRevision < 0 || revision.main <= this.#finishedCompactRevision) return;
@@ -164,8 +167,8 @@ class KeyHistory {
   }
 
   /**
-   * Checks whether a row counts toward HashKV. A row up to the compaction revision counts only if it would survive a
-   * compaction at the latest revision. Callers never pass a row that is newer than the latest revision.
+   * Checks whether a row is included in HashKV. A row up to the compaction revision is included only if it would
+   * survive a compaction at the latest revision. Callers never pass a row that is newer than the latest revision.
    */
   isIncludedInHash(revision: RevisionKey, value: Uint8Array): boolean {
     return revision.main > this.compactRevision || this.isLive(revision, value);

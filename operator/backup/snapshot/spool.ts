@@ -1,12 +1,13 @@
 import { createHash, type Hash } from "node:crypto";
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 
-/** Chunks arrive in sizes of about 32 KiB, and are batched into writes of this size. */
+/** The size of the batches in which data is written. The incoming chunks have only about 32 KiB each. */
 const WRITE_BYTES = 1024 * 1024;
 
 /**
- * Writes a stream to a new file and computes its SHA-256. A snapshot is spooled before it is uploaded, so that a slow
- * store does not keep the member busy, a part can be resent, and a corrupt snapshot never reaches the store.
+ * Writes (spools) a stream to a new file and computes its SHA-256. A snapshot is spooled before it is uploaded for
+ * three reasons: a slow store does not keep the member busy, a part of the upload can be resent, and a corrupt snapshot
+ * never reaches the store.
  */
 export async function spool(
   disk: Disk,
@@ -19,7 +20,8 @@ export async function spool(
 }
 
 /**
- * Writes a stream to a new file, and adds it to `hash` if one is given. The next chunks are produced during each write.
+ * Writes a stream to a new file, and adds its bytes to `hash` if that is given. It keeps reading the stream while a
+ * write is in progress.
  */
 export async function writeChunks(
   disk: Disk,
@@ -36,7 +38,7 @@ export async function writeChunks(
     const flush = async (): Promise<void> => {
       await pendingWrite;
       pendingWrite = file.write(buffered, sizeBytes);
-      // The next await reports a failure.
+      // Avoid an unhandled rejection. The next `await pendingWrite` reports the failure.
       pendingWrite.catch(() => undefined);
       sizeBytes += bufferedBytes;
       [buffered, bufferedBytes] = [[], 0];
@@ -65,8 +67,8 @@ export interface SpooledFile {
 }
 
 /**
- * Spools a database in the format that a member sends, which appends the database's SHA-256. One pass computes both
- * that hash and the file's.
+ * Spools a database in the format that a member sends: the database, followed by its SHA-256. One pass computes both
+ * that hash and the hash of the whole file.
  */
 export function spoolDatabase(disk: Disk, path: string, chunks: AsyncIterable<Uint8Array>): Promise<SpooledFile> {
   const hash = createHash("sha256");

@@ -12,7 +12,10 @@ import type { JobDependencies } from "../job/job-dependencies.ts";
 import type { SnapshotSummary } from "./snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
-/** The description of a log problem must fit into the termination message, along with the rest of the manifest. */
+/**
+ * The maximum length of the description of a problem with the member's log. The description must fit into the
+ * termination message, along with the rest of the manifest.
+ */
 const MAX_LOG_PROBLEM_LENGTH = 300;
 
 /** A checked snapshot file, and its origin. */
@@ -25,9 +28,11 @@ export interface FetchedSnapshot {
 }
 
 /**
- * Creates a snapshot from the volume of a stopped member, without writing to the volume. A failure is attributed to the
- * volume, and a recovery continues without that volume. There are two exceptions, for which a recovery waits: the pod's
- * disk is full, or a newer release wrote the data.
+ * Creates a snapshot from the volume of a stopped member, without writing to the volume.
+ *
+ * Most failures are reported as an empty or unreadable volume, and a recovery from quorum loss then continues without
+ * that volume. Two failures are reported differently, so that the recovery waits instead: the pod's disk is full, or a
+ * newer release wrote the data.
  */
 export async function createVolumeSnapshot(
   root: string,

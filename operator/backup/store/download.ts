@@ -1,13 +1,13 @@
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 
-/** Together, these limit a download's memory to 32 MiB. */
+/** The size of one ranged read. With `RANGES_IN_FLIGHT` reads at a time, a download uses at most 32 MiB of memory. */
 const RANGE_BYTES = 8 * 1024 * 1024;
 const RANGES_IN_FLIGHT = 4;
 
 /**
- * Downloads an object into a new file, several ranges at a time. The store requests a range again if its connection is
- * closed.
+ * Downloads an object into a new file, several ranges at a time. If a connection drops, `store` retries the read of
+ * that range.
  */
 export async function download(
   store: ObjectStore,

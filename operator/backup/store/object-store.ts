@@ -18,11 +18,12 @@ export class StoreError extends Error {
 }
 
 /**
- * A source of bytes that can be reread from any position, so that a part can be resent after its connection is closed.
+ * A source of bytes that can be reread from any position, so that a part of an upload can be resent if its connection
+ * drops.
  */
 export interface ObjectSource {
   readonly size: number;
-  /** Reads exactly `length` bytes. Returns a view of `into`, which must be large enough for them. */
+  /** Reads exactly `length` bytes. The result may be a view of `into`, which must be large enough for them. */
   read(position: number, length: number, into: Uint8Array): Promise<Uint8Array>;
 }
 
@@ -36,7 +37,10 @@ export interface StoredObject {
 export interface ListedObject extends StoredObject {
   /** When it was written, by the store's clock. */
   readonly modifiedMs?: number | undefined;
-  /** Whether it is in an archive tier. A read may still succeed, because S3 keeps the class of a restored object. */
+  /**
+   * Whether the object is in an archive tier (cold storage). A read may still succeed, because S3 keeps the storage
+   * class of an object that has been restored from Glacier.
+   */
   readonly isArchived?: boolean;
 }
 

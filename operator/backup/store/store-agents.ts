@@ -9,7 +9,7 @@ export interface StoreNetwork {
 }
 
 export interface StoreProxy {
-  /** May hold a user name and a password, so it is never logged. */
+  /** The proxy's URL. It may hold a user name and a password, so it is never logged. */
   readonly url: string;
   /** Hosts to reach directly, as NO_PROXY lists them. */
   readonly noProxy: string;

@@ -2,12 +2,15 @@ import type { ObjectSource } from "./object-store.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /**
- * S3 rejects smaller parts, except for the last one, and uploads with more parts than this. Azure's limits are less
- * strict.
+ * S3's limits for a multipart upload: the minimum size of every part except the last, and the maximum number of parts.
+ * Azure's limits are less strict.
  */
 const MIN_PART_BYTES = 5 * MEBIBYTE;
 const MAX_PARTS = 10_000;
-/** Together they limit an upload's memory to 32 MiB. */
+/**
+ * The default part size. With `PARTS_IN_FLIGHT` parts at a time, an upload holds 32 MiB in memory, unless a very large
+ * object needs larger parts.
+ */
 const PART_BYTES = 8 * MEBIBYTE;
 const PARTS_IN_FLIGHT = 4;
 
@@ -40,7 +43,10 @@ export class UploadParts {
     this.count = Math.max(1, Math.ceil(source.size / this.#partBytes));
   }
 
-  /** Sends several parts at a time, and returns the results in the parts' order. The first failure ends the upload. */
+  /**
+   * Sends several parts at a time, and returns the results in the parts' order. After a failure, no further parts are
+   * started and the error is thrown.
+   */
   async send<T>(sendPart: (part: Part) => Promise<T>, log: (line: string) => void): Promise<readonly T[]> {
     const results: T[] = [];
     const progress = { next: 0, hasFailed: false };
@@ -59,7 +65,7 @@ export class UploadParts {
         throw error;
       }),
     );
-    // No worker may still be sending when the caller aborts the upload.
+    // Wait for all workers, so that none is still sending when the caller aborts the upload.
     const outcomes = await Promise.allSettled(workers);
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     return results;

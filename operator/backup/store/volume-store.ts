@@ -142,8 +142,8 @@ export class VolumeStore implements ObjectStore {
   }
 
   /**
-   * Returns the path for a key, and rejects a key that could lead outside the folder. Generated keys never do, but a
-   * key that a user typed might.
+   * Returns the path for a key, and rejects a key that could point outside the root folder. Generated keys are always
+   * safe, but a key that a user typed may not be.
    */
   #path(key: string): string {
     const segments = key.split("/");

@@ -11,7 +11,10 @@ import { LABELS } from "../../types/names.ts";
  * in this file let controllers find the backups, schedules, restores and Jobs that relate to an object.
  */
 export const BY_CLUSTER_REF = "clusterRef";
-/** The index of the objects that belong to a backup or restore it, keyed by the backup's `namespace/name`. */
+/**
+ * The index of the objects that refer to a backup (its Jobs, their pods, and restores), keyed by the backup's
+ * `namespace/name`.
+ */
 export const BY_BACKUP = "backup";
 /** The index of the backups that a schedule has created, keyed by the schedule's `namespace/name`. */
 export const BY_SCHEDULE = "schedule";

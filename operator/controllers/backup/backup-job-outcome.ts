@@ -39,9 +39,9 @@ const RESOURCE_LIMIT_ERROR =
   /quota: .*\b(cpu|memory|ephemeral-storage)\b|(usage|limit to request ratio) per (Container|Pod)/;
 
 /**
- * Derives the outcome of a backup or restore Job from the Job and its pods, with the message of the last pod that
- * failed. A failure that only a person can fix is final at once, even if the Job has retries left. `refusal` is the
- * reason why the Job cannot create a pod.
+ * Derives the outcome of a backup or restore Job from the Job and its pods. A failed outcome includes the message of a
+ * failed pod, if there is one. A failure that needs manual intervention is final immediately, even if the Job has
+ * retries left. `refusal` is the reason why the Job cannot create a pod.
  */
 export function jobOutcome(
   job: StoredJob | undefined,
@@ -136,7 +136,7 @@ function runningOutcome(
 ): JobOutcome {
   const creationProblem = refusal === undefined ? undefined : podCreationProblem(metadata.name, refusal);
   const problem = attempts.findLast((attempt) => attempt.problem !== undefined)?.problem ?? creationProblem;
-  // An evicted pod leaves no trace, so the age of the Job does not tell how long it has been without one.
+  // An evicted pod leaves no trace, so the Job's age does not show how long the Job has been without a pod.
   if (attempts.length === 0 && !creationProblem) return { kind: "Running" };
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
   const changedMs = Math.max(createdMs, ...attempts.map((attempt) => attempt.changedMs));
@@ -148,13 +148,14 @@ function runningOutcome(
     return { kind: "Failed", endedMs: nowMs, isTerminal: false, reason, message };
   }
   const isRunning = attempts.some((attempt) => attempt.isRunning);
-  // If every pod has terminated, Kubernetes is about to create another, perhaps to replace an evicted one that is gone.
+  // If every pod has terminated, do not time out. Kubernetes is about to create another pod, perhaps to replace one
+  // that was evicted and no longer exists.
   const hasPendingPod = attempts.some((attempt) => attempt.isPending);
   if (hasStarted && !isRunning && (hasPendingPod || creationProblem) && nowMs - changedMs >= START_TIMEOUT_MS) {
     const timeoutMessage = `no pod of the Job ${metadata.name} has run for ${String(START_TIMEOUT_MS / 60_000)} minutes`;
     const message = problem ? `${timeoutMessage}: ${problem.message}` : timeoutMessage;
-    // Do not use the reason of a pod that cannot start. It would report a volume as unreachable although an earlier pod
-    // reached it.
+    // Do not take the reason from a pod that cannot start. That reason would report a volume as unreachable although an
+    // earlier pod could access it.
     const reason = attempts.findLast((attempt) => attempt.hasStarted)?.problem?.reason ?? "DeadlineExceeded";
     return { kind: "Failed", endedMs: nowMs, isTerminal: false, reason, message };
   }
@@ -169,21 +170,24 @@ function podCreationProblem(job: string, refusal: string): JobProblem {
   return { reason: "FailedCreate", message: `the Job ${job} cannot create a pod: ${refusal}${remedy}` };
 }
 
-/** One pod of a Job. */
+/** One attempt of a Job, which is one pod. */
 interface Attempt {
   readonly createdMs: number;
-  /** When the pod was created or deleted, or when one of its containers last finished. */
+  /** The time of the pod's latest change: its creation, its deletion, or the exit of one of its containers. */
   readonly changedMs: number;
   readonly hasStarted: boolean;
   readonly isRunning: boolean;
-  /** Whether the work has not finished yet. */
+  /** Whether the pod has not failed and its work container has not exited yet. */
   readonly isPending: boolean;
   readonly result: JobResult | undefined;
   readonly problem: JobProblem | undefined;
   readonly endedMs: number | undefined;
-  /** Names of the injected containers. Kubernetes itself stops native sidecars, which are init containers. */
+  /**
+   * The names of the injected containers. Native sidecars are not included: they are init containers, which Kubernetes
+   * stops itself.
+   */
   readonly sidecars: readonly string[];
-  /** The sidecar that keeps the pod running after the work has ended. */
+  /** The name of the sidecar that keeps the pod running after the work container has exited. */
   readonly blockingSidecar: string | undefined;
 }
 
@@ -232,8 +236,8 @@ function resultProblem({ code, message }: { readonly code: string; readonly mess
 }
 
 /**
- * Returns the state of the container that does the work. Until the operator's init containers have succeeded, returns
- * that of the first one that has not.
+ * Returns the state of the container that does the Job's work. If one of the operator's init containers has not
+ * succeeded yet, returns the state of the first such container instead.
  */
 function workContainerState({ status }: StoredPod): ContainerState | undefined {
   const unfinished = [FETCH_CONTAINER, ARCHIVE_CONTAINER]

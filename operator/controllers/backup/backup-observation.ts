@@ -18,15 +18,15 @@ import { observeJob } from "../observe-job.ts";
 import { isOwnerless } from "../own-object.ts";
 
 /**
- * The start timeout of a Job that backs up a volume. The cluster is down meanwhile, but Kubernetes needs six minutes to
- * detach a volume from a lost node.
+ * The start timeout of a Job that backs up a member's volume. It is short because the cluster is down in the meantime,
+ * but it exceeds the six minutes that Kubernetes needs to detach a volume from a lost node.
  */
 const VOLUME_START_TIMEOUT_MS = 600_000;
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
 
-/** Builds the observation that `backupStep` decides on, from the informer caches. */
+/** Collects the state from which `backupStep` chooses the next step, mostly from the informer caches. */
 export async function observeBackup(
   dependencies: ObserverDependencies,
   backup: EtcdBackup,
@@ -62,7 +62,7 @@ function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, m
   return { member, claim, hasPod: pods.some((entry) => entry.ordinal === ordinal) };
 }
 
-/** Builds the observation that `deletionStep` decides on. */
+/** Collects the state from which `deletionStep` chooses the next step for a backup that is being deleted. */
 export async function observeDeletion(
   dependencies: ObserverDependencies,
   backup: EtcdBackup,
@@ -96,7 +96,7 @@ async function isOrphaning(
 ): Promise<boolean> {
   if (metadata.finalizers?.includes(FINALIZERS.orphan) === true) return true;
   const key = { namespace: metadata.namespace, name: backupJobName(metadata.name, "upload") };
-  // The cache may still show the owner.
+  // Read the Job from the API server, because the cached Job may still have its owner reference.
   const job = informers.jobs.get(keyText(key)) && (await client.find(jobKind, key));
   return job !== undefined && isOwnerless(spec.clusterRef.name, job);
 }
@@ -120,7 +120,7 @@ export function findBackupJob(
   return job && isJobOf(job, backup) ? job : undefined;
 }
 
-/** Whether a Job belongs to that backup. */
+/** Checks whether a Job belongs to the given backup. */
 export function isJobOf(job: StoredJob, { metadata: { uid } }: EtcdBackup): boolean {
   return job.metadata.ownerReferences?.some((owner) => owner.uid === uid) ?? false;
 }

@@ -4,7 +4,7 @@ import { backupOutcome } from "../../plan/backup/finished-backup.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 
-/** The work queues that changes to backups, schedules, stores and restores feed. */
+/** The work queues that receive keys when backups, schedules, stores or restores change. */
 export interface BackupQueues {
   readonly clusters: WorkQueue;
   readonly backups: WorkQueue;

@@ -37,8 +37,8 @@ async function execute(
       return undefined;
     case "CreateJob":
       try {
-        // A backup that stored nothing may share its key with an earlier backup of the same name, whose snapshot must
-        // be kept.
+        // A backup that stored nothing may have the same snapshot key as an earlier backup of the same name. The
+        // earlier backup's snapshot must be kept, so the Job checks the snapshot's owner.
         const ownerCheck = backup.status?.sha256 === undefined && { backupUid: backup.metadata.uid };
         await createBackupJob(dependencies, backup, { purpose: "delete", key: step.key, ...ownerCheck });
       } catch (error) {

@@ -7,7 +7,10 @@ import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { BY_CLUSTER_REF } from "./backup-indexes.ts";
 
-/** Computes the values of the metrics about a cluster's backups, archive and rehearsals. */
+/**
+ * Computes the metric values for a cluster's backups, its archive (the stored log of its changes) and its rehearsals
+ * (test restores of a backup).
+ */
 export function backupSample(
   lastBackup: LastBackup | undefined,
   schedules: readonly EtcdBackupSchedule[],
@@ -33,8 +36,8 @@ export function backupSample(
 }
 
 /**
- * Returns one sample for each name under which schedules back up an external etcd. An EtcdCluster with that name keeps
- * its own series.
+ * Returns one metric sample for each external etcd that schedules back up, labeled with the name in their `clusterRef`.
+ * A name that an EtcdCluster has is skipped, because that cluster reports its own series.
  */
 export function externalSamples({ informers }: Pick<ControllerDependencies, "informers">): readonly LabelledSample[] {
   const external = informers.schedules.list().filter(({ spec }) => spec.external);

@@ -156,7 +156,7 @@ export class EtcdBackupController {
   }
 
   /**
-   * Reports an unreadable volume as an event on the cluster. A user who follows a recovery watches the cluster, not its
+   * Reports an unreadable volume as an event on the cluster. During a recovery, users watch the cluster and not its
    * backups.
    */
   #reportOnCluster({ metadata: { name, namespace }, spec }: EtcdBackup, cause: string): void {

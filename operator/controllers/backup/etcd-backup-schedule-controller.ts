@@ -24,12 +24,16 @@ import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
 
-/** How often the archiver is polled. Changes to its state cause no watch event. */
+/**
+ * How often the archiver is polled, while it is archiving and at other times. Changes to its state cause no watch
+ * event.
+ */
 const ARCHIVER_POLL_MS = { archiving: 15_000, otherwise: 5000 } as const;
 
 /**
- * Reconciles EtcdBackupSchedules: creates an EtcdBackup when one is due, one at a time, deletes the backups that
- * exceed the retention policy, and runs the archiver and the rehearsals.
+ * Reconciles EtcdBackupSchedules. It creates an EtcdBackup when one is due, one at a time, and deletes the backups that
+ * exceed the retention policy. It also runs the archiver, which copies the cluster's changes to the backup store, and
+ * the rehearsals, which are test restores of a backup.
  */
 export class EtcdBackupScheduleController {
   readonly #dependencies: ControllerDependencies;
@@ -95,7 +99,8 @@ export class EtcdBackupScheduleController {
   async #enforceRetention(schedule: EtcdBackupSchedule, observed: ObservedSchedule): Promise<void> {
     const retention = retentionPolicy(schedule);
     if (!retention || expiredBackups(observed.finishedBackups, retention, observed.nowMs).length === 0) return;
-    // A deletion cannot be undone, and a restore or a rehearsal may have begun since the observation.
+    // Observe again, because a deletion cannot be undone and a restore or a rehearsal may have begun since the first
+    // observation.
     const { finishedBackups, backups, nowMs } = observeSchedule(this.#dependencies, schedule);
     const byName = new Map(backups.map((backup) => [backup.metadata.name, backup]));
     const { client } = this.#dependencies;

@@ -6,8 +6,8 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { externalSecret } from "../external-secret.ts";
 
 /**
- * Returns the source of a backup with `spec.external`. It reads the Secrets only while the backup's Job has yet to be
- * created.
+ * Returns the source of a backup of an external etcd (`spec.external`), or the reason why its Secrets cannot be used.
+ * It reads the Secrets only while the backup is pending.
  */
 export async function externalSource(
   dependencies: Pick<ControllerDependencies, "client">,

@@ -19,8 +19,10 @@ import { isRefusal } from "../step-refusal.ts";
 const STATE_TIMEOUT_MS = 3000;
 
 /**
- * Creates, updates or deletes a schedule's archiver, and fetches its state. Returns undefined if the schedule has no
- * archive. Deployments have no informer, so an operator without permission for them still runs everything else.
+ * Creates, updates or deletes a schedule's archiver, and fetches its state. The archiver is a Deployment that
+ * continuously copies the cluster's changes to the backup store. Returns undefined if the schedule has no archive.
+ *
+ * Deployments have no informer, so an operator without permission for them still runs everything else.
  */
 export async function reconcileArchiver(
   dependencies: ControllerDependencies,
@@ -58,7 +60,7 @@ export async function reconcileArchiver(
 }
 
 /**
- * Reports the archiver as waiting for a restore. The members are stopped on purpose, so it is expected that it cannot
+ * Reports the archiver as waiting for a restore. The members are stopped on purpose, so the archiver is not expected to
  * reach them.
  */
 function withRestoringReason(archiver: ObservedArchiver, { cluster }: ArchiverInputs): ObservedArchiver {
@@ -76,8 +78,8 @@ async function removeArchiver({ client }: ControllerDependencies, schedule: Etcd
 }
 
 /**
- * Returns a problem if the store uses a PVC that is not ReadWriteMany. The archiver would hold such a volume, and
- * backup Jobs on other nodes would wait for it forever.
+ * Returns a problem if the store uses a PVC that is missing or is not ReadWriteMany. The archiver would keep such a
+ * volume attached to its node, and backup Jobs on other nodes would wait for the volume forever.
  */
 async function checkVolumeIsShared(
   { client }: ControllerDependencies,

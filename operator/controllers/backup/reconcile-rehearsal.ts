@@ -32,7 +32,10 @@ const JOB_POLL_MS = 3000;
 /** The retry interval while a problem keeps a due rehearsal from starting. */
 const OBSTACLE_POLL_MS = 30_000;
 
-/** The report for the schedule's status, and the delay before the next reconcile. */
+/**
+ * The result of reconciling a rehearsal (a test restore of a backup): the report for the schedule's status, and the
+ * delay before the next reconcile.
+ */
 export interface RehearsalResult {
   readonly report?: RehearsalReport;
   readonly requeueAfterMs: number;
@@ -40,7 +43,10 @@ export interface RehearsalResult {
   readonly startedBackupName?: string | undefined;
 }
 
-/** Starts a schedule's rehearsal when it is due, and reports its result. The Job is deleted once the status has that result. */
+/**
+ * Starts a schedule's rehearsal when it is due, and reports its result. A rehearsal restores a backup in a throwaway
+ * Job, to prove that the backup is usable. The Job is deleted once the status records its result.
+ */
 export async function reconcileRehearsal(
   dependencies: ControllerDependencies,
   observed: ObservedSchedule,
@@ -99,7 +105,7 @@ export async function reconcileRehearsal(
 
 const SUSPENDED: JobProblem = { reason: "Suspended", message: "spec.suspend is true" };
 
-/** Creates the Job, or returns why it cannot. */
+/** Creates the rehearsal's Job. Returns the problem if the Job cannot be created. */
 async function startRehearsal(
   dependencies: ControllerDependencies,
   observed: ObservedSchedule,

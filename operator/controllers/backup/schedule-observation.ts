@@ -52,8 +52,8 @@ export function observeSchedule(dependencies: ControllerDependencies, schedule: 
 }
 
 /**
- * Adds what a reconcile has started to its observation, so that the status shows it. `created` are the new backups, and
- * `rehearsing` names the backup of a new rehearsal.
+ * Adds the work that a reconcile has started to its observation, so that the status shows that work. `created` holds
+ * the new backups. `backupInRehearsal` names the backup for which a rehearsal (a test restore) was started.
  */
 export function withStartedWork(
   observed: ObservedSchedule,
@@ -61,7 +61,8 @@ export function withStartedWork(
   backupInRehearsal: string | undefined,
 ): ObservedSchedule {
   const { schedule } = observed;
-  // A backup whose name was already taken may be known, or may belong to something else.
+  // If a backup's name was already taken, `created` holds the existing backup. That backup may already be in the
+  // observation, or may belong to another schedule or cluster.
   const added = created.filter(
     ({ metadata, spec }) =>
       metadata.labels?.[LABELS.schedule] === schedule.metadata.name &&
@@ -101,7 +102,7 @@ function computeTimes(
   const nextMs = status?.nextScheduleTime === undefined ? undefined : Date.parse(status.nextScheduleTime);
   const times = scheduleTimes(spec, scheduleCursorMs({ nowMs, createdMs, statusWritten, nextMs }), nowMs);
   if (times.kind === "Invalid" || !isImmediate) return times;
-  // The immediate backup is named after the schedule's creation time, so every reconcile arrives at the same backup.
+  // The immediate backup is named after the schedule's creation time, so every reconcile computes the same name.
   return { ...times, dueMs: [createdMs, ...times.dueMs] };
 }
 
@@ -122,8 +123,8 @@ function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
 }
 
 /**
- * Returns the stores in which a rebuild from the archive is in progress. It may start from any backup of its cluster in
- * that store.
+ * Returns the names of the stores in which a backup is being rebuilt from the archive of changes (`spec.fromArchive`).
+ * A rebuild may start from any backup of its cluster in that store.
  */
 function storesUsedByRebuilds(
   { informers }: ControllerDependencies,

@@ -15,9 +15,9 @@ type Caches = Pick<ControllerDependencies, "informers">;
 type Claims = Pick<ClusterObjects, "claims">;
 
 /**
- * Computes the annotations that each of the cluster's claims should carry: the TLS mode, the release, the CA and the
- * completed restores, which a later EtcdCluster reads when it adopts the claims. A cluster records nothing until it has
- * data.
+ * Computes the record that each of the cluster's claims (PVCs) should carry as annotations. It includes the TLS mode,
+ * the etcd release, a digest of the CA and the completed restores. A later EtcdCluster reads the record when it adopts
+ * the claims. A cluster records nothing until it has data.
  */
 export function desiredClaimRecords(
   dependencies: Caches,
@@ -48,8 +48,8 @@ export function adoptedRecord({ metadata, spec }: EtcdCluster, objects: Claims):
 }
 
 /**
- * Returns a notice of what an adoption changes for clients. It can be derived from the claims only until they are
- * adopted. After that, the notice stays unchanged until `spec.bootstrap.adopt` is removed.
+ * Returns a notice that explains how adopting a deleted cluster's claims affects clients. The notice can be derived
+ * from the claims only until they are adopted. After that, it stays unchanged until `spec.bootstrap.adopt` is removed.
  */
 export function adoptionNotice(dependencies: Caches, cluster: EtcdCluster, objects: Claims): string | undefined {
   const { metadata, spec, status } = cluster;

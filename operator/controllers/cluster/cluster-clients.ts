@@ -24,8 +24,8 @@ export function clusterPeers(
 }
 
 /**
- * Caches one identity for each version of a Secret in the informer. Clients reuse the TLS state that they have built
- * from an identity.
+ * The operator's parsed TLS identity (its certificate, key and CA) for each version of a Secret in the informer. It is
+ * cached because clients reuse the TLS state that they have built from an identity.
  */
 const identities = new WeakMap<StoredSecret, MemberTls | undefined>();
 

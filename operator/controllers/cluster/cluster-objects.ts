@@ -152,8 +152,8 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
 }
 
 /**
- * Returns the size of the smallest volume. A pending claim does not count, because it may be granted more than it
- * requests.
+ * Returns the size of the smallest volume, or the desired size if there is no volume yet. A pending claim does not
+ * count, because its volume may turn out larger than requested.
  */
 export function smallestVolumeBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): number {
   const sizes = claims.flatMap(({ claim: { spec, status } }) => {

@@ -38,9 +38,9 @@ export interface DesiredInputs {
 }
 
 /**
- * Computes every object that a cluster should have now. It gathers the inputs of `buildClusterObjects` from the caches, and
- * adds the pods' serving labels and the claims' annotations. The StatefulSet keeps its current replica count, which the
- * plan decides, and its immutable fields.
+ * Computes every object that a cluster should currently have. It gathers the inputs of `buildClusterObjects` from the
+ * caches. It adds the claims' annotations, and the pod labels by which the client Service selects members. The
+ * StatefulSet keeps its immutable fields and its current replica count, which the planner changes in a separate step.
  */
 export function desiredObjects(
   dependencies: ControllerDependencies,
@@ -103,7 +103,8 @@ function areMetricsOpen({ informers }: ControllerDependencies, cluster: EtcdClus
     informers.networkPolicies.get(keyText({ name: memberObjectName(name), namespace })),
   );
   if (policy?.metadata.annotations?.[ANNOTATIONS.metricsClosed] !== undefined) return false;
-  // The client library's types call this field `_from`, so the check below uses `in`.
+  // The API calls a rule's sources `from`, but the client library's types call them `_from`. The check below therefore
+  // uses `in`.
   const rules = policy?.spec?.ingress ?? [];
   return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
 }

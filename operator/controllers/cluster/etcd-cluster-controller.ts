@@ -30,7 +30,7 @@ import { StepTracker } from "./step-tracker.ts";
 
 /** The delay before the reconcile that follows a step. A step's changes outside Kubernetes cause no watch event. */
 const AFTER_STEP_MS = 50;
-/** The delay after a step that was attempted and is not possible yet. */
+/** The delay before retrying a step that was attempted but is not possible yet. */
 const STEP_RETRY_MS = 1000;
 /** The longest interval between reconciles. A member can become unhealthy without any change in Kubernetes. */
 const MAX_REQUEUE_MS = 10_000;
@@ -162,8 +162,8 @@ export class EtcdClusterController {
   }
 
   /**
-   * Remembers a refused step and reports it if it is new. The next reconcile shows the refusal in the status, and
-   * continues with the steps that do not depend on it.
+   * Records a step that the API server refused, and reports the refusal if it is new. The next reconcile shows the
+   * refusal in the status, and continues with the steps that do not depend on the refused one.
    */
   #reportRefusal(cluster: EtcdCluster, decision: Decision, refusal: RefusalDetails): void {
     const isNew = this.#refusals.record(cluster, decision.step, refusal, this.#dependencies.clock.unixMs());

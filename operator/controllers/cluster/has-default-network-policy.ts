@@ -7,9 +7,12 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { hasObject } from "./object-names.ts";
 
 /**
- * Checks whether a cluster's members get a NetworkPolicy if the spec leaves that unset. New clusters do, and a cluster
- * that has had a policy keeps it. Other clusters do not, so that an operator upgrade cuts off none of their clients. An
- * existing policy counts as well as `status.restricted`, because an older release may have dropped that field.
+ * Checks whether a cluster's members get a NetworkPolicy when the spec does not configure one. New clusters get a
+ * policy, and a cluster that has had a policy keeps it. Other clusters get none, so that an operator upgrade does not
+ * cut off their clients.
+ *
+ * Both `status.restricted` and an existing policy show that a cluster has had one, because an older release may have
+ * dropped that field.
  */
 export function hasDefaultNetworkPolicy(
   { informers }: ControllerDependencies,
@@ -18,8 +21,8 @@ export function hasDefaultNetworkPolicy(
   claims: ClusterObjects["claims"] = [],
 ): boolean {
   const { metadata, status } = cluster;
-  // A cluster never bootstraps while the claims of a deleted one exist. It will adopt them, and inherit that cluster's
-  // clients.
+  // A cluster never bootstraps while the claims of a deleted cluster exist. It will adopt those claims and inherit the
+  // deleted cluster's clients, so the setting recorded on the claims applies.
   const retainedClaims = claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
   const isNew = set === undefined && !wasBootstrapped(cluster) && readRecord(retainedClaims).isRestricted !== false;
   return (

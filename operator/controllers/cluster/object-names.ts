@@ -14,8 +14,8 @@ export interface ObjectNames {
 }
 
 /**
- * Chooses the names of a cluster's ServiceAccount and PodDisruptionBudget. If they already exist under the cluster's
- * own name, as older releases create them, that name is kept: changing the account would restart the pods.
+ * Chooses the names of a cluster's ServiceAccount and PodDisruptionBudget. Older releases name them after the cluster
+ * itself. If they exist under that name, it is kept, because changing the ServiceAccount would restart the pods.
  */
 export function objectNames(
   { informers }: ControllerDependencies,

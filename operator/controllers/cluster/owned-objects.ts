@@ -45,8 +45,8 @@ export function observeOwnedObject(
 }
 
 /**
- * How many pods may be created while this certificate is missing. A new cluster also waits for the certificates of its
- * Jobs and applications. A cluster that has data does not, because running its pods matters more.
+ * Returns how many pods may be created while this certificate is missing. A new cluster also waits for the certificates
+ * of its Jobs and applications. A cluster that has data does not, because running its pods matters more.
  */
 function podsWithoutCertificate(
   cluster: EtcdCluster,
@@ -72,7 +72,8 @@ function objectState(
   const { kind, informer } = cacheFor(dependencies, desiredObject);
   const live = ownObject(cluster, informer.get(keyText(objectKey(cluster, desiredObject))));
   if (!desiredObject.object) return obsoleteObjectState(live);
-  // A StatefulSet that has vanished during the observation would come back with its old claim template.
+  // Do not report a StatefulSet that has vanished during the observation as missing. It would be re-created with its
+  // old claim template.
   if (!live) return desiredObject.kind === "StatefulSet" ? "AsWanted" : "Missing";
   // A terminating object needs no step: it must disappear before it can be re-created.
   if (live.metadata.deletionTimestamp !== undefined || dependencies.applier.isApplied(kind, desiredObject.object, live))
@@ -81,8 +82,8 @@ function objectState(
 }
 
 /**
- * The state of an object that should not exist. A terminating one is waiting for another controller's finalizer, and
- * needs no step: deleting it in every reconcile would starve all other steps.
+ * Returns the state of an object that should not exist. A terminating object is waiting for another controller's
+ * finalizer, and needs no step. Deleting it in every reconcile would starve all other steps.
  */
 function obsoleteObjectState(live: KubeObject | undefined): ClusterObject["state"] {
   return live && live.metadata.deletionTimestamp === undefined ? "Unwanted" : "AsWanted";

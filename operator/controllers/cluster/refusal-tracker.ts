@@ -8,14 +8,16 @@ const RETRY_MIN_MS = 2_000;
 /** The maximum backoff. It limits how long the status can report a refusal whose cause has been fixed. */
 const RETRY_MAX_MS = 40_000;
 /**
- * A refusal expires if its step has not been retried this long after its retry time, because the plan does not need
- * that step.
+ * How long after its retry time a refusal expires. If the step has not been retried by then, the planner does not need
+ * it.
  */
 const EXPIRY_MS = 20_000;
 
 interface TrackedRefusal extends Refusal {
   readonly attempts: number;
-  /** The generation of the spec when the step was refused. A new generation is retried at once. */
+  /**
+   * The generation of the spec when the step was refused. If the generation changes, the step is retried immediately.
+   */
   readonly generation: number;
 }
 
@@ -27,8 +29,8 @@ export class RefusalTracker {
   readonly #byCluster = new Map<string, ReadonlyMap<string, TrackedRefusal>>();
 
   /**
-   * Returns a cluster's current refusals. It drops those that have expired, and those whose goal `isResolved` reports
-   * as reached.
+   * Returns a cluster's current refusals. It drops the refusals that have expired, and those for which `isResolved`
+   * returns true.
    */
   current(
     { metadata: { uid, generation = 0 } }: EtcdCluster,

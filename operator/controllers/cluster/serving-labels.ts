@@ -4,8 +4,9 @@ import { ANNOTATIONS, LABELS, ordinalOfPod } from "../../types/names.ts";
 import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
 
 /**
- * Computes the pod labels that take members out of the client Service before a scale-down or a renewal removes them.
- * They stay in the Service while no other member is ready. A pod that lacks the label gets it only when the cluster shrinks.
+ * Computes each pod's serving label, by which the client Service selects pods. A member is taken out of the Service
+ * before it is removed, either by a scale-down or to replace its volume. It stays in the Service while none of the
+ * remaining members is ready. A pod that lacks the label gets it only when a member is about to be removed.
  */
 export function desiredServingLabels(
   cluster: EtcdCluster,
@@ -35,7 +36,10 @@ export function desiredServingLabels(
   });
 }
 
-/** Whether the client Service may select by the label: every pod has it, and every new pod will. */
+/**
+ * Checks whether the client Service may select pods by the serving label. That requires the label on the pod template
+ * and on every pod that is not terminating.
+ */
 export function canSelectByServingLabel({ pods, statefulSet }: ClusterObjects): boolean {
   const podMetadata = [
     ...(statefulSet ? [statefulSet.spec?.template.metadata] : []),

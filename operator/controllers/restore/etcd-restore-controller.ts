@@ -116,8 +116,8 @@ export class EtcdRestoreController {
       informers.clusters.remember(await client.create(clusterKind, desired));
     } catch (error) {
       if (isRefusal(error)) return this.#handleClusterRefusal(restore, error, error.fault.kind === "Invalid");
-      // The cluster was created before a crash, or it is foreign. The next reconcile determines which from its
-      // annotation.
+      // Either this restore created the cluster before a crash, or the cluster is unrelated. The next reconcile
+      // determines which from the cluster's annotation.
       if (!isFault(error, "AlreadyExists")) throw error;
       const { namespace, name } = desired.metadata;
       const existing = await client.find(clusterKind, { namespace, name });

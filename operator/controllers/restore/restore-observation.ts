@@ -13,7 +13,7 @@ import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
 import { sourceJobOutcome } from "./source-job.ts";
 
-/** Builds the observation that `restoreStep` decides on, from the informer caches. */
+/** Collects the state from which `restoreStep` chooses the next step, mostly from the informer caches. */
 export async function observeRestore(
   dependencies: ControllerDependencies,
   restore: EtcdRestore,
@@ -55,8 +55,9 @@ export async function observeRestore(
 }
 
 /**
- * Reads the restore annotations of the first member's claim. Returns undefined unless its volume was restored for this
- * incarnation of the cluster.
+ * Reads the restore annotations of the first member's claim. Returns undefined unless its volume was restored for the
+ * cluster's current incarnation. An incarnation lasts from the cluster's creation or an in-place restore until the next
+ * such restore.
  */
 function restoredVolume({ informers }: ControllerDependencies, cluster: EtcdCluster): RestoredVolume | undefined {
   const { name, namespace } = cluster.metadata;

@@ -14,8 +14,8 @@ import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
 
 /**
- * Creates the Job that finds the latest backup in a store. This file manages the two Jobs that inspect an EtcdRestore's
- * source: this one, and the one that checks the snapshot.
+ * Creates the Job that finds the latest backup in a store. It is one of two Jobs that inspect an EtcdRestore's source.
+ * The other, the check Job, verifies the snapshot.
  */
 export async function createFindJob(dependencies: ControllerDependencies, restore: EtcdRestore): Promise<void> {
   const { name = "" } = restore.spec.source.latest?.storeRef ?? {};
@@ -37,8 +37,9 @@ export async function createCheckJob(
 }
 
 /**
- * Returns the first member's claim for the check Job, but only if the cluster is available. An unavailable cluster
- * loses nothing by stopping, and its first claim may be the one that is lost.
+ * Returns the name of the first member's claim, which the snapshot will be restored into, for the check Job. Returns no
+ * name unless the cluster is available. Stopping an unavailable cluster causes no further downtime, and its first claim
+ * may be the one that is lost.
  */
 function targetClaim(
   { informers }: ControllerDependencies,

@@ -7,8 +7,8 @@ import { neededSecretNames } from "./observe-member-secrets.ts";
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
 /**
- * Returns the data of the cluster's leaf certificate Secrets: those of members and clients, but not the CA's. Spare
- * member Secrets are excluded, because the operator does not keep them up to date.
+ * Returns the data of the cluster's leaf certificate Secrets: those of members and clients, but not the CA's. Member
+ * Secrets that no member needs are excluded, because the operator does not keep them up to date.
  */
 export function leafData(dependencies: Caches, cluster: EtcdCluster): readonly SecretData[] {
   const clients = (["Operator", "Backup", "Connection"] as const)
@@ -25,8 +25,9 @@ export function memberData(dependencies: Caches, cluster: EtcdCluster): readonly
 }
 
 /**
- * Returns the data of spare member Secrets, but only while they are the sole record of the members' trusted CAs and
- * host names. A Secret that is being deleted is never used, because its CA may be compromised.
+ * Returns the data of the leftover member Secrets, but only while none of the needed member Secrets exists. They are
+ * then the only record of the members' trusted CAs and host names. A Secret that is being deleted is never used,
+ * because its CA may be compromised.
  */
 export function inheritedData(dependencies: Caches, cluster: EtcdCluster): readonly SecretData[] {
   if (memberData(dependencies, cluster).length > 0) return [];

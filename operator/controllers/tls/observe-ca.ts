@@ -7,7 +7,8 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { leafData } from "./leaf-data.ts";
 
 /**
- * Observes the stage of the cluster's CA rotation, and whether it is time to record that all Secrets trust the new CA.
+ * Observes the stage of the cluster's CA rotation. `isAnnouncementComplete` is true if all Secrets trust the new CA,
+ * and that has not been recorded yet.
  */
 export function observeCa(
   dependencies: Pick<ControllerDependencies, "informers" | "clock">,

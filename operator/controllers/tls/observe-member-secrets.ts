@@ -21,14 +21,14 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
-/** The state of the members' certificate Secrets: which are needed, which are spare, and which pods mount them. */
+/** The state of the members' certificate Secrets: which are needed, which are unused, and which pods mount them. */
 export interface ObservedMemberSecrets {
   readonly needed: MemberSecrets;
   /** The names of the Secrets that exist but are not needed. */
   readonly unused: readonly string[];
   /** The ordinals whose pods already mount a per-member Secret. */
   readonly mounted: readonly number[];
-  /** The layout that new pods mount. */
+  /** The layout that new pods mount: one shared Secret, or one Secret per member. */
   readonly layout: SecretLayout;
   /** Whether all Secrets of that layout exist. */
   readonly allExist: boolean;
@@ -94,9 +94,11 @@ function layoutState(
   { statefulSet, pods, claims }: ClusterObjects,
 ): LayoutState {
   const { metadata, spec, status } = cluster;
-  // A hibernated member has only its claim, and a member that has lost its claim too is still in the status. The
-  // leftovers of a removed member do not count. They outlast the pod, so its Secret would be deleted only after the
-  // cluster was reported as ready.
+  // Count pods, claims and status entries. A hibernated member has only its claim, and a member that has also lost its
+  // claim is still in the status.
+  //
+  // A removed member's terminating claim and its status entry do not count. They outlast the pod, so the member's
+  // Secret would be deleted only after the cluster was reported as ready.
   const retainedClaims = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
   const members = status?.members?.filter(({ id }) => id !== undefined) ?? [];
   const ordinals = [

@@ -43,13 +43,13 @@ export function nextTls(
   const template = templateTls(objects);
   const modes = podModes(cluster, objects);
   const mode = desiredTls(cluster, objects);
-  // Keep TLS until authentication is known to be off. Without a certificate, the operator could not even disable
-  // authentication.
+  // Keep TLS until authentication is known to be disabled. The operator authenticates with its client certificate, so
+  // without TLS it could not even disable authentication.
   const acceptsCertificates = (modes.length > 0 ? modes : [template ?? "Disabled"]).some(
     (podMode) => podMode !== "Disabled",
   );
   const mustKeepTls = mode === "Disabled" && acceptsCertificates && cluster.status?.auth?.enabled !== false;
-  // The operator's certificate is required as well as the members', or the operator could not manage them.
+  // Both the members' certificates and the operator's must exist, or the operator could not manage the members.
   const hasOperatorCertificate = certificateData(dependencies, cluster, "Operator") !== undefined;
   return nextTlsMode(mustKeepTls ? "Optional" : mode, {
     template,

@@ -56,8 +56,8 @@ export function applyCertificate(
 }
 
 /**
- * Returns the hosts in another member's certificate, except for its per-pod names. A new member needs them too, because
- * a node that has lost its member still routes clients to every member.
+ * Returns the hosts in another member's certificate, except for its per-pod names. A new member's certificate needs
+ * them too, because a Kubernetes node on which no member runs anymore still routes clients to every member.
  */
 function commonHosts(dependencies: ControllerDependencies, cluster: EtcdCluster): readonly string[] {
   const otherCertificate = secretCertificate(

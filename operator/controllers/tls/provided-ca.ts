@@ -12,8 +12,8 @@ import { UnfitSecretError } from "./unfit-secret-error.ts";
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
 /**
- * Whether this certificate is a CA that the operator does not generate, because the user provides it or a cert-manager
- * issuer signs it. The functions below validate that CA and copy it for the cluster's own Secret.
+ * Checks whether this certificate is a provided CA, which the operator does not generate. Either the user provides it,
+ * or a cert-manager issuer signs it. The functions below validate that CA and copy it into the cluster's own Secret.
  */
 export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<DesiredCertificate, "purpose">): boolean {
   return purpose === "Authority" && (spec.tls?.authoritySecretRef ?? spec.tls?.issuerRef) !== undefined;

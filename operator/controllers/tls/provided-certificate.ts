@@ -14,7 +14,7 @@ import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
-/** Whether the cluster's own Secret holds a copy of the latest user-provided certificate, and that is still valid. */
+/** Checks whether the latest user-provided certificate is valid, and the cluster's own Secret holds a copy of it. */
 export function isProvidedCertificateCurrent(
   dependencies: Caches,
   cluster: EtcdCluster,
@@ -27,8 +27,8 @@ export function isProvidedCertificateCurrent(
 }
 
 /**
- * Validates a user-provided certificate and returns the data for the cluster's own Secret. Throws if it is missing or
- * unusable. Pods mount only this copy, so a mistake never reaches them.
+ * Validates a user-provided certificate and returns the data for the cluster's own Secret. Throws if the certificate is
+ * missing or unusable. Pods mount only the validated copy, so an invalid certificate never reaches them.
  */
 export function importProvidedCertificate(
   dependencies: Caches,

@@ -9,7 +9,10 @@ import { findOwnedObject } from "../find-owned-object.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
-/** Requests the cluster's CA certificate from cert-manager, and throws until it is in its Secret. Safe to repeat. */
+/**
+ * Requests the cluster's CA certificate from cert-manager. Throws until cert-manager has stored the certificate in its
+ * Secret. The call is safe to repeat.
+ */
 export async function requestCa(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -18,7 +21,7 @@ export async function requestCa(
   const { client, informers } = dependencies;
   const { name, namespace, ownerReferences } = request.metadata;
   const secret = await client.find(secretKind, { namespace, name });
-  // cert-manager would overwrite a foreign Secret with this name.
+  // If an unrelated Secret has this name, cert-manager would overwrite it.
   if (secret && secret.metadata.labels?.[LABELS.authorityOf] !== cluster.metadata.name)
     throw new ForeignObjectError("Secret", name);
   await applyRequest(dependencies, cluster, request);
@@ -28,7 +31,8 @@ export async function requestCa(
       `${kind} ${issuer} has not signed the cluster's CA yet: see kubectl describe certificate ${name}`,
     );
   }
-  // cert-manager leaves its Secrets behind, but this key should be deleted with the cluster.
+  // cert-manager does not delete its Secrets. Add an owner reference, so that the CA's private key is deleted with the
+  // cluster.
   const patch = { metadata: { resourceVersion: secret.metadata.resourceVersion, ownerReferences } };
   const isOwned = (secret.metadata.ownerReferences ?? []).length > 0;
   informers.providedCAs.remember(

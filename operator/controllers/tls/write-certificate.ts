@@ -39,7 +39,8 @@ export async function writeCertificate(
   const { client, informers } = dependencies;
   const { namespace } = cluster.metadata;
   const key = { namespace, name: desired.secret };
-  // An EtcdUser adopts its orphaned Secret automatically. The cluster's own Secrets wait for `spec.bootstrap.adopt`.
+  // An EtcdUser adopts its orphaned Secret automatically. The cluster's own Secrets are adopted only with
+  // `spec.bootstrap.adopt`.
   const isUserSecret = !clusterSecretNames(cluster.metadata.name, MAX_REPLICAS).includes(desired.secret);
   const existing =
     cached ??

@@ -153,8 +153,8 @@ export class EtcdUserController {
   }
 
   /**
-   * Waits until the Secret can be written. A user that is Ready stays so, because its Secret may only be due for
-   * renewal.
+   * Requeues the user until its Secret can be written. A user that is Ready stays Ready, because its Secret may only be
+   * due for renewal.
    */
   async #awaitSecret(user: EtcdUser, message: string): Promise<WorkResult> {
     if (findCondition(user.status?.conditions, "Ready")?.reason === "MakingUser")
@@ -237,8 +237,8 @@ const DRIFT_DESCRIPTIONS = {
 } as const;
 
 /**
- * Returns the key under which a verification stays valid. A new spec or password invalidates it, and so does an
- * in-place restore, which replaces the cluster's users.
+ * Returns the cache key for a successful check that the user in etcd matches its spec. The key changes with the spec or
+ * the password. It also changes after an in-place restore, which replaces the cluster's users.
  */
 function verificationKey(
   dependencies: ControllerDependencies,

@@ -9,7 +9,10 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { accountKey, BY_ACCOUNT, clusterKey } from "./user-indexes.ts";
 import { hasUserSecret } from "./user-secret.ts";
 
-/** Builds the observation that `userStep` decides on from the informer caches, except for the account in etcd. */
+/**
+ * Collects the state from which `userStep` chooses the next step, from the informer caches. The user and role in etcd
+ * are not included.
+ */
 export function observeUser(dependencies: ControllerDependencies, user: EtcdUser): Omit<UserObservation, "account"> {
   const cluster = findUserCluster(dependencies, user);
   const accountOwner = chooseUserOwner(dependencies.informers.users.byIndex(BY_ACCOUNT, accountKey(user)));

@@ -4,8 +4,8 @@ import type { Informers } from "../informers.ts";
 import { BY_ACCOUNT, BY_CLUSTER_OF_USER } from "./user-indexes.ts";
 
 /**
- * Connects the informers to the EtcdUser work queue. An EtcdUser is queued when it changes, and when its Secret, its
- * cluster or another EtcdUser with the same etcd user name does.
+ * Connects the informers to the EtcdUser work queue. An EtcdUser is queued when it, its Secret or its cluster changes.
+ * It is also queued when another EtcdUser with the same etcd user name changes.
  */
 export function feedUserQueue({ users, clusters, secrets }: Informers, queue: Pick<WorkQueue, "add">): void {
   const enqueueUsers = (index: string, value: string): void => {

@@ -14,7 +14,10 @@ import { writeCertificate } from "../tls/write-certificate.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
-/** Whether an EtcdUser's Secret exists, with a certificate that the members trust and that is not due for renewal. */
+/**
+ * Checks whether an EtcdUser's Secret is up to date. It must have the current CA bundle, and a certificate that the
+ * members trust and that is not due for renewal.
+ */
 export function hasUserSecret(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
   const secret = findUserSecret(dependencies, user);
   const caSecret = certificateData(dependencies, cluster, "Authority");
@@ -69,8 +72,8 @@ function findUserSecret({ informers }: Caches, user: EtcdUser): StoredSecret | u
 }
 
 /**
- * Checks whether the members trust the issuer of the Secret's certificate. After a compromise, the cluster gets a new
- * CA that trusts no predecessor.
+ * Checks whether the members trust the issuer of the Secret's certificate. They may not: after a compromise, the
+ * cluster gets a new CA and stops trusting all earlier ones.
  */
 function isTrustedByMembers(dependencies: Caches, cluster: EtcdCluster, secret: StoredSecret | undefined): boolean {
   const certificate = secretCertificate(secret?.data);

@@ -6,14 +6,17 @@ import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";
 import type { JobProblem } from "./job-outcome.ts";
 
-/** A recurring cause triggers at most one extra backup per interval. */
+/** The minimum time between two unscheduled backups that the archiver requests for the same cause. */
 const EXTRA_BACKUP_INTERVAL_MS = 900_000;
 /** How long the archiver may take to discover a completed backup. */
 const BACKUP_DISCOVERY_MS = 15_000;
-/** Any time at least this long after a backup's completion resolves to the backup's revision or a later one. */
+/** A restore to any time at least this long after a backup's completion gets that backup's revision or a later one. */
 const BACKUP_TIME_MARGIN_MS = 10_000;
 
-/** The state that the archiver reported, or the reason why there is no report. */
+/**
+ * The state that the archiver reported, or the reason why there is no report. The archiver is the process that
+ * continuously copies a cluster's changes to the archive in the backup store, for point-in-time recovery.
+ */
 export type ObservedArchiver = { readonly state: ArchiverState } | { readonly unavailableCause: JobProblem };
 
 type ArchivingCondition = ConditionUpdate<"Archiving">;
@@ -41,8 +44,9 @@ export function archivedClusterId({ status }: EtcdCluster): string | undefined {
 }
 
 /**
- * Computes `status.archive` and the Archiving condition. Without a report from the archiver, the last known window is
- * kept and the lag grows.
+ * Computes `status.archive` and the Archiving condition. The status describes the recovery window, which is the range
+ * of times that the archive can restore. Without a report from the archiver, the last known window is kept. The
+ * reported lag then grows, unless the schedule is suspended or the cluster is hibernated or missing.
  */
 export function archiveStatus(
   observed: ObservedSchedule,
@@ -97,8 +101,9 @@ function extraBackupDueMs({ backups }: ObservedSchedule, { backupCause, archive 
 }
 
 /**
- * Moves the start of the last known window to the oldest backup that remains in it. Retention keeps deleting backups
- * while no archiver runs.
+ * Moves the start of the last known recovery window to the oldest backup that remains in it, because retention keeps
+ * deleting backups while no archiver runs. If the window becomes empty, its times are removed, including the `untimed`
+ * spans, which can be restored only by revision.
  */
 function trimToRetention(archive: ArchiveStatus, { backups }: ObservedSchedule): ArchiveStatus {
   const { recoverableFrom = "", time = "", revision = 0, untimed: _untimed, ...rest } = archive;
@@ -116,8 +121,8 @@ function trimToRetention(archive: ArchiveStatus, { backups }: ObservedSchedule):
 }
 
 /**
- * Returns the fields that the archiver cannot report: a gap that has expired, and the end of the previous cluster's
- * archive.
+ * Returns the fields of the previous status that the archiver may be unable to report: the last gap in the archive,
+ * which may have expired, and the last archived revision of the previous cluster.
  */
 function preservedFields(
   { clusterID, revision, lastGap, previous }: ArchiveStatus,

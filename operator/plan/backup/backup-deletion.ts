@@ -6,7 +6,8 @@ import type { JobOutcome } from "./job-outcome.ts";
 /** How long to try deleting a stored snapshot before the finalizer is removed anyway. */
 const STORED_LIMIT_MS = 3_600_000;
 /**
- * The same limit for a backup that has no record of a stored snapshot. It is shorter, because there is little to lose.
+ * The same limit for a backup whose status records no stored snapshot. This limit is shorter, because such a backup
+ * probably leaves little behind in the store.
  */
 const UNSTORED_LIMIT_MS = 600_000;
 /**

@@ -71,8 +71,8 @@ function noBackupMessage(schedules: readonly EtcdBackupSchedule[]): string {
 }
 
 /**
- * Returns the backup if it counts as a success. A volume backup does not count, because its member may have stopped
- * long before.
+ * Returns the backup if it counts as a success. A backup that was read from a member's volume does not count, because
+ * the member may have stopped long before the backup was taken.
  */
 function asSuccess({
   metadata: { name },

@@ -9,7 +9,10 @@ import { backupOutcome } from "./finished-backup.ts";
  * that copy objects drop the status and keep annotations.
  */
 interface BackupRecord {
-  /** The names of the backup, its cluster and its store. A copy that changes one of them is a new backup. */
+  /**
+   * The identity of the backup: its name and the names of its cluster and its store. A copy that changes any of these
+   * names is a new backup.
+   */
   readonly of: string;
   /** UID of the object that took the backup. */
   readonly uid: string;
@@ -25,7 +28,10 @@ export function pendingRecordAnnotation(backup: EtcdBackup): string | undefined 
   return JSON.stringify({ of: backupIdentity(backup), uid: backup.metadata.uid, status } satisfies BackupRecord);
 }
 
-/** Returns the status of the finished backup that this object is a copy of, or undefined if it is not a copy. */
+/**
+ * Returns the status that the object's annotation records, adapted for use as the status of a copy. Returns undefined
+ * unless the annotation describes a finished backup with the same identity.
+ */
 export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined {
   const { annotations, generation: observedGeneration = 0 } = backup.metadata;
   const { of, status } = parseRecord(annotations?.[ANNOTATIONS.snapshot]);

@@ -4,7 +4,7 @@ import { timestamp } from "../../types/condition.ts";
 export interface ScheduleCursorState {
   readonly nowMs: number;
   readonly createdMs: number;
-  /** When the status was last written: never, before the last change of the spec, or for the current spec. */
+  /** When the status was last written: `Never`, `Before` the last change of the spec, or for the `Current` spec. */
   readonly statusWritten: "Never" | "Before" | "Current";
   /** `status.nextScheduleTime`. All earlier scheduled times have been handled. */
   readonly nextMs: number | undefined;
@@ -12,8 +12,8 @@ export interface ScheduleCursorState {
 
 /**
  * Returns the time after which scheduled times still need handling. A schedule that was suspended or invalid restarts
- * from the current time. So does a changed schedule, except for times that were due before the operator observed the
- * change.
+ * from the current time. A schedule whose spec has changed also restarts from the current time, but keeps any times
+ * that were due before the operator observed the change.
  */
 export function scheduleCursorMs({ nowMs, createdMs, statusWritten, nextMs }: ScheduleCursorState): number {
   if (statusWritten === "Never") return createdMs;
@@ -44,9 +44,9 @@ export interface ScheduleDecision {
 }
 
 /**
- * Decides which due time of an EtcdBackupSchedule gets a backup, and which are skipped. Only the latest gets one: a
- * backup captures the current data, so several at once are worth no more than one. No backup starts while another
- * backup of the schedule is running.
+ * Decides which due time of an EtcdBackupSchedule gets a backup, and which times are skipped. Only the latest due time
+ * can get a backup, because a backup captures the current data and several at once would be redundant. No backup starts
+ * while another backup of the schedule is running.
  */
 export function scheduleDecision(observation: ScheduleObservation): ScheduleDecision {
   const { dueMs, timesWithBackupMs } = observation;

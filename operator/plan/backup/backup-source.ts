@@ -16,16 +16,16 @@ export type BackupSource =
        * Client URLs in order of preference. The Job checks them again, because the cluster may change before it runs.
        */
       readonly endpoints: readonly string[];
-      /** Whether the backup must use this member, regardless of its state. */
+      /** Whether the backup may be taken without a quorum. Set if the backup names one member or its volume. */
       readonly allowWithoutQuorum: boolean;
-      /** The claim to read instead of requesting a snapshot from a member. */
+      /** The PersistentVolumeClaim to read instead of requesting a snapshot from a member. */
       readonly claim?: string;
     }
   | { readonly kind: "Unavailable"; readonly reason: string; readonly message: string };
 
 /**
- * The source of a backup that is built from the archive. It needs no cluster: the Job determines which cluster the
- * archive belongs to.
+ * The source of a backup that is built from the archive, which is the history of a cluster's changes in the backup
+ * store. This source needs no running cluster, because the Job determines which cluster the archive belongs to.
  */
 export const ARCHIVE_SOURCE: BackupSource = {
   kind: "Ready",

@@ -11,15 +11,12 @@ type Update = ConditionUpdate<BackupConditionType>;
 export type StoredBackup = Extract<JobResult, { readonly ok: true; readonly command: "backup-upload" }>;
 
 /**
- * The reason of the `Failed` condition after a Job was lost. The Job is re-created once, and a second loss fails the
- * backup.
+ * The reason of the `Failed` condition after a Job was lost, which means that it was deleted before its result was
+ * read. The Job is re-created once, and a second loss fails the backup.
  */
 export const JOB_LOST = "JobLost";
 
-/**
- * Builds the status of an EtcdBackup whose Job cannot be created yet. Each function below builds the status of one
- * stage.
- */
+/** Builds the status of an EtcdBackup whose Job cannot be created yet. */
 export function pendingStatus(
   backup: EtcdBackup,
   { reason, message }: { readonly reason: string; readonly message: string },

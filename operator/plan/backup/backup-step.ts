@@ -17,7 +17,10 @@ export interface BackupObservation {
   readonly backup: EtcdBackup;
   readonly source: BackupSource;
   readonly hasStore: boolean;
-  /** Whether the store is a claim. Like a member's claim, it can prevent the Job's pod from starting. */
+  /**
+   * Whether the store is on a PersistentVolumeClaim. Like a member's claim, that claim can prevent the Job's pod from
+   * starting.
+   */
   readonly isStoreOnVolume?: boolean;
   readonly upload: JobOutcome;
 }
@@ -47,7 +50,7 @@ export type BackupStep =
   | ({ readonly kind: "Fail" } & JobProblem)
   | { readonly kind: "None"; readonly retryMs?: number };
 
-/** The facts about a snapshot that are recorded before it is taken. */
+/** The storage key and the origin of a snapshot, which are recorded in the status before the snapshot is taken. */
 export type SnapshotTarget = Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>;
 
 /**
@@ -86,8 +89,8 @@ export function backupStep(observation: BackupObservation): BackupStep {
 }
 
 /**
- * Returns the reason to fail a volume backup. Such a backup never waits for its volume, because the Job could later
- * block a member from using its claim.
+ * Returns the reason to fail a backup that reads a member's volume, if there is one. Such a backup never waits for the
+ * volume, because its Job could later block a member from using the claim.
  */
 function volumeFailure({ source, upload, isStoreOnVolume }: BackupObservation): JobProblem | undefined {
   if (upload.kind === "Succeeded") return undefined;
@@ -139,7 +142,10 @@ function handleLostJob({ backup }: BackupObservation): BackupStep {
   };
 }
 
-/** Chooses the step for a finished backup: stops a Job that is still retrying, and deletes an expired one. */
+/**
+ * Chooses the step for a finished backup. Its Job is deleted at once if it is still active or reads a member's volume,
+ * and otherwise when its TTL has passed.
+ */
 function cleanUpJob({ backup, upload, nowMs }: BackupObservation): BackupStep {
   const { phase, completedAt, conditions } = backup.status ?? {};
   if (upload.kind === "Missing" || upload.kind === "Terminating") return { kind: "None" };

@@ -9,8 +9,8 @@ export interface JobProblem {
 /**
  * The observed state of a backup or restore Job.
  * - `result` is undefined if the Job succeeded but its result can no longer be read.
- * - `isRetrying` means that the problem occurred in an earlier pod, and the newest pod has none.
- * - `isOver` is false if Kubernetes would keep retrying a Job that cannot succeed.
+ * - `isRetrying` means that the problem occurred in an earlier pod, and the newest pod has no problem.
+ * - `isTerminal` is false if the operator considers the Job failed, but Kubernetes would keep retrying it.
  * - `isHeldBySidecar` means that the work has finished, but an injected sidecar keeps the pod and the Job running.
  */
 export type JobOutcome =
@@ -24,7 +24,7 @@ export type JobOutcome =
       readonly isHeldBySidecar?: true;
     } & JobProblem);
 
-/** The reasons of problems that only delay a pod's start. */
+/** The `reason` values of the problems that only delay a pod's start. */
 export const START_DELAY_REASONS: ReadonlySet<string> = new Set([
   "Unschedulable",
   "FailedCreate",

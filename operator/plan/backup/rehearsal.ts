@@ -7,7 +7,10 @@ import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";
 
 const CONDITION_TYPE = "Restorable";
-/** A rehearsal that did not pass is repeated after at most this time, regardless of the schedule. */
+/**
+ * The maximum delay before a rehearsal that did not pass is repeated, regardless of the schedule. A rehearsal is a test
+ * restore of a backup in a throwaway Job.
+ */
 const RETRY_MS = 3_600_000;
 
 /**
@@ -37,11 +40,13 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ArchiveBroken: "Find out what changed the store. The next backup starts a new window",
 };
 
-/** The Job of a rehearsal. */
+/** The observed Job of a rehearsal, which restores a backup only to prove that the backup is restorable. */
 export interface ObservedRehearsal {
   readonly uid: string;
   readonly backup: string;
-  /** Whether the Job also rebuilds a revision from the archive. */
+  /**
+   * Whether the Job also rebuilds a revision from the archive, which is the stored history of the cluster's changes.
+   */
   readonly hasArchive: boolean;
   readonly createdMs: number;
   readonly outcome: JobOutcome;
@@ -64,8 +69,8 @@ export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
 }
 
 /**
- * Chooses the backup to rehearse, alternating between the newest and the oldest. A backup that did not pass is chosen
- * again, so that the success of another cannot hide its failure.
+ * Chooses the backup to rehearse, alternating between the newest and the oldest. A backup whose rehearsal did not pass
+ * is chosen again, so that the success of another backup cannot hide the failure.
  */
 export function backupToRehearse({ schedule, finishedBackups, backups }: ObservedSchedule): EtcdBackup | undefined {
   const names = finishedBackups
@@ -98,7 +103,7 @@ export function pendingReport(
     rehearsal: isRescheduled ? { ...rehearsal, nextTime: timestamp(nextMs) } : rehearsal,
     lastRehearsal,
   };
-  // A known failure stays until a rehearsal passes.
+  // A known failure stays in the condition until a rehearsal passes.
   const keepsCondition = previous && (previous.status === "False" || (!problem && rehearsal.jobUID !== undefined));
   if (keepsCondition)
     return {

@@ -2,15 +2,15 @@
 export interface FinishedBackup {
   readonly name: string;
   /**
-   * The cluster incarnation that the backup belongs to. A cluster that was re-created under the same name is a new
-   * incarnation, and its backups never replace those of an earlier one.
+   * The cluster incarnation that the backup belongs to. A new incarnation begins when a cluster is re-created under the
+   * same name or is restored in place. Its backups never replace those of an earlier incarnation.
    */
   readonly incarnation: string;
   readonly outcome: "Verified" | "Completed" | "Failed";
   readonly endedMs: number;
   /** Whether a restore is currently reading the backup. */
   readonly isInUse: boolean;
-  /** Whether it is being rehearsed, or was the last to pass a rehearsal. */
+  /** Whether a rehearsal (a test restore) is reading the backup, or the backup was the last to pass a rehearsal. */
   readonly isRehearsed?: boolean;
 }
 
@@ -23,9 +23,10 @@ export interface Retention {
 /**
  * Returns the backups that the retention policy deletes, oldest first.
  *
- * Each incarnation of a cluster is counted separately. So are successful and failed backups, so that failures never
- * displace a restorable backup. Whatever the limits, a backup that is being restored is kept, and so is the newest
- * verified backup of each incarnation (or the newest successful one, if none is verified).
+ * The limits apply separately to each incarnation of a cluster. They also apply separately to successful and failed
+ * backups, so that failures never displace a restorable backup. These backups are kept regardless of the limits:
+ * - A backup that is in use or has `isRehearsed` set.
+ * - The newest verified backup of each incarnation, or its newest successful backup if none is verified.
  */
 export function expiredBackups(
   backups: readonly FinishedBackup[],

@@ -16,7 +16,10 @@ type ReadyUpdate = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 /** The maximum length of `status.active`. */
 const ACTIVE_MAX = 16;
 
-/** Computes the complete status of an EtcdBackupSchedule. Call it after the decision has been executed. */
+/**
+ * Computes the complete status of an EtcdBackupSchedule. Call it after the decision has been executed. `archiver`
+ * describes the continuous archiving of changes, and `rehearsals` describes the test restores of backups.
+ */
 export function scheduleStatus(
   observed: ObservedSchedule,
   decision: ScheduleDecision,

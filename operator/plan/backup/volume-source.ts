@@ -1,11 +1,14 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { BackupSource } from "./backup-source.ts";
 
-/** The volume that a backup is to read. */
+/** The member's volume from which a backup reads. */
 export interface MemberVolume {
   /** The name of its member's pod. */
   readonly member: string;
-  /** The claim's name. Undefined if the cluster has no such claim, or if it is being deleted. */
+  /**
+   * The name of the PersistentVolumeClaim. Undefined if the cluster has no such claim, or if the claim is being
+   * deleted.
+   */
   readonly claim: string | undefined;
   readonly hasPod: boolean;
 }

@@ -3,8 +3,8 @@ import type { Decision } from "./decision.ts";
 import type { Observation } from "./observation.ts";
 
 /**
- * Disables authentication when `spec.auth` asks for it. This rule runs before the rollout, because the next member to
- * restart may accept clients that have no certificate.
+ * Plans to disable authentication if `spec.auth` requests that. The planner tries this rule before the rollout, because
+ * the next member to restart may accept clients that have no certificate.
  */
 export function planDisableAuth({ cluster: { auth }, recorded }: Observation): Decision | undefined {
   if (auth?.desired !== false || auth.isEnabled !== true) return undefined;
@@ -14,8 +14,9 @@ export function planDisableAuth({ cluster: { auth }, recorded }: Observation): D
 }
 
 /**
- * Enables authentication when `spec.auth` asks for it, or reports what prevents that. This rule runs last: from then on
- * the operator needs a client certificate to manage the members, so every member must already accept one.
+ * Plans to enable authentication if `spec.auth` requests that, or reports what prevents it. The planner tries this rule
+ * after all other changes. Once authentication is enabled, the operator needs a client certificate to manage the
+ * members, so every member must already accept that certificate.
  */
 export function planEnableAuth({ cluster: { auth, tls } }: Observation): Decision | undefined {
   if (auth?.isEnabled === true && auth.keepsTls) {

@@ -2,16 +2,17 @@ import type { Member, Pod } from "./observation.ts";
 import { majority } from "./quorum.ts";
 
 /**
- * Computes `minAvailable` of the PodDisruptionBudget: how many pods must stay ready so that evictions never cost a
- * cluster of three or more voters its quorum.
+ * Computes `minAvailable` of the PodDisruptionBudget: the number of pods that must stay ready so that evictions never
+ * break the quorum of a cluster with three or more voters.
  *
- * With one or two voters, one pod may always be evicted. Forbidding that would block the drain of its node forever, and
- * its data is safe on the volume. The cluster is then unavailable until the pod runs elsewhere.
+ * With one or two voters, one pod may always be evicted. Forbidding that would block the drain of the pod's node
+ * forever, and the pod's data is safe on its volume. The cluster is then unavailable until the pod runs elsewhere.
  *
- * The result also holds during a membership change, because the budget is written before the change's next step. A
- * learner that is about to be promoted already counts as a voter. A voter that is about to leave does not count toward
- * the quorum, and neither does a pod that is still ready after its member was removed. A member
- * that has left to get a new volume counts as a voter that is down.
+ * The result also holds during a membership change, because the budget is written before the change's next step:
+ * - A learner that is about to be promoted already counts as a voter.
+ * - A voter that is about to leave does not count toward the quorum.
+ * - A pod that is still ready after its member was removed does not count toward the quorum either.
+ * - A member that was removed to get a new volume counts as a voter that is down.
  */
 export function readyPodsToKeep(
   pods: readonly Pod[],

@@ -35,8 +35,8 @@ export function restartForLogin(observation: Observation): Decision | undefined 
 }
 
 /**
- * Waits with the reason LoginRequired if members serve but authentication locks the operator out. A cluster that serves
- * has a quorum, even though the operator cannot read its member list.
+ * Returns a decision to wait with the reason LoginRequired if members are serving but authentication locks the operator
+ * out. A cluster that is serving has a quorum, even though the operator cannot read its member list.
  */
 export function loginRequired(observation: Observation): Decision | undefined {
   const serving = healthyPodsRequiringLogin(observation);

@@ -6,19 +6,21 @@ import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { None, Step, Wait } from "./step.ts";
 
 /**
- * The delay until the next reconcile, depending on what the operator is waiting for. Some changes cause no watch event.
+ * The delay until the next reconcile, depending on what the operator is waiting for. The operator polls because some
+ * changes cause no watch event.
  */
 export const RETRY_MS = {
-  /** A member process that is starting, catching up or electing a leader. */
+  /** For a member process that is starting, catching up or electing a leader. */
   memberProcess: 1000,
-  /** A pod or a claim. Its changes also cause watch events. */
+  /** For a pod or a PersistentVolumeClaim, whose changes also cause watch events. */
   pod: 5000,
-  /** A problem that only a person can fix. */
+  /** For a problem that a user has to fix. */
   manualFix: 30_000,
 } as const;
 
 /**
- * Builds a decision to execute `step`. If the step is part of an operation, its kind becomes that operation's phase.
+ * Builds a decision to execute `step`. If the step is part of a multi-step operation such as a rollout (`inFlight`),
+ * the step's kind becomes the operation's phase.
  */
 export function act(
   step: Exclude<Step, None | Wait>,
@@ -49,7 +51,7 @@ export function operationFor(
   return { type, phase, target, startedMs: nowMs, attempt: 1 };
 }
 
-/** Formats "since <timestamp>". Unlike an elapsed time, this keeps a message unchanged while it is true. */
+/** Formats "since <timestamp>". Unlike an elapsed time, a timestamp does not change the message on every reconcile. */
 export function since(ms: number): string {
   return `since ${timestamp(ms)}`;
 }

@@ -4,10 +4,7 @@ import { since } from "./make-decision.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 import { sourceMemberProblem } from "./takeover/source-members.ts";
 
-/**
- * Finds the pod with this ordinal. The functions in this file relate the observed members to their pods and claims, and
- * describe their health.
- */
+/** Finds the pod with this ordinal. */
 export function podAt({ pods }: Observation, ordinal: number | undefined): Pod | undefined {
   return pods.find((pod) => pod.ordinal === ordinal);
 }
@@ -28,7 +25,10 @@ export function memberName(observation: Observation, member: Member): string {
   return member.ordinal === undefined ? `member ${member.id}` : podName(observation.cluster.name, member.ordinal);
 }
 
-/** Whether the member is not a pod of this cluster, and the operator has probed it anyway. Only a takeover does that. */
+/**
+ * Checks whether the operator has probed a member that is not a pod of this cluster. That happens only in a takeover,
+ * in which this cluster's members join a running etcd (the source) to replace its members.
+ */
 export function isProbedExternal(member: Member): boolean {
   return member.source !== undefined;
 }
@@ -38,7 +38,10 @@ export function unhealthyMemberMessage(observation: Observation, member: Member)
   return member.ordinal === undefined ? sourceMemberProblem(member) : unhealthyPodMessage(observation, member.ordinal);
 }
 
-/** Checks whether the member's pod is running this member, and whether the member reports that it is healthy. */
+/**
+ * Checks whether the member's pod is running this member and is not terminating, and whether the member reports that it
+ * is healthy. For a member of a takeover's source, only its own report counts.
+ */
 export function isHealthy(observation: Observation, member: Member): boolean {
   if (member.source) return member.source.kind === "Running" && member.source.healthy;
   const pod = podAt(observation, member.ordinal);
@@ -47,8 +50,8 @@ export function isHealthy(observation: Observation, member: Member): boolean {
 }
 
 /**
- * Checks whether the pod is waiting on a volume without member data. Only this proves that a disk is lost. A pod that
- * does not respond proves nothing.
+ * Checks whether the pod is waiting on a volume without member data. Only this state proves that a disk is lost. A pod
+ * that does not respond may still have its data.
  */
 export function hasFreshVolume({ process }: Pod): boolean {
   return process.kind === "Waiting" && ["Empty", "Granted", "Lost"].includes(process.volume);
@@ -61,7 +64,9 @@ export function volumeMemberId({ process }: Pod): HexId | undefined {
   return process.memberId;
 }
 
-/** Returns the leader, if one is known. If two members report that they lead, the one with the later term wins. */
+/**
+ * Returns the leader, if one is known. If two members claim to be the leader, the one with the later term is returned.
+ */
 export function currentLeader({ members = [], pods }: Observation): Member | undefined {
   const podLeaders = pods.flatMap(({ process }) => (process.kind === "Running" && process.isLeader ? [process] : []));
   const sourceLeaders = members.flatMap(({ id, source }) =>
@@ -79,7 +84,7 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   const { process, sinceMs, problem } = pod;
   if (pod.terminating) return `${name} is being deleted`;
   const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
-  // A claim can also be pending because its pod has no node, and only the scheduler knows why.
+  // A claim can also be pending because its pod is not scheduled, so the message includes the pod's problem.
   if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}`;
   // While the kubelet still reports the pod as ready, `sinceMs` is not the time at which the problem began.
   const when = pod.ready ? "" : ` ${since(sinceMs)}`;
@@ -100,7 +105,7 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   }
 }
 
-/** Describes the claim of an ordinal if it has no volume. */
+/** Describes the claim of an ordinal if the claim is not bound to a volume. */
 export function unboundClaimMessage(observation: Observation, ordinal: number): string | undefined {
   const unbound = claimAt(observation, ordinal)?.unbound;
   if (!unbound) return undefined;

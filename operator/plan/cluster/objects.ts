@@ -47,7 +47,10 @@ function isDue(observation: Observation, object: ClusterObject): boolean {
   return object.kind !== "StatefulSet" || (precedingUpgrade(observation) === undefined && !isTemplateHeld(observation));
 }
 
-/** Whether the status must report that this object is being applied. A refused object is reported as a refusal. */
+/**
+ * Checks whether the status must report that this object is being applied. Routine updates are not reported, and an
+ * object that the API server refused is reported as a refusal instead.
+ */
 function shouldReport({ refusals }: Observation, object: ClusterObject): boolean {
   if (object.state === "Unconfirmed" || object.state === "Aging") return false;
   return !refusals.some(({ key }) => key === refusalKey(stepFor(object)));
@@ -67,12 +70,12 @@ export function maxCreatablePods({ objects }: Observation): number {
 }
 
 /**
- * Holds back a step that would create pods too early. Existing pods keep running.
+ * Delays a step that would create pods too early. Existing pods keep running.
  * - The ServiceAccount and the Services must exist. If another owner's objects had those names, the pods would get that
  *   owner's permissions or clients.
  * - The NetworkPolicy must exist, or the pods' ports would be open.
- * - The pod template must be for the cluster's current data. A template from before a restore in place, or from an
- *   abandoned restore, must create no pods.
+ * - The pod template must be for the cluster's current data. A template from before an in-place restore, or from an
+ *   abandoned restore, must not create pods.
  */
 function awaitRequiredObjects(observation: Observation, { step }: Decision): Decision | undefined {
   if (step.kind !== "ScaleStatefulSet" || step.replicas === 0) return undefined;

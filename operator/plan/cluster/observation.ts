@@ -74,19 +74,22 @@ export interface InPlaceRestore {
   /** Whether an EtcdRestore is waiting for the cluster to begin the restore. */
   readonly isRequested: boolean;
   /**
-   * Whether that restore uses the snapshot of a member that had no quorum. If the quorum returns, it must not begin.
+   * Whether the restore uses the snapshot of a member that had no quorum. Such a restore must not begin if the quorum
+   * returns.
    */
   readonly isFromSurvivor?: boolean;
   /** Set while the restore is in progress. */
   readonly inProgress?: {
     /** Whether the restore was abandoned: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
     readonly isAbandoned: boolean;
-    /** Whether the cluster can return to its former data, which holds unless an earlier restore has replaced it. */
+    /**
+     * Whether the cluster can return to its former data. This is true unless an earlier restore has replaced that data.
+     */
     readonly canRollBack: boolean;
   };
 }
 
-/** The progress of restoring a backup into the first member's volume. */
+/** The progress of restoring a backup into the volume of the seed, which is the first member of a new cluster. */
 export interface SeedRestore {
   /** The EtcdBackupStore that holds the backup. */
   readonly store: string;
@@ -95,7 +98,7 @@ export interface SeedRestore {
   readonly job: JobOutcome;
 }
 
-/** The EtcdCluster's desired state, with the facts about it that planning needs. */
+/** The EtcdCluster's desired state, and the other information about it that planning needs. */
 export interface Cluster {
   readonly name: string;
   readonly uid: string;
@@ -105,7 +108,7 @@ export interface Cluster {
   readonly paused: boolean;
   /** Whether the EtcdCluster has the operator's finalizer. No object is created for it until it does. */
   readonly hasFinalizer: boolean;
-  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
+  /** Whether the members get a NetworkPolicy if the spec leaves that setting unset. */
   readonly isRestricted?: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
   readonly outside?: readonly { readonly host: string; readonly port: number }[];
@@ -116,9 +119,11 @@ export interface Cluster {
   /** `spec.storage.autoGrow.limit`. */
   readonly autoGrowLimit?: string;
   readonly hasAutoCompaction?: boolean;
-  /** Whether `spec.storage.renewal` is Automatic. */
+  /**
+   * Whether `spec.storage.renewal` is Automatic. A renewal replaces the members one at a time to give them new volumes.
+   */
   readonly renewsVolumes?: boolean;
-  /** Set while a volume has to be replaced: the quota that the requested size allows. */
+  /** The quota that the requested volume size allows. Set only while a volume has to be replaced. */
   readonly newQuotaBytes?: number;
   /** Whether the first member starts on a volume that was restored from a backup. */
   readonly restore: boolean;
@@ -152,7 +157,10 @@ export interface Authentication {
    * disable authentication.
    */
   readonly keepsTls: boolean;
-  /** Whether authentication is requested while TLS is not required. Only a person knows if all clients can use TLS. */
+  /**
+   * Whether authentication is requested while TLS is not required. Only the user can tell whether all clients can use
+   * TLS.
+   */
   readonly lacksTls?: boolean;
   /** An EtcdUser of the cluster that is not ready. Enabling authentication would lock its application out. */
   readonly unreadyUser?: string;
@@ -203,11 +211,11 @@ export interface ClusterObject {
    * - Aging: a certificate that is still valid and is due for renewal.
    */
   readonly state: "AsWanted" | "Missing" | "Different" | "Unwanted" | "Unconfirmed" | "Aging";
-  /** For a Secret: how many pods can be created without it. */
+  /** For a Secret: the number of pods that can be created while the Secret is missing. */
   readonly maxPodsIfMissing?: number;
 }
 
-/** The facts that the operator records in the status before it acts, so that they survive its restart. */
+/** The state that the operator records in the status before it acts, so that the state survives an operator restart. */
 export interface RecordedState {
   /** `status.clusterID`. Once it is set, only an in-place restore changes it. */
   readonly clusterId?: HexId;
@@ -229,7 +237,10 @@ export interface RecordedState {
   readonly members?: readonly MemberStatus[];
 }
 
-/** The seed: the pod that was given the permit to bootstrap the cluster. */
+/**
+ * The pod that was given the permit to bootstrap the cluster. A permit is the operator's signed, single-use permission
+ * to start a member on a volume.
+ */
 export interface Seed {
   readonly podUid: string;
   /** Whether the seed was ever seen to start with its permit. From then on, its volume holds the cluster. */
@@ -276,7 +287,10 @@ export interface Pod {
   readonly ready: boolean;
   /** Whether the pod has the current template: its controller-revision-hash is the StatefulSet's update revision. */
   readonly upToDate: boolean;
-  /** When the Ready condition last changed, or else when the pod was created. For a terminating pod, its deletion. */
+  /**
+   * The time at which the Ready condition last changed, or else the pod's creation time. For a terminating pod, the
+   * time of its deletion.
+   */
   readonly sinceMs: number;
   /** The time since which the pod has not responded to this operator although its container is running. */
   readonly unresponsiveSinceMs?: number;
@@ -313,7 +327,7 @@ export interface Unreachable {
 export interface Waiting {
   readonly kind: "Waiting";
   readonly volume: Volume;
-  /** The member that owns the volume's data or was granted the volume, if the process knows it. */
+  /** The member that owns the volume's data or was permitted to start on the volume, if the process reports it. */
   readonly memberId?: HexId;
   /** For a Foreign volume that could be adopted: the EtcdCluster that owned it, and its member's cluster ID. */
   readonly former?: { readonly clusterUid: string; readonly clusterId: HexId };
@@ -321,7 +335,7 @@ export interface Waiting {
 }
 
 /**
- * What a waiting process found on its volume.
+ * The state in which a waiting process found its volume.
  * - Empty: the volume is new.
  * - Granted: the process accepted a permit but never sent a Raft message under it, so another permit may replace it.
  * - Owned: the data belongs to this pod, and the process is about to start.
@@ -376,7 +390,7 @@ export interface Claim {
   readonly isSuperseded?: boolean;
 }
 
-/** An entry of the member list. A successor is a learner with the same ordinal as the voter that it will replace. */
+/** An entry of the member list. A learner that will replace a voter has the same ordinal as that voter. */
 export interface Member {
   readonly id: HexId;
   /** Derived from the host of the peer URL. Undefined if the member is not a pod of this StatefulSet. */
@@ -388,8 +402,8 @@ export interface Member {
   readonly peerUrls?: readonly string[];
   readonly clientUrls?: readonly string[];
   /**
-   * Set during a takeover: whether all peer URLs of such a member are plaintext URLs in this namespace. `source` holds
-   * the member's state.
+   * Whether all of the member's peer URLs are plaintext URLs in this namespace. Set only during a takeover, for a
+   * member that is not a pod of this StatefulSet.
    */
   readonly hasNamespacePeerUrls?: boolean;
   /** The state that a member of the existing etcd reports during a takeover. */

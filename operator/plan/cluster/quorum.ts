@@ -11,8 +11,8 @@ export interface QuorateObservation extends Observation {
 }
 
 /**
- * Whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this cluster
- * count as healthy unless the operator has probed them, because a quorum has confirmed the list itself.
+ * Checks whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this
+ * cluster count as healthy unless the operator has probed them, because a quorum has confirmed the list itself.
  */
 export function hasQuorum(observation: Observation): observation is QuorateObservation {
   const all = voters(observation);
@@ -20,7 +20,7 @@ export function hasQuorum(observation: Observation): observation is QuorateObser
   return all.length > 0 && healthyVoters(observation).length + unmanaged.length >= majority(all.length);
 }
 
-/** Whether any member has a quorum, even if the operator cannot reach the voters that form it. */
+/** Checks whether any member has a quorum, even if the operator cannot reach the voters that form it. */
 export function hasServingQuorum({ members, pods }: Observation): boolean {
   return (
     members !== undefined ||
@@ -31,31 +31,31 @@ export function hasServingQuorum({ members, pods }: Observation): boolean {
   );
 }
 
-/** The size of a quorum among `size` voters: the smallest number that is more than half. */
+/** Returns the size of a quorum among `size` voters, which is the smallest number that is more than half. */
 export function majority(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-/** The voting members. Empty if the member list is unknown. */
+/** Returns the voting members, or an empty list if the member list is unknown. */
 export function voters({ members = [] }: Observation): readonly Member[] {
   return members.filter((member) => !member.isLearner);
 }
 
-/** The voters that run in their pods and report that they are healthy. */
+/** Returns the voters that are running and report that they are healthy. */
 export function healthyVoters(observation: Observation): readonly Member[] {
   return voters(observation).filter((voter) => isHealthy(observation, voter));
 }
 
-/** Whether a majority of the remaining voters is healthy if `leaver` is removed. */
+/** Checks whether a majority of the remaining voters is healthy if the voter `removedId` is removed. */
 export function keepsQuorumWithout(observation: Observation, removedId: HexId): boolean {
   const healthy = healthyVoters(observation).filter((voter) => voter.id !== removedId);
   return healthy.length >= majority(voters(observation).length - 1);
 }
 
 /**
- * Whether the healthy voters are still a majority after one more member is added, counting the new member as down. The
- * server makes the same check (etcd's strict reconfiguration check). A single member may always grow to two, or no
- * cluster could grow at all.
+ * Checks whether the healthy voters are still a majority after one more member is added, counting the new member as
+ * down. The server makes the same check (etcd's strict reconfiguration check). A single member may always grow to two,
+ * or no cluster could grow at all.
  */
 export function keepsQuorumWithOneMore(observation: Observation): boolean {
   const size = voters(observation).length;

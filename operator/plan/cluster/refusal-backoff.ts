@@ -6,12 +6,15 @@ import type { Step } from "./step.ts";
 
 /** The number of refusal messages that are reported in full. The rest are only counted. */
 const MAX_REPORTED_REFUSALS = 3;
-/** From the error of Kubernetes' admission plugin PersistentVolumeClaimResize. */
+/**
+ * Part of the error that Kubernetes' admission plugin PersistentVolumeClaimResize returns if a claim cannot be
+ * expanded.
+ */
 const EXPANSION_UNSUPPORTED_TEXT = "must support resize";
 
 /**
- * Returns the key under which a step backs off after the API server refuses it. The rules in this file use it to hold
- * that step back until its retry time. The key names what the step writes, so one refusal does not block other steps.
+ * Returns the key under which a step backs off after the API server refuses it. Steps with that key are delayed until
+ * the retry time. The key identifies the target of the write, so that one refusal does not block unrelated steps.
  */
 export function refusalKey(step: Step): string {
   if (step.kind === "ApplyObject") return `${step.kind} ${step.object} ${step.name}`;
@@ -39,9 +42,10 @@ export function waitIfBackingOff(observation: Observation, decision: Decision): 
 }
 
 /**
- * Returns the refusals that prevent the cluster from matching its spec. A foreign ConfigMap does not count, because an
- * application may have owned one with that name long before the operator needed it. It only causes an event, and the
- * cluster is unaffected.
+ * Returns the refusals that prevent the cluster from matching its spec. Two kinds do not count:
+ * - A ConfigMap that has a different owner. An application may have used that name long before the operator needed it.
+ *   This only causes an event, and the cluster is unaffected.
+ * - An unsupported volume expansion, if the spec allows replacing the volume instead.
  */
 export function seriousRefusals({ refusals, cluster }: Observation): readonly Refusal[] {
   const foreignConfig = refusalKey({ kind: "ApplyObject", object: "ConfigMap", name: "" });
@@ -50,7 +54,7 @@ export function seriousRefusals({ refusals, cluster }: Observation): readonly Re
     .filter(({ message }) => cluster.renewsVolumes !== true || !message.includes(EXPANSION_UNSUPPORTED_TEXT));
 }
 
-/** Whether the claim's StorageClass cannot expand it, and the spec allows replacing it instead. */
+/** Checks whether the claim's StorageClass cannot expand it, and the spec allows replacing the claim instead. */
 export function isExpansionUnsupported({ refusals, cluster }: Observation, claim: string): boolean {
   const expansionKey = refusalKey({ kind: "ApplyObject", object: "PersistentVolumeClaim", name: claim });
   const isRefused = refusals.some(

@@ -9,8 +9,9 @@ import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-order.ts";
 const READY_LIMIT_MS = 60_000;
 
 /**
- * The last rule, reached when no other rule has a step to take. It waits for unhealthy members, for pods that are
- * starting or stopping, or for this cluster's turn in an operator upgrade. Otherwise it reports the desired state.
+ * Returns the decision for a cluster in which no other planning rule has a step to take. It waits for unhealthy
+ * members, for pods that are starting or stopping, or for other clusters to finish an operator upgrade first. Otherwise
+ * it reports that the cluster is in its desired state.
  */
 export function steadyState(observation: QuorateObservation): Decision {
   const { pods, cluster, recorded } = observation;

@@ -5,9 +5,12 @@ import type { ObjectKind } from "./object-kind.ts";
  * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it. Its `kind` is public: it
  * appears in `status.operation.phase` and as the action of events.
  *
- * Every step is safe to repeat, even after a crash at any point or from an observation that is one step old. It names
- * its target (a member ID, a UID), so a second execution does nothing or fails harmlessly. A failed step is not retried
- * directly: the next reconcile observes and decides again.
+ * Every step is safe to repeat, even after a crash at any point or from an observation that is one step old. A step
+ * names its target (a member ID, a UID), so a second execution does nothing or fails harmlessly. A failed step is not
+ * retried directly: the next reconcile observes and decides again.
+ *
+ * The Grant steps send a permit to a pod. A permit is the operator's signed, single-use permission to start a member on
+ * the pod's volume. The seed is the first member of a new cluster.
  */
 export type Step =
   | None
@@ -83,7 +86,10 @@ export interface DeleteStatefulSet {
   readonly kind: "DeleteStatefulSet";
 }
 
-/** Create the EtcdBackup of one member for a recovery. Its name is fixed, so a repeat creates no second one. */
+/**
+ * Create the EtcdBackup of one member for a recovery from a lost quorum. The backup's name is fixed, so repeating the
+ * step does not create a second backup.
+ */
 export interface BackUpSurvivor {
   readonly kind: "BackUpSurvivor";
   readonly ordinal: number;
@@ -92,8 +98,9 @@ export interface BackUpSurvivor {
 }
 
 /**
- * Record in the status that an in-place restore has begun: a new incarnation (`status.life`), and everything needed to
- * roll back. From then on the cluster has no ID, and its pods may be stopped.
+ * Record in the status that an in-place restore has begun. This records a new incarnation (`status.life`), which
+ * identifies the restored data, and everything needed to roll back. From then on the cluster has no ID, and its pods
+ * may be stopped.
  */
 export interface BeginReplacement {
   readonly kind: "BeginReplacement";
@@ -139,7 +146,7 @@ export interface DeleteRestoreJob {
   readonly kind: "DeleteRestoreJob";
 }
 
-/** Post the permit that lets the member on the pod's volume resume as a member of this EtcdCluster. */
+/** Send the permit that lets the member on the pod's volume resume as a member of this EtcdCluster. */
 export interface GrantAdopt {
   readonly kind: "GrantAdopt";
   readonly pod: string;
@@ -164,8 +171,8 @@ export interface TakeClaim {
 }
 
 /**
- * Write `status.seed` = {podUid, now, started: false} with the observed resourceVersion as a precondition, then post
- * the permit that bootstraps the cluster. If the write fails, post nothing.
+ * Write `status.seed` = {podUid, now, started: false} with the observed resourceVersion as a precondition. Then send
+ * the permit that bootstraps the cluster, but only if the write succeeded.
  */
 export interface GrantSeed {
   readonly kind: "GrantSeed";
@@ -185,7 +192,10 @@ export interface RecordClusterId {
   readonly clusterId: HexId;
 }
 
-/** Write `status.takeOver` and `status.clusterID`, before anything in the source is changed. */
+/**
+ * Begin a takeover, in which this cluster's members join a running etcd to replace its members. This writes
+ * `status.takeOver` and `status.clusterID` before anything in that etcd is changed.
+ */
 export interface BeginTakeOver {
   readonly kind: "BeginTakeOver";
   readonly clusterId: HexId;
@@ -204,7 +214,7 @@ export interface AddLearner {
   readonly ordinal: number;
 }
 
-/** Post the permit that lets the pod join as this learner. The observed members form its initial cluster. */
+/** Send the permit that lets the pod join as this learner. The observed members form its initial cluster. */
 export interface GrantJoin {
   readonly kind: "GrantJoin";
   readonly pod: string;
@@ -212,9 +222,7 @@ export interface GrantJoin {
   readonly memberId: HexId;
 }
 
-/**
- * Call MemberPromote. Only the server knows whether the learner has caught up, and returns "not in sync" until then.
- */
+/** Call MemberPromote. The server checks whether the learner has caught up, and returns "not in sync" until it has. */
 export interface Promote {
   readonly kind: "Promote";
   readonly memberId: HexId;
@@ -228,7 +236,10 @@ export interface MoveLeader {
   readonly to: MemberAtOrdinal;
 }
 
-/** A member, identified by both its id and its pod's ordinal. The ordinal is undefined if it is not a pod of this cluster. */
+/**
+ * A member, identified by both its ID and its pod's ordinal. The ordinal is undefined if the member is not a pod of
+ * this cluster.
+ */
 export interface MemberAtOrdinal {
   readonly memberId: HexId;
   readonly ordinal: number | undefined;
@@ -256,7 +267,7 @@ export interface FinishReplace {
   readonly ordinal: number;
 }
 
-/** Create the user root, as which the operator's certificate logs in, and enable authentication. */
+/** Create the user root and enable authentication. The operator's certificate logs in as that user. */
 export interface EnableAuth {
   readonly kind: "EnableAuth";
 }
@@ -266,7 +277,7 @@ export interface DisableAuth {
   readonly kind: "DisableAuth";
 }
 
-/** Start a defragmentation of one member. The member reports it until it has finished. */
+/** Start a defragmentation of one member. The member reports that it is defragmenting until it has finished. */
 export interface Defragment {
   readonly kind: "Defragment";
   readonly pod: string;

@@ -17,8 +17,9 @@ export interface RestoredVolume {
 }
 
 /**
- * Derives the progress from the claim once that records the restore, and from the restore Job until then. A Job that
- * failed for a transient reason counts as running, because another Job follows it.
+ * Derives the progress of the restore. Once the claim records the restore, that record is used. Until then, the
+ * progress comes from the restore Job. A Job that failed for a transient reason counts as running, because the operator
+ * retries it.
  */
 export function fetchOutcome(job: JobOutcome, restored: RestoredVolume | undefined): FetchOutcome {
   if (restored) return { kind: "Restored", revision: restored.revision };

@@ -6,8 +6,8 @@ import type { JobProblem } from "../backup/job-outcome.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 
 /**
- * How long to wait for a seed that has a problem, such as a missing store, node or image. A running attempt is allowed
- * to finish.
+ * How long to wait while the restore Job has a problem, such as a missing store, node or image. A running attempt is
+ * allowed to finish.
  */
 const RETRY_LIMIT_MS = 3_600_000;
 

@@ -3,7 +3,8 @@ import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import type { RestoreObservation } from "./restore-progress.ts";
 
 /**
- * Describes how much of the data that an in-place restore replaced is in the archive. Returns undefined if there is no
+ * Describes how much of the previous data, which an in-place restore has replaced, can still be restored from the
+ * archive. The archive is the history of the cluster's changes in the backup store. Returns undefined if there is no
  * archive.
  */
 export function previousDataText(
@@ -21,16 +22,17 @@ export function previousDataText(
 }
 
 /**
- * Returns the last archived revision of the previous cluster. The status describes that cluster until the new cluster's
- * archiver has reported.
+ * Returns the last archived revision of the previous cluster. The archive status keeps describing the previous cluster
+ * until archiving of the new cluster has been reported.
  */
 function previousEndRevision(archive: ArchiveStatus, clusterId: string | undefined): number | undefined {
   return archive.clusterID === clusterId ? archive.previous?.revision : archive.revision;
 }
 
 /**
- * Returns the last revision of the previous data, or 0 if it is unknown. The restored revision is a fixed distance
- * above that of the previous data or the snapshot, whichever is higher.
+ * Returns the last revision of the previous data, or 0 if it is unknown. A restore takes the revision of the previous
+ * data or of the snapshot, whichever is higher, and adds `REVISION_BUMP`. The previous revision can therefore be
+ * derived only if it was the higher one.
  */
 function lastPreviousRevision(restoredRevision: number, snapshotRevision = Infinity): number {
   const highest = restoredRevision - REVISION_BUMP;

@@ -20,7 +20,7 @@ export interface RestoreObservation {
   readonly verifyJob: JobOutcome;
   /** The progress of restoring the snapshot into the first member's volume. */
   readonly fetch: FetchOutcome;
-  /** The archive status of each of the cluster's schedules. */
+  /** The `status.archive` of each of the cluster's EtcdBackupSchedules. */
   readonly archives: readonly ArchiveStatus[];
 }
 

@@ -12,7 +12,7 @@ export type RestoreSnapshot = NonNullable<EtcdRestoreStatus["snapshot"]>;
 
 /** The result of resolving a restore's `spec.source`. */
 export type ResolvedSource =
-  /** `found` describes the backup to users who did not name it themselves. */
+  /** `found` describes the backup that a search chose, because the user did not name it. */
   | { readonly kind: "Resolved"; readonly snapshot: RestoreSnapshot; readonly found?: string }
   /** A Job has to search the store. `SearchAgain` means that the last Job's result can no longer be read. */
   | { readonly kind: "Search" | "SearchAgain" }
@@ -137,8 +137,8 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
 }
 
 /**
- * Checks whether this is the final backup of a deleted cluster. Such a backup names one member, but holds the writes of
- * all.
+ * Checks whether this is the final backup of a deleted cluster. Such a backup names one member, but holds every write
+ * that the cluster acknowledged.
  */
 function isFinalBackup({ metadata, spec, status }: EtcdBackup): boolean {
   return metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");

@@ -5,7 +5,7 @@ import { truncateMessage, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 
-/** Builds the first status of a new EtcdRestore. Each function below builds the status of one later stage. */
+/** Builds the first status of a new EtcdRestore. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
   const progress = { phase: "Validating", reason: "Validating", message: "validating the source" } as const;
   return { ...progressStatus(restore, progress, nowMs), startedAt: timestamp(nowMs) };
@@ -43,8 +43,8 @@ export function progressStatus(
 }
 
 /**
- * Builds the Retrying condition, which records when a problem began. It outlasts the Job, which is replaced after a
- * failure. If the problem only delayed the pod's start, the condition is dropped once the delay is over.
+ * Builds the Retrying condition, which records when a problem began. The condition persists when a failed Job is
+ * replaced. If the problem only delayed the pod's start, the condition is dropped once the delay is over.
  */
 function retryingCondition({ status }: EtcdRestore, current: JobProblem): readonly ConditionUpdate<"Retrying">[] {
   const previous = findCondition(status?.conditions, "Retrying");

@@ -4,7 +4,8 @@ import { restoreInPlace } from "./restore-in-place.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 
 /**
- * Chooses the next step for an EtcdRestore. Unless `spec.inPlace` is set, it touches only a cluster that it created.
+ * Chooses the next step for an EtcdRestore. Unless `spec.inPlace` is set, the restore modifies only a cluster that it
+ * created itself.
  */
 export function restoreStep(observation: RestoreObservation): RestoreStep {
   const { restore, cluster } = observation;

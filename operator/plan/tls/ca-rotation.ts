@@ -42,7 +42,8 @@ export type CaRotation = "Announcing" | "Introducing" | "Retiring";
 /**
  * Returns the stage of the cluster's CA rotation, or undefined if none is in progress. The stages are, in order:
  * 1. Announcing: the new CA is added to every Secret. This stage ends when the CA is seen there, never on a timer.
- * 2. Introducing: absent members and running applications get time to load the new CA. The previous CA still signs.
+ * 2. Introducing: members that are down and running applications get time to load the new CA. The previous CA still
+ *    signs.
  * 3. Retiring: the new CA signs. The previous CA stays trusted until every certificate that it signed has expired.
  */
 export function caRotation({ current }: ClusterCAs, leaves: readonly Leaf[], nowMs: number): CaRotation | undefined {
@@ -52,8 +53,8 @@ export function caRotation({ current }: ClusterCAs, leaves: readonly Leaf[], now
 }
 
 /**
- * Returns the time at which a CA is replaced: when its own expiry would shorten the certificates that it signs, but not
- * before two thirds of its lifetime.
+ * Returns the time at which a CA is replaced. That is when less than one certificate lifetime remains until the CA
+ * expires, but not before two thirds of the CA's own lifetime have passed.
  */
 export function caRenewalMs(ca: Validity): number {
   return Math.max(twoThirdsMs(ca), ca.endMs - CERTIFICATE_LIFETIME_MS);
@@ -93,13 +94,13 @@ export function canReissueSafely(cas: ClusterCAs, { issuers }: Leaf, nowMs: numb
  */
 export function replaceableFromMs(cas: ClusterCAs, { issuers }: Leaf, nowMs: number): number {
   const { id, trustedSinceMs } = activeSigner(cas, nowMs);
-  // A Secret that received the current CA also received the signing CA.
+  // Any Secret that trusts the current CA also trusts the signing CA, so the earlier of the two times applies.
   return issuers.includes(id) ? -Infinity : Math.min(trustedSinceMs, cas.current.trustedSinceMs) + SECRET_DELIVERY_MS;
 }
 
 /**
- * Returns the time at which a certificate is renewed, normally after two thirds of its lifetime. The renewal waits for
- * the introduction of a new CA, but never until the certificate expires.
+ * Returns the time at which a certificate is renewed, normally after two thirds of its lifetime. The renewal is
+ * postponed while a new CA is being introduced, but always happens before the certificate expires.
  */
 export function renewalMs(cas: ClusterCAs | undefined, leaf: Leaf, nowMs: number): number {
   if (!cas) return twoThirdsMs(leaf);

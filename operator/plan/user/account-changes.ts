@@ -1,6 +1,8 @@
 import type { AccountChange, KeyPermission, UserAccount } from "../../types/user/user-account.ts";
 
-/** The desired state of an account. The user's own role comes first in `roles`. */
+/**
+ * The desired state of an account, which is an etcd user together with its own role. That role comes first in `roles`.
+ */
 export type DesiredAccount = Readonly<
   Record<"permissions", readonly KeyPermission[]> & Record<"roles", readonly string[]>
 >;

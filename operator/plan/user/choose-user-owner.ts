@@ -1,8 +1,8 @@
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 
 /**
- * Chooses the owner when several EtcdUsers name the same etcd user: the one that the user was created for, or else the
- * oldest. The choice is deterministic, so all their reconciles agree.
+ * Chooses the owner when several EtcdUsers name the same etcd user. The owner is the EtcdUser for which the etcd user
+ * was created, or else the oldest EtcdUser. The choice is deterministic, so the reconciles of all these objects agree.
  */
 export function chooseUserOwner(users: readonly EtcdUser[]): EtcdUser | undefined {
   return users.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))[0];

@@ -19,7 +19,10 @@ export interface UserObservation {
   /** The name of another EtcdUser that claimed the same etcd user first. */
   readonly conflictingUser: string | undefined;
   readonly desired: DesiredAccount;
-  /** The account in etcd. AsWanted means that it recently matched the spec, and no change has been observed since. */
+  /**
+   * The etcd user and its role, or the reason why they cannot be read. AsWanted means that they recently matched the
+   * spec, and no change has been observed since.
+   */
   readonly account: UserAccount | "AsWanted" | { readonly problem: string };
   /** Whether the user's Secret exists and has a valid certificate. */
   readonly hasSecret: boolean;
@@ -37,7 +40,7 @@ export type UserStep =
   | { readonly kind: "RecordTarget" }
   /** `isRepair` means that the account matched the spec until it was changed outside the operator. */
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
-  /** `isSettled` means that no other step remains. */
+  /** Write the user's Secret. `isLastStep` means that no other step remains. */
   | { readonly kind: "WriteSecret"; readonly isLastStep: boolean }
   /** Set the password in etcd to the one in the Secret. Everything else matches the spec. */
   | { readonly kind: "SetPassword" }
@@ -106,8 +109,8 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
   }
   const name = userName(user);
   if (!isUserRecorded(user, cluster)) {
-    // A restored cluster has the snapshot's users. Those with one of the operator's roles were created by an EtcdUser,
-    // possibly one with a different name.
+    // A restored cluster has the snapshot's users. A user that has one of the operator's roles was created by an
+    // EtcdUser, although that EtcdUser may have had a different name.
     const isUnmanaged = account.roles?.some((role) => role.startsWith(USER_ROLE_PREFIX)) === false;
     if (!isUnmanaged) return { kind: "RecordTarget" };
     const remedy = `delete it if it is unused (etcdctl user delete '${name}'), or create an EtcdUser with another spec.name`;

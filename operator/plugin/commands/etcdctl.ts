@@ -16,7 +16,9 @@ import { etcdctlPath } from "../members/etcdctl-path.ts";
 import { ChildProcessError, PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
 
-/** The variables that are not inherited, because the user's values for them refer to another cluster. */
+/**
+ * The environment variables that etcdctl does not inherit, because the user's values for them refer to another cluster.
+ */
 const CONNECTION_VARIABLES = /^ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|INSECURE_.*|DISCOVERY_SRV.*)$/;
 
 /** Registers `kubectl kvorum etcdctl CLUSTER -- ARGS`. */
@@ -39,8 +41,9 @@ export function addEtcdctl(program: Command, open: OpenSession): void {
       const settings = {
         ETCDCTL_ENDPOINTS: access.endpoints.slice(0, isSnapshot ? 1 : undefined).join(","),
         ...(access.certificate && writeCertificateFiles(access.certificate)),
-        // A user-provided certificate need not name 127.0.0.1, and etcdctl has no flag for another name.
-        // The API server has already authenticated the pod at the other end of the port-forward.
+        // A user-provided certificate may not include 127.0.0.1, and etcdctl has no flag to verify a different server
+        // name. Skipping the verification is safe, because the API server has already authenticated the pod at the
+        // other end of the port-forward.
         ...(access.certificate && cluster.spec.tls?.secrets && { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: "true" }),
       };
       const exitCode = await run(etcdctl, args, withoutOverriddenVariables(settings, args));
@@ -51,7 +54,10 @@ export function addEtcdctl(program: Command, open: OpenSession): void {
     });
 }
 
-/** Writes the files into a private folder, which is removed when the process exits. */
+/**
+ * Writes the certificate files into a private folder, which is removed when the process exits. Returns the etcdctl
+ * environment variables that point to them.
+ */
 function writeCertificateFiles({ ca, cert, key }: Certificate): Record<string, string> {
   const folder = mkdtempSync(join(tmpdir(), "kubectl-kvorum-"));
   process.once("exit", () => rmSync(folder, { recursive: true, force: true }));

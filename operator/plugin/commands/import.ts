@@ -83,8 +83,8 @@ function parseNamespaces(text: string, previous: readonly string[] = []): readon
 }
 
 /**
- * Returns the peers for `spec.access.clients`. That field replaces the default, so the list also includes the cluster's
- * own namespace.
+ * Returns the peers for `spec.access.clients`. Setting that field replaces the default access rule, so the list also
+ * includes the cluster's own namespace.
  */
 function accessPeersFor(namespaces: readonly string[]): readonly AccessPeer[] {
   if (namespaces.includes("*")) return [{ namespaceSelector: {} }];

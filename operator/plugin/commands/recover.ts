@@ -45,8 +45,8 @@ export function addRecover(program: Command, open: OpenSession): void {
 }
 
 /**
- * Chooses the member to recover from. The RecoveryPossible condition has one sentence for each survivor, with the best
- * one first.
+ * Chooses the surviving member to recover from. The message of the RecoveryPossible condition has one sentence for each
+ * survivor, with the best candidate first.
  */
 function chooseSurvivor(
   { metadata: { name }, status }: EtcdCluster,

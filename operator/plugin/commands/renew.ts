@@ -15,8 +15,9 @@ interface Flags extends ChangeFlags {
 }
 
 /**
- * Registers `kubectl kvorum renew CLUSTER [POD...]`. The command annotates the claims, so a GitOps tool has no spec
- * change to undo.
+ * Registers `kubectl kvorum renew CLUSTER [POD...]`. A renewal replaces members, one at a time, to give them new
+ * volumes. The command requests it by annotating their PersistentVolumeClaims, so a GitOps tool has no spec change to
+ * undo.
  */
 export function addRenew(program: Command, open: OpenSession): void {
   const command = program
@@ -68,8 +69,8 @@ export function addRenew(program: Command, open: OpenSession): void {
 const CANCELED_MESSAGE = "the renewal is canceled; a member that has already left still gets its new volume";
 
 /**
- * Describes the outcome for the chosen claims, or returns undefined while any of them still exists. A claim that a
- * scale-down deleted is not replaced.
+ * Describes the outcome for the selected claims, or returns undefined while any of them still exists. A claim that was
+ * deleted by a scale-down is not replaced.
  */
 export function renewalResult(selectedClaims: readonly Claim[], current: readonly Claim[]): string | undefined {
   if (selectedClaims.some((old) => current.some(({ metadata }) => metadata.uid === old.metadata.uid))) return undefined;

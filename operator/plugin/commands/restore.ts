@@ -94,8 +94,8 @@ async function findOriginalCluster(session: Session, name: string, flags: Flags)
 }
 
 /**
- * Adds this command's flags to a failure message. The operator's remedy names fields of the objects, which this command
- * sets from those flags.
+ * Appends advice about this command's flags to a failure message that concerns the restore's source. The operator's
+ * message refers to fields of the objects, and this command sets those fields from its flags.
  */
 function withFlagAdvice({ state, message }: Progress): Progress {
   const mentionsSource = state === "Failed" && /fromArchive|clusterUID|check namespace/.test(message);
@@ -104,8 +104,8 @@ function withFlagAdvice({ state, message }: Progress): Progress {
 }
 
 /**
- * Returns the EtcdRestore's source, and any objects to create for it. A point in time is first rebuilt as an
- * EtcdBackup, which the EtcdRestore waits for.
+ * Returns the EtcdRestore's source, and any objects to create for it. For a point in time, an EtcdBackup first rebuilds
+ * a snapshot from the archive of the cluster's changes. The EtcdRestore waits for that backup.
  */
 async function buildRestoreSource(
   session: Session,
@@ -139,8 +139,10 @@ async function chooseBackup(session: Session, cluster: string, flags: Flags): Pr
 }
 
 /**
- * Checks whether a backup has every write that was acknowledged before it was taken. A backup of one member or volume
- * may lack some, unless it is the final backup of a deleted cluster.
+ * Checks whether a backup has every write that was acknowledged before it was taken. A backup that was rebuilt from the
+ * archive does not qualify. A backup of a specific member or volume may lack writes, so it qualifies only if it is the
+ * final backup of a deleted cluster and has no `status.logTrouble`. That field gives the reason why the latest writes
+ * may be missing.
  */
 function hasEveryWrite({ metadata, spec, status }: EtcdBackup): boolean {
   const isFinal = metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");

@@ -23,7 +23,10 @@ interface Flags extends AccessFlags {
   readonly output?: OutputFormat;
 }
 
-/** Registers `kubectl kvorum undo CLUSTER`. */
+/**
+ * Registers `kubectl kvorum undo CLUSTER`, which restores the deleted keys under a prefix from an earlier revision or
+ * from another cluster.
+ */
 export function addUndo(program: Command, open: OpenSession): void {
   const command = program
     .command("undo")
@@ -67,8 +70,9 @@ async function undo(session: Session, name: string, flags: Flags): Promise<void>
 }
 
 /**
- * Connects to the cluster of `--from`. That cluster has its own CA, so the certificate of `--secret` is not valid
- * there. An initial read distinguishes its access errors from those of the target cluster.
+ * Connects to the source cluster that `--from` names. That cluster has its own CA, so the certificate from `--secret`
+ * is not valid there. An initial read checks access, so that an error from the source is not mistaken for one from the
+ * target cluster.
  */
 async function sourceClient(session: Session, name: string, flags: Flags, cleanUp: DisposableStack): Promise<Client> {
   const { fromSecret: secret, fromAsRoot, asRoot, prefix } = flags;

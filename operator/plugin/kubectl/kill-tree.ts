@@ -1,8 +1,9 @@
 import { spawnSync, type ChildProcess } from "node:child_process";
 
 /**
- * Kills a child that shares the plugin's process group, and its descendants. `kubectl` may be a wrapper script, and a
- * login helper may still be waiting for the user. Without `ps`, it kills only the child.
+ * Kills a child process and its descendants, for a child that shares the plugin's process group. The descendants matter
+ * because `kubectl` may be a wrapper script, and a login helper may still be waiting for the user. If `ps` is not
+ * available, only the child is killed.
  */
 export function killTree({ pid, exitCode, signalCode }: ChildProcess): void {
   if (pid === undefined || exitCode !== null || signalCode !== null) return;

@@ -21,7 +21,10 @@ interface Kubeconfig {
   readonly clusters?: readonly { name: string; cluster: { server?: string } }[] | null;
 }
 
-/** Lets kubectl find and merge the kubeconfig files. Returns undefined if kubectl is not on the PATH. */
+/**
+ * Returns the selected context, using kubectl to find and merge the kubeconfig files. Returns undefined if kubectl is
+ * not on the PATH.
+ */
 export async function kubectlContext(flags: ConnectionFlags): Promise<KubectlContext | undefined> {
   const config = await viewConfig(flags);
   if (!config) return undefined;
@@ -50,8 +53,8 @@ export function podNamespace(environment: NodeJS.ProcessEnv, serviceAccount: str
 }
 
 /**
- * Runs `kubectl config view`. It omits `--minify`, which would reject a context whose user is not defined, although
- * kubectl can connect with it.
+ * Runs `kubectl config view`. It omits `--minify`, because that flag rejects a context whose user is not defined, even
+ * though kubectl can connect with such a context.
  */
 async function viewConfig(flags: ConnectionFlags): Promise<Kubeconfig | undefined> {
   const args = ["config", "view", "--output=json", ...kubectlFlags({ ...flags, context: "" })];

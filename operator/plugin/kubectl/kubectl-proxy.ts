@@ -12,17 +12,23 @@ import { getText } from "./get-text.ts";
 import { killTree } from "./kill-tree.ts";
 import type { KubectlContext } from "./kubectl-context.ts";
 
-/** A socket's path has at most 104 bytes on macOS, and the plugin adds 26. */
+/**
+ * The maximum length of the temporary directory's path. A Unix socket's path is limited to 104 bytes on macOS, and the
+ * plugin appends 26 bytes.
+ */
 const MAX_FOLDER_PATH_BYTES = 70;
-/** A login that takes longer is probably waiting for the user. */
+/** A login that takes longer than this is probably waiting for the user. */
 const SLOW_LOGIN_MS = 5000;
 /**
- * Matches the lines that kubectl logs for failed requests. The response has the same text, and the plugin reports that
- * instead.
+ * Matches the lines that kubectl logs for failed requests. They are hidden because the response has the same text, and
+ * the plugin reports the response.
  */
 const LOG_LINES = /^[EIW]\d{4} [\d:.]+ +\d+ \w+\.go:\d+\] .*\n/gm;
 
-/** The standard input for a kubectl process. kubectl lets a login helper read it only if it is a terminal. */
+/**
+ * Returns the standard input setting for a kubectl process. kubectl lets a login helper read standard input only if it
+ * is a terminal.
+ */
 export const kubectlInput = (): "inherit" | "ignore" => (isatty(0) ? "inherit" : "ignore");
 
 /**

@@ -29,7 +29,7 @@ export interface Certificate {
  * port-forwards.
  */
 export interface ClientAccess extends Disposable {
-  /** Followers come first. */
+  /** The local URLs of the members, with the followers first. */
   readonly endpoints: readonly string[];
   readonly certificate: Certificate | undefined;
 }

@@ -7,7 +7,10 @@ import { PluginError } from "../plugin-error.ts";
 /** The possible paths of the script that fetches the pinned etcdctl: beside the bundle, or in a checkout. */
 const FETCH_SCRIPT_PATHS = ["./tools/pinned-etcdctl.js", "../../../tools/pinned-etcdctl.ts"];
 
-/** Returns the path of the etcdctl on the PATH, or else of the pinned one, which is fetched once. */
+/**
+ * Returns the path of etcdctl. It prefers an etcdctl on the PATH, and otherwise uses the pinned version, which is
+ * downloaded once.
+ */
 export function etcdctlPath(): string {
   const folders = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
   return folders.map((folder) => join(folder, "etcdctl")).find(isExecutable) ?? pinnedEtcdctl();

@@ -24,8 +24,8 @@ export function prefixRange(prefix: string): KeyRange {
 }
 
 /**
- * Reads a range page by page. If no revision is given, each page is read at the current one, so a compaction cannot
- * interrupt a long scan.
+ * Reads a range page by page. If no revision is given, each page is read at the cluster's current revision, so a
+ * compaction cannot interrupt a long scan.
  */
 export async function* readPages(
   client: Client,

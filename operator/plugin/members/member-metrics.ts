@@ -7,13 +7,16 @@ import { forwardPorts } from "./port-forward.ts";
 
 const SCRAPE_TIMEOUT_MS = 5000;
 
-/** The members' metrics in Prometheus' text format, by pod, and the errors for any that are missing. */
+/**
+ * Each member's metrics in the Prometheus text format, by pod name, and the errors for the members that could not be
+ * scraped.
+ */
 export interface Scrapes {
   readonly texts: ReadonlyMap<string, string>;
   readonly failures: readonly string[];
 }
 
-/** Reads the metrics of all members at the same moment. The metrics port needs no certificate. */
+/** Reads the metrics of all running members concurrently. The metrics port needs no certificate. */
 export async function scrapeMembers(session: Session, pods: readonly MemberPod[]): Promise<Scrapes> {
   using forwards = await forwardPorts(session, pods, PORTS.metrics);
   const [texts, failures] = [new Map<string, string>(), [...forwards.failures]];

@@ -11,15 +11,18 @@ export interface Forward {
   readonly port: number;
 }
 
-/** The port-forwards that started, and the errors of those that did not. Disposing of it stops them. */
+/**
+ * The port-forwards that started, and the errors of those that did not. Disposing of this object stops the
+ * port-forwards.
+ */
 export interface Forwards extends Disposable {
   readonly open: readonly Forward[];
   readonly failures: readonly string[];
 }
 
 /**
- * Runs `kubectl port-forward` for each running pod. The class in @kubernetes/client-node has no back-pressure, so it
- * would hold a whole snapshot in memory.
+ * Runs `kubectl port-forward` for each running pod. The port-forward class in @kubernetes/client-node is not used
+ * because it has no backpressure, so it would hold a whole snapshot in memory.
  */
 export async function forwardPorts(session: Session, pods: readonly MemberPod[], port: number): Promise<Forwards> {
   const stopFunctions: (() => void)[] = [];

@@ -20,12 +20,12 @@ const SAFE_FIELDS: ReadonlySet<string> = new Set([
   "backup",
   "step",
 ]);
-/** The fields that hold member IDs, durations, addresses of members and versions. */
+/** Matches the names of further safe fields, such as those for member IDs, durations, member URLs and versions. */
 const SAFE_FIELD_PATTERN = /(^|[- ])(id|took|duration|spent|version|urls|state|leader|term|index|revision|size|bytes)$/;
-/** Node prints these when a process crashes. */
+/** Matches the stack trace and fatal error lines that Node prints when a process crashes. */
 const CRASH_LINE = /^( {4}at |FATAL ERROR: )/;
 
-/** Keeps the parts of a JSON log that cannot hold a key, a value or a credential. */
+/** Redacts a JSON log. It keeps only the parts that cannot contain a key, a value or a credential. */
 export function redactedLog(
   log: string,
   shouldInclude: (entry: Record<string, unknown>) => boolean = () => true,
@@ -63,7 +63,7 @@ export function redactedText(text: string): string {
   return withoutPassword(text).replaceAll(/(exit code \d+): .*/g, `$1: ${REDACTED}`);
 }
 
-/** After a crash, the kubelet copies the end of the log into this message. */
+/** Redacts a container's termination message, because the kubelet copies the end of the log into it after a crash. */
 function redactedTermination(state: { readonly message?: string }): object {
   return state.message === undefined ? state : { ...state, message: redactedLog(state.message) };
 }

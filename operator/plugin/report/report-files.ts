@@ -86,8 +86,8 @@ class Report {
   }
 
   /**
-   * Adds the operator's logs. Entries about other clusters are omitted. So are entries about users, because they
-   * contain key names.
+   * Adds the operator's log entries about this cluster, and any entries with a stack trace. Other entries are omitted,
+   * including those about EtcdUsers, which contain key names.
    */
   async addOperatorLogs(): Promise<void> {
     const { namespace, name } = this.#cluster.metadata;

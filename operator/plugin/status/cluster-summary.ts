@@ -23,7 +23,7 @@ export interface StatusInputs {
 export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "healthy"> {
   readonly role: MemberStatus["role"];
   readonly node: string | undefined;
-  /** The committed log entries that the member has not applied yet. */
+  /** The number of committed log entries that the member has not applied yet. */
   readonly lagEntries: number | undefined;
   readonly keys: number | undefined;
   readonly dbSizeBytes: number | undefined;
@@ -68,7 +68,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     reason: ready?.reason ?? "Unknown",
     message: ready?.message ?? "the cluster has no status yet",
     replicas: spec.replicas,
-    // Without a quorum, the status keeps the last leader.
+    // After a loss of quorum, `status.leader` still names the last leader, so it is not shown.
     leader: status.quorumLostAt === undefined && spec.replicas > 0 ? status.leader || undefined : undefined,
     version: status.version,
     etcdVersion: status.etcdVersion,
@@ -110,7 +110,8 @@ function memberSummary(inputs: StatusInputs, member: MemberStatus): MemberSummar
 function memberLag({ scrapes, cluster }: StatusInputs, { name, raftIndex, role }: MemberStatus): number | undefined {
   const hasMetrics = scrapes.texts.size > 0;
   const applied = hasMetrics ? metricValue(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
-  // The members are read at slightly different times, and none is ahead of the leader.
+  // The members are scraped at slightly different times, so the leader could appear to lag. No member is ahead of the
+  // leader, so its lag is reported as 0.
   if (role === "Leader") return applied === undefined ? undefined : 0;
   const committed = hasMetrics
     ? [...scrapes.texts.values()].map((metrics) => metricValue(metrics, "etcd_server_proposals_committed_total") ?? 0)

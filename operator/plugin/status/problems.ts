@@ -27,7 +27,8 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["Paused", "True"],
 ];
 /**
- * The reasons that such a condition can have while nothing is wrong, and those that `backupProblems` already explains.
+ * The condition reasons that are not reported, because they are normal or because `backupProblems` already covers them.
+ * `AsWanted` means that the cluster matches its spec, and `NotFounded` means that it is not bootstrapped yet.
  */
 const IGNORED_REASONS = new Set(["AsWanted", "Hibernated", "NotFounded", "VolumesGrowing", "NoBackupYet"]);
 
@@ -100,8 +101,8 @@ function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBacku
 }
 
 /**
- * Reports an even number of members, except during a takeover. A takeover needs more members than the old etcd has,
- * which usually makes the number even.
+ * Reports an even number of members, except during a takeover, in which this cluster's members replace those of a
+ * running etcd. A takeover needs more members than that etcd has, which usually makes the number even.
  */
 function sizeProblems({ spec: { replicas }, status }: EtcdCluster): readonly Problem[] {
   const message = evenSizeWarning(replicas);

@@ -7,7 +7,7 @@ export type Colorize = (style: "bold" | "green" | "red" | "yellow", text: string
 
 const UNKNOWN = "-";
 
-/** Renders a summary as one screen. */
+/** Renders a summary as text for the terminal. */
 export function statusText(summary: ClusterSummary, nowMs: number, colorize: Colorize): string {
   const heading = ["MEMBER", "ROLE", "HEALTH", "LAG", "KEYS", "SIZE", "IN USE", "NODE"];
   const members = summary.members.map((member) => memberRow(member, colorize));

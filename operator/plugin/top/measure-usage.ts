@@ -14,7 +14,10 @@ export interface UsageQuery {
   readonly onProgress: (readKeys: number, totalKeys: number) => void;
 }
 
-/** Reads all keys below a prefix page by page, and meanwhile watches their changes. */
+/**
+ * Measures the keys, bytes and writes under a prefix. It reads all keys page by page, and meanwhile counts their
+ * changes with a watch.
+ */
 export async function measureUsage(client: Client, query: UsageQuery): Promise<readonly PrefixUsage[]> {
   const range = prefixRange(query.prefix);
   const counter = new PrefixCounter(Buffer.byteLength(query.prefix), query.depth);

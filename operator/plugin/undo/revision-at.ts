@@ -8,8 +8,8 @@ import type { Session } from "../session.ts";
 const TIMEOUT_MS = 60_000;
 
 /**
- * Returns the revision that a cluster had at a time. It queries the cluster's archiver, because members do not record
- * times.
+ * Returns the revision that a cluster had at a given time. Members do not record times, so it queries the archiver,
+ * which is the pod that continuously backs up the cluster's changes.
  */
 export async function revisionAt(session: Session, cluster: string, time: string): Promise<number> {
   const pods = await session.list(podKind, { [LABELS.cluster]: cluster, [LABELS.component]: ARCHIVER_COMPONENT });

@@ -1,7 +1,7 @@
 import type { Client } from "../../../server/client/client.ts";
 import { readPages, prefixRange, type StoredKey } from "../members/key-pages.ts";
 
-/** etcd's default limits are 128 operations and 1.5 MiB for each request. */
+/** The limits for one transaction. They stay within etcd's defaults of 128 operations and 1.5 MiB per request. */
 const MAX_TXN_KEYS = 128;
 const MAX_TXN_BYTES = 2 ** 20;
 /** The protobuf enum values for a compare's result and target. */
@@ -21,7 +21,10 @@ export interface Difference {
   readonly modRevision: bigint;
 }
 
-/** The client and revision from which the earlier keys are read. Revision 0 means that cluster's current revision. */
+/**
+ * The client and revision from which the earlier keys are read. Revision 0 means the current revision of the client's
+ * cluster.
+ */
 export interface PastSource {
   readonly client: Client;
   readonly revision: number;
@@ -47,7 +50,10 @@ export async function* differences(past: PastSource, targetClient: Client, prefi
 /** Writes keys in transactions. Each write is guarded by its own compare, so it never replaces a newer write. */
 export class GuardedWriter {
   written = 0;
-  /** The keys that were not written, because a client changed them after they were compared. */
+  /**
+   * The keys that were not written, because another client changed them after they were compared. `-o json` prints them
+   * under the same name.
+   */
   readonly overtaken: Uint8Array[] = [];
   readonly #client: Client;
   #batch: Difference[] = [];

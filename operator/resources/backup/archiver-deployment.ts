@@ -42,9 +42,9 @@ const STATE_PORT_AND_PROBE: Partial<Container> = {
 };
 
 /**
- * Builds the Deployment of a schedule's archiver. The archiver runs in its own pod, so that neither the members nor the
- * operator get the store's credentials. Two concurrent archivers only write duplicates, so the default rolling update
- * is safe.
+ * Builds the Deployment of a schedule's archiver, which continuously uploads a cluster's changes to the backup store.
+ * The archiver runs in its own pod, so that neither the members nor the operator get the store's credentials. Two
+ * concurrent archivers only write duplicates, so the default rolling update is safe.
  */
 export function archiverDeployment(inputs: ArchiverInputs, platform: Platform): Deployment {
   const { schedule, cluster, store } = inputs;

@@ -23,8 +23,8 @@ export interface BackupJobInputs {
   /** The cluster's spec, if the cluster still exists. The Job runs on the nodes that the members may run on. */
   readonly cluster?: EtcdClusterSpec;
   /**
-   * Whether the certificate for backup Jobs does not exist yet. A cluster that was paused under an earlier release does
-   * not get one.
+   * Whether the certificate for backup Jobs does not exist yet, as in a cluster that was paused under an earlier
+   * release. The Job then uses the operator's certificate.
    */
   readonly lacksBackupCertificate?: boolean;
 }

@@ -1,7 +1,10 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { templateHash } from "../workload/template-hash.ts";
 
-/** Returns a digest of `spec.recovery`, or undefined unless that field refers to the cluster's current outage. */
+/**
+ * Returns a digest that identifies the request in `spec.recovery`. Returns undefined if there is no request, or if it
+ * does not refer to the cluster's current loss of quorum.
+ */
 export function recoveryId({ metadata, spec, status }: EtcdCluster): string | undefined {
   if (!spec.recovery || status?.quorumLostAt === undefined) return undefined;
   const { member, quorumLostAt, storeRef, attempt } = spec.recovery;

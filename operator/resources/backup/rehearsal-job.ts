@@ -23,14 +23,19 @@ import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
 const EPHEMERAL_STORAGE = "ephemeral-storage";
-/** The disk must hold the fetched snapshot, the restore's copy of it, and the restored data. */
+/**
+ * The number of copies of the data on the disk: the fetched snapshot, the restore's copy of it, and the restored data.
+ */
 const SNAPSHOT_COPIES = 3;
-/** A rebuild from the archive also stores the keys that have changed since its base backup. */
+/**
+ * The number of copies if the rehearsal also rebuilds a snapshot from the archive of changes. The rebuild stores the
+ * keys that have changed since the backup that it starts from.
+ */
 const SNAPSHOT_COPIES_WITH_ARCHIVE = 4;
 /** The space for the WAL's first segments and for LevelDB's compactions. */
 const RESERVED_MIB = 256;
 
-/** A completed backup, and the objects that a rehearsal of it uses. */
+/** The inputs of a rehearsal, which is a test restore of a completed backup in a throwaway Job. */
 export interface RehearsalInputs {
   readonly schedule: EtcdBackupSchedule;
   readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;

@@ -30,9 +30,9 @@ export interface RequestedBackup {
 }
 
 /**
- * Builds the backup for one of a schedule's times. Its name is derived from the time, so that the backup is taken only
- * once, no matter which process creates it. It has no owner, so that backups remain when their schedule is deleted.
- * When the retention policy deletes it, the stored snapshot is deleted too.
+ * Builds the backup for one scheduled time. Its name is derived from the time, so that the backup is taken only once,
+ * no matter which process creates it. It has no owner, so that backups remain when their schedule is deleted. When the
+ * retention policy deletes the backup, the stored snapshot is deleted too.
  */
 export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: number): RequestedBackup {
   return {
@@ -50,7 +50,8 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
 }
 
 /**
- * Builds an unscheduled backup that a schedule's archive needs. The retention policy counts it like any other backup.
+ * Builds an unscheduled backup that a schedule's archive of changes needs. The retention policy counts it like any
+ * other backup.
  */
 export function unscheduledBackup(schedule: EtcdBackupSchedule, timeMs: number, cause: string): RequestedBackup {
   const { metadata, ...backup } = scheduledBackup(schedule, timeMs);
@@ -59,8 +60,8 @@ export function unscheduledBackup(schedule: EtcdBackupSchedule, timeMs: number, 
 
 /**
  * Builds a backup of one volume of a cluster that is being deleted, or returns undefined if the spec names no store.
- * The final backup outlives the cluster. A backup that only serves to compare the volumes is deleted together with its
- * snapshot.
+ * The snapshot of a `Final` backup is retained. A `Compare` backup only serves to compare the volumes, so its snapshot
+ * is deleted together with the EtcdBackup.
  */
 export function finalBackup(
   { metadata, spec }: EtcdCluster,
@@ -84,8 +85,8 @@ export function finalBackup(
 }
 
 /**
- * Builds the backup of one surviving member or of its volume, or returns undefined unless a recovery is requested. The
- * backup remains until a user deletes it.
+ * Builds the backup that a recovery from quorum loss takes of one surviving member or of its volume. Returns undefined
+ * unless a recovery is requested for the current outage. The backup remains until a user deletes it.
  */
 export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume = false): RequestedBackup | undefined {
   const { name, namespace, uid } = cluster.metadata;

@@ -38,15 +38,18 @@ export type BackupTask =
       readonly clusterId: string;
       /** Whether to take the snapshot from the member even without a quorum, because the other members may be lost. */
       readonly allowWithoutQuorum?: boolean;
-      /** The claim to read instead of connecting to a member. */
+      /** The PersistentVolumeClaim to read instead of connecting to a member. */
       readonly claim?: string;
-      /** The time or revision to rebuild from the archive instead of connecting to a member. */
+      /**
+       * The time or revision to rebuild from the archive of the cluster's changes, instead of connecting to a member.
+       */
       readonly fromArchive?: ArchiveTarget;
     }
   /** Reads a whole stored snapshot and compares it with its manifest. */
   | ({ readonly purpose: "verify" } & StoredSnapshot)
   /**
-   * Deletes a stored snapshot and its manifest. If `backupUid` is set, keeps them if another EtcdBackup stored them.
+   * Deletes a stored snapshot and its manifest. If `backupUid` is set and a different EtcdBackup stored the files, they
+   * are kept.
    */
   | { readonly purpose: "delete"; readonly key: string; readonly backupUid?: string };
 
@@ -68,7 +71,7 @@ export function findCommand(
   return [OPERATOR_BINARY, "backup-find", ...args, `--namespace=${namespace}`, `--cluster=${cluster}`, ...uid];
 }
 
-/** Returns the flags that identify the archive of the cluster's data with this cluster ID. */
+/** Returns the flags that identify a timeline, which is the archived history of an EtcdCluster under one cluster ID. */
 export function timelineArguments({ metadata }: Pick<EtcdCluster, "metadata">, clusterId: string): readonly string[] {
   const { namespace, name, uid } = metadata;
   return [`--namespace=${namespace}`, `--cluster=${name}`, `--cluster-uid=${uid}`, `--cluster-id=${clusterId}`];
@@ -83,8 +86,8 @@ export function fetchCommand(snapshot: StoredSnapshot, access: StoreAccess): rea
 }
 
 /**
- * Returns the command that restores the fetched snapshot to the volume of a cluster's first member. It runs in the
- * members' image, which may be an older release that supports no newer flags than these.
+ * Returns the command that restores the fetched snapshot to the volume of the seed, which is a cluster's first member.
+ * The command runs in the members' image, which may be an older release, so it must not use newer flags than these.
  */
 export function restoreCommand(
   cluster: Pick<EtcdCluster, "metadata" | "status">,
@@ -100,7 +103,8 @@ export function restoreCommand(
     `--data-dir=${DATA_FOLDER}`,
     `--cluster-uid=${incarnationOf(cluster)}`,
     ...(status?.restoring ? ["--replace"] : []),
-    // Earlier releases ran this command in every member's pod, and compare these two flags to find the seed.
+    // Earlier releases ran this command in every member's pod. Their images compare these two flags to identify the
+    // seed.
     `--seed-pod=${seed}`,
     `--pod=${seed}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,
@@ -132,7 +136,7 @@ function taskArguments(task: BackupTask): readonly string[] {
 }
 
 function sourceArgument({ endpoint, claim, fromArchive }: Extract<BackupTask, { readonly purpose: "upload" }>): string {
-  // The kubelet would replace $(NAME) in a user's text.
+  // Escape `$`, because the kubelet would expand $(NAME) in a user's text.
   if (fromArchive) return `--from-archive=${JSON.stringify(fromArchive).replaceAll("$", "\\u0024")}`;
   return claim === undefined ? `--endpoint=${endpoint}` : `--data-dir=${DATA_FOLDER}`;
 }

@@ -7,9 +7,9 @@ import type { Job } from "../kubernetes-objects.ts";
 const RETRIES = 3;
 /** The exit code of a command whose failure needs manual intervention. */
 const EXIT_PERMANENT_FAILURE = 2;
-/** The Jobs whose duration does not depend on the size of a snapshot. */
+/** The container names of the Jobs whose duration does not depend on the size of a snapshot. */
 const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
-/** The deadline of a Job that does not rely on stall detection. */
+/** The deadline of a Job that transfers no snapshot, or that may be unable to detect that it has stalled. */
 export const SHORT_DEADLINE_SECONDS = 6 * 3600;
 
 /**

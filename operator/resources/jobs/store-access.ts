@@ -154,8 +154,9 @@ function proxyCredentialsMount(field: StoreField, { proxy }: Bucket | BlobContai
 }
 
 /**
- * Returns the mount of a projected token for `stsEndpoint`. A cloud provider's webhook mounts a token itself, but other
- * STS servers need one from the operator. Neither receives a token that the API server accepts.
+ * Returns the mount of a projected token for `stsEndpoint`. A cloud provider's webhook mounts a token itself, but for
+ * other STS servers the operator must add the mount. In neither case does the STS server receive a token that the API
+ * server accepts.
  */
 function tokenMount({ stsEndpoint }: Bucket): StoreMount | undefined {
   if (stsEndpoint === undefined) return undefined;

@@ -8,6 +8,9 @@ import { ownedMetadata } from "../owned-metadata.ts";
  * Builds the Service that routes clients to the serving members. It routes only to ready pods, and learners are never
  * ready. Fields that the spec omits are not written, so a node port or a load balancer class remains owned by the
  * controller that chose it.
+ *
+ * `selectsIncarnation` excludes the pods from before the last in-place restore. `selectsServing` excludes the members
+ * that are about to be removed.
  */
 export function clientService(cluster: EtcdCluster, selectsIncarnation = true, selectsServing = false): Service {
   const { name } = cluster.metadata;

@@ -46,11 +46,14 @@ function rulesFor(from: readonly AccessPeer[], ports: readonly PolicyPort[]): Ne
 
 /** The state, other than the spec, that the NetworkPolicy depends on. */
 export interface PolicyState {
-  /** Whether the cluster gets a policy even if the spec lists no clients. */
+  /**
+   * Whether the cluster gets a policy even if the spec lists no clients. `spec.access.networkPolicy: None` overrides
+   * this flag.
+   */
   readonly isRestricted: boolean;
   /**
    * Whether the existing policy allows all sources to read the metrics, as the policies of earlier releases do. The
-   * port then stays open, so that an upgrade does not break monitoring.
+   * port then stays open unless `spec.access.metrics` is set, so that an upgrade does not break monitoring.
    */
   readonly areMetricsOpen: boolean;
   /** The namespace of the operator's pod. */
@@ -60,7 +63,8 @@ export interface PolicyState {
 /**
  * Builds the members' NetworkPolicy, or returns undefined if the cluster should have none. The policy allows:
  * - the members on the peer port,
- * - the operator and backup Jobs on the client and peer ports,
+ * - all pods of the namespace on the peer port, while the cluster takes over from a running etcd,
+ * - the operator's namespace and backup Jobs on the client and peer ports,
  * - clients on the client port,
  * - monitoring on the metrics port,
  * - all sources on the health port.

@@ -17,12 +17,12 @@ export function podEtcdRelease(pod: PodWithCommands): EtcdRelease {
 }
 
 /**
- * Returns the etcd release that the members should be compatible with. A new cluster gets the newest one. An existing
- * cluster keeps its release until the spec changes it, because the data is upgraded along with the last member and
- * cannot easily be downgraded.
+ * Returns the etcd release that the members should be compatible with. A new cluster gets the newest release. An
+ * existing cluster keeps its release until the spec changes it, because the data is upgraded along with the last member
+ * and cannot easily be downgraded.
  *
- * The current release comes from the pod template, or from the status if the StatefulSet is missing. Adopted volumes
- * keep the release that is `recorded` on their claims.
+ * The current release comes from the pod template, or from the status if the StatefulSet is missing. A cluster that
+ * adopts the volumes of a deleted cluster keeps `recordedRelease`, which is read from their claims.
  */
 export function desiredEtcdRelease(
   cluster: EtcdCluster,

@@ -14,7 +14,8 @@ export function memberResources({ resources }: Pick<EtcdClusterSpec, "resources"
 }
 
 /**
- * Converts quantities to strings, as the API server stores them. A number would appear as a change in every comparison.
+ * Converts quantities to strings, as the API server stores them. A number would never compare equal to the stored
+ * value.
  */
 function stringifyQuantities(quantities: Readonly<Record<string, number | string>>): Quantities {
   return Object.fromEntries(Object.entries(quantities).map(([name, quantity]) => [name, String(quantity)]));

@@ -34,15 +34,15 @@ const INCARNATION_FLAG = "--cluster-uid=";
  * pod restart.
  */
 export interface PreservedSettings {
-  /** Defaults to half of the desired volume size. */
+  /** The source of the backend quota. By default, the quota is half of `spec.storage.size`, up to 8 GiB. */
   readonly quota?: Quota;
   /** The name of the ServiceAccount. Defaults to the name that new clusters use. */
   readonly serviceAccountName?: string;
-  /** The members' TLS mode at the current step. Defaults to Disabled. */
+  /** The members' TLS mode, which may be an intermediate step toward the mode in the spec. Defaults to Disabled. */
   readonly tlsMode?: TlsMode;
-  /** Defaults to Shared. */
+  /** Whether the members share one certificate Secret or have one each. Defaults to Shared. */
   readonly layout?: SecretLayout;
-  /** Defaults to 3.6. */
+  /** The etcd release that the members are compatible with. Defaults to 3.6. */
   readonly release?: EtcdRelease;
 }
 
@@ -55,7 +55,7 @@ export function podTemplate(cluster: EtcdCluster, platform: Platform, preserved:
   const userEntries = userMetadata(cluster.spec);
   const operatorMetadata = {
     labels: { ...clusterLabels(cluster.metadata.name), ...incarnationLabels(cluster) },
-    // Without podMetadata the hash covers the spec alone, as it does in stored StatefulSets.
+    // Without podMetadata, only the pod spec is hashed, so that the hash matches that of existing StatefulSets.
     annotations: { [ANNOTATIONS.templateHash]: templateHash(userEntries ? [spec, userEntries] : spec) },
   };
   return { metadata: withPodMetadata(operatorMetadata, cluster.spec), spec };
@@ -134,7 +134,10 @@ function memberCommand(
   ];
 }
 
-/** Checks whether a member's pod was created for the given incarnation. */
+/**
+ * Checks whether a member's pod was created for the given incarnation. An incarnation is a cluster's data from its
+ * creation or an in-place restore until the next such restore.
+ */
 export function belongsToIncarnation(pod: PodWithCommands, incarnation: string): boolean {
   return podIncarnations(pod).includes(incarnation);
 }

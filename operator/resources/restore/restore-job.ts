@@ -53,7 +53,8 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     metadata: { ...ownedMetadata(cluster, restoreJobName(name)), labels },
     spec: {
       ...jobLimits(),
-      // A different image may be too old to detect its own stall.
+      // An image other than the operator's may be too old to detect that the restore has stalled, so it gets the
+      // shorter deadline.
       ...(pod.containers.some(({ image }) => image !== platform.image) && {
         activeDeadlineSeconds: SHORT_DEADLINE_SECONDS,
       }),

@@ -12,7 +12,9 @@ import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from ".
 import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
-/** With the backoff between them, these retries wait about an hour for a store that does not respond. */
+/**
+ * The number of retries. With the backoff between them, the Job waits about an hour for a store that does not respond.
+ */
 const RETRIES = 13;
 /** How long a finished Job is kept. Its result is recorded in the restore's status much earlier. */
 const TTL_SECONDS = 3600;

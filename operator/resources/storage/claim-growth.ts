@@ -17,9 +17,9 @@ export interface ClaimGrowth {
 }
 
 /**
- * Returns the patch for a claim that is smaller than the desired size, or undefined if no change is needed. A
- * StatefulSet's claim template is immutable, so the operator expands each claim individually, including those of
- * members that are added later.
+ * Returns the patch that expands a PersistentVolumeClaim to the desired size. Returns undefined if no change is needed,
+ * if the claim is still pending, or if it is due to be replaced. A StatefulSet's claim template is immutable, so the
+ * operator expands each claim individually, including those of members that are added later.
  *
  * A volume that is large enough is left unchanged. If the spec lowers the size during an unfinished expansion, the
  * patch requests the lower size.
@@ -33,7 +33,7 @@ export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth
   const desired = quantityValue(size);
   if (current === undefined || desired === undefined) return undefined;
   const capacity = quantityValue(claim.status?.capacity?.["storage"] ?? "") ?? current;
-  // The API server rounds a fraction of a byte.
+  // Ignore a difference of less than one byte, because the API server rounds to whole bytes.
   if (capacity >= desired || Math.abs(current - desired) < 1) return undefined;
   return { spec: { resources: { requests: { storage: size } } } };
 }

@@ -5,13 +5,16 @@ import type { EtcdRelease } from "../pod/etcd-release.ts";
 const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"];
 const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
 
-/** The settings that the operator records on a cluster's claims, because the claims outlive every other object. */
+/**
+ * The settings that the operator records as annotations on a cluster's PersistentVolumeClaims, because the claims
+ * outlive every other object.
+ */
 export interface ClaimRecord {
   /** Undefined if no claim has a record. */
   readonly tlsMode: TlsMode | undefined;
   readonly caDigest: string | undefined;
   readonly release: EtcdRelease | undefined;
-  /** Whether the members get a NetworkPolicy when the spec does not configure one. */
+  /** Whether the members get a NetworkPolicy even if the spec lists no clients. */
   readonly isRestricted: boolean | undefined;
   readonly autoGrowSize: string | undefined;
   /** The names of the in-place restores that have completed on the data. */

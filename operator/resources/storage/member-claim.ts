@@ -13,7 +13,10 @@ export interface ClaimSettings {
   readonly size: string;
   readonly className?: string | undefined;
   readonly generation?: string | undefined;
-  /** Identifies the other settings as the operator requested them. Set only with `storage.renewal: Automatic`. */
+  /**
+   * A hash of the other settings, as the operator requested them. Set only with `storage.renewal: Automatic`, which
+   * lets the operator replace volumes.
+   */
   readonly fingerprint?: string | undefined;
 }
 

@@ -10,7 +10,7 @@ export function renewsVolumes({ spec }: EtcdCluster): boolean {
 
 /**
  * Returns the size that every member's volume should have: `spec.storage.size`, or the larger size that `autoGrow` has
- * reached.
+ * reached. If the operator replaces volumes, the result is at most `largestVolumeSize`.
  */
 export function desiredVolumeSize(cluster: EtcdCluster): string {
   const [requested, grown] = [String(cluster.spec.storage.size), cluster.status?.autoGrowSize];
@@ -26,9 +26,9 @@ export function largestVolumeSize({ spec: { storage } }: EtcdCluster): string {
 }
 
 /**
- * Returns the quota of a cluster that uses or has used `autoGrow`, and undefined for any other cluster or if the spec
- * sets a quota. The quota is half of the volume size, without the upper limit of the default quota. It decreases only
- * when the volumes are replaced by smaller ones.
+ * Returns the backend quota of a cluster that uses or has used `autoGrow`. Returns undefined for any other cluster, or
+ * if the spec sets a quota. The quota is half of the volume size, and the 8 GiB limit of the default quota does not
+ * apply. It decreases only when the volumes are replaced by smaller ones.
  */
 export function grownQuotaBytes(cluster: EtcdCluster, diskBytes: number, currentBytes = 0): number | undefined {
   const { spec, status } = cluster;
@@ -38,8 +38,8 @@ export function grownQuotaBytes(cluster: EtcdCluster, diskBytes: number, current
 }
 
 /**
- * Returns the upper bound for a preserved default quota. The bound drops as soon as a renewal has created the first
- * smaller volume.
+ * Returns the upper bound for a default quota that the pods already run with. The bound drops as soon as the first
+ * volume has been replaced by a smaller one. There is no bound if the operator does not replace volumes.
  */
 export function quotaCeilingBytes(cluster: EtcdCluster, diskBytes: number): number {
   if (!renewsVolumes(cluster)) return Infinity;

@@ -18,8 +18,8 @@ export interface CACertificateRequest {
 }
 
 /**
- * Five years. cert-manager renews after two thirds of the duration, which leaves more than the year that a CA rotation
- * takes.
+ * The CA's lifetime of five years. cert-manager renews the CA after two thirds of it, which leaves more than the year
+ * that a CA rotation takes.
  */
 const DURATION = "43800h0m0s";
 

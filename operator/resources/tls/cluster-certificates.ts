@@ -18,9 +18,12 @@ export interface DesiredCertificate {
   readonly secret: string;
   /** The member's ordinal, if the certificate belongs to a single member. */
   readonly ordinal?: number;
-  /** If authentication is enabled, a client with this certificate is authenticated as the user of this name. */
+  /**
+   * The certificate's common name. If authentication is enabled, it is the user name of a client that presents the
+   * certificate.
+   */
   readonly commonName: string;
-  /** If true, the name is not written as the common name, so the certificate authenticates no user. */
+  /** If true, `commonName` is written as the organizational unit instead, so the certificate authenticates no user. */
   readonly isAnonymous?: boolean;
   /** The DNS names and IP addresses of the server that presents the certificate. Empty for a client certificate. */
   readonly hosts: readonly string[];
@@ -51,8 +54,8 @@ export function allowedPeerNames(cluster: string): readonly string[] {
 }
 
 /**
- * Returns all certificates of a cluster, with the CA first. `outsideHosts` are the hosts at which clients outside
- * Kubernetes reach the members.
+ * Returns all certificates of a cluster, with the CA first if the cluster has one. `externalHosts` are the hosts at
+ * which clients outside Kubernetes reach the members.
  */
 export function clusterCertificates(
   cluster: EtcdCluster,
@@ -101,8 +104,9 @@ export function clusterCertificates(
 }
 
 /**
- * Returns the user-provided variant of a certificate, or none if the spec names no Secret for it. The members'
- * certificate must have only the hosts that the operator, Jobs, peers and applications connect to.
+ * Returns the user-provided variant of a certificate, or an empty list if the spec names no Secret for it. A
+ * user-provided members' certificate needs to cover only the hosts that the operator, Jobs, peers and applications
+ * connect to.
  */
 function asProvided(cluster: EtcdCluster, certificate: DesiredCertificate): readonly DesiredCertificate[] {
   const providedSecret = providedSecretName(cluster, certificate.purpose);

@@ -24,7 +24,10 @@ export interface LayoutState {
   readonly canFallBackToShared: boolean;
   /** The layouts of the pods that have TLS. */
   readonly pods: readonly SecretLayout[];
-  /** Whether the operator can sign certificates that are trusted by every client that trusts the shared certificate. */
+  /**
+   * Whether the operator can sign per-member certificates. They must be trusted by every client that trusts the shared
+   * certificate.
+   */
   readonly canSign: boolean;
   /** The number of ordinals that are in use or desired. */
   readonly size: number;
@@ -32,8 +35,8 @@ export interface LayoutState {
 
 /**
  * Returns the layout that the pods should eventually mount. A cluster never returns from PerMember to Shared. If the
- * user provides a certificate later, the operator copies it for each member, because no rollout could start while the
- * operator has the new certificate and the members do not.
+ * user provides a certificate later, the operator copies it into each member's Secret. A change of layout would need a
+ * rollout, which cannot start while the operator has the new certificate and the members do not.
  */
 export function desiredSecretLayout({ template, canSign }: LayoutState): SecretLayout {
   return template === "PerMember" || canSign ? "PerMember" : "Shared";
@@ -53,8 +56,8 @@ export function secretsForLayouts(layouts: readonly (SecretLayout | undefined)[]
 }
 
 /**
- * Returns how many pods of this layout can start without the Secret of the given ordinal. An undefined ordinal stands
- * for the shared Secret.
+ * Returns how many pods of this layout, counted from ordinal 0, can start without the Secret of the given ordinal. An
+ * undefined ordinal stands for the shared Secret. Returns Infinity if the layout does not use that Secret.
  */
 export function podsStartableWithout(layout: SecretLayout, ordinal: number | undefined): number {
   if (layout === "PerMember") return ordinal ?? Infinity;

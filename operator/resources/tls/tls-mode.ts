@@ -38,8 +38,8 @@ export function podTlsMode(pod: PodWithCommands | undefined): TlsMode {
  * one, because an upgrade or rollback of the operator must not disconnect any client. The current mode comes from the
  * StatefulSet's template, or from the status if the StatefulSet was deleted.
  *
- * A cluster that has neither is bootstrapped with TLS, unless its status has already published a plaintext address. A
- * cluster that adopts volumes uses the mode that is `recorded` on their claims.
+ * A new cluster is bootstrapped with TLS, unless its status has already published a plaintext address. A cluster that
+ * adopts the volumes of a deleted cluster uses `recordedMode`, which is read from their claims.
  */
 export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recordedMode?: TlsMode): TlsMode {
   const { spec, status } = cluster;
@@ -48,8 +48,8 @@ export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefin
   // A status without a mode predates the TLS default, and means that TLS is disabled.
   const statusMode = status?.tls?.mode ?? "Disabled";
   if (wasBootstrapped(cluster)) return statusMode;
-  // Without a record, the clients of the former cluster may not use TLS. If authentication is enabled, they have
-  // certificates.
+  // If no mode is recorded, the clients of the former cluster might not use TLS. If authentication is enabled, they
+  // have certificates.
   if (spec.bootstrap?.adopt !== undefined)
     return recordedMode ?? (spec.auth?.enabled === true ? "Required" : "Optional");
   const isAddressPublished = status?.endpoints !== undefined;
@@ -69,8 +69,8 @@ export interface TlsModeState {
 
 /**
  * Returns the TLS mode for the next pods. Pods restart one at a time, and a client must always find members that accept
- * it. No pod may therefore require TLS while another has it disabled, so a change between Disabled and Required passes
- * through Optional.
+ * its connections. No pod may therefore require TLS while another has it disabled, so a change between Disabled and
+ * Required passes through Optional.
  */
 export function nextTlsMode(
   desired: TlsMode,

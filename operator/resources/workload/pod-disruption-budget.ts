@@ -4,8 +4,9 @@ import type { PodDisruptionBudget } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
 /**
- * Builds the budget that allows an eviction only if `minAvailable` pods stay ready, or returns undefined if the spec
- * disables it. Learners and waiting pods are never ready, so every ready pod is a voter.
+ * Builds the PodDisruptionBudget that allows an eviction only if `minAvailable` pods stay ready, or returns undefined
+ * if the spec disables it. Learners and pods that are waiting to start a member are never ready, so every ready pod is
+ * a voter.
  */
 export function podDisruptionBudget(
   cluster: EtcdCluster,

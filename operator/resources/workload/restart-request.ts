@@ -10,8 +10,8 @@ export interface RestartableStatefulSet extends Annotated {
 }
 
 /**
- * Returns the `restartedAt` value that triggers no restart, because it was set before the operator began to honor such
- * requests.
+ * Returns the baseline, which is the `restartedAt` value that triggers no restart. That value was set before the
+ * operator began to honor `kubectl rollout restart`. Returns "none" if there is no such value.
  */
 export function restartBaseline(statefulSet: RestartableStatefulSet | undefined): string {
   return (

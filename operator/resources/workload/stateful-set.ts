@@ -10,20 +10,20 @@ import { ownedMetadata } from "../owned-metadata.ts";
 
 /** The state, other than the cluster's spec, that the StatefulSet depends on. */
 export interface StatefulSetState {
-  /** The number of pods at the current step of the plan. */
+  /** The number of pods that should exist now. During scaling, it can differ from `spec.replicas`. */
   readonly replicas: number;
   /** The claim template of the existing StatefulSet, which is immutable. */
   readonly claim?: ClaimSettings;
   readonly preserved?: PreservedSettings;
   /** The cause of the last template change. Defaults to Spec. */
   readonly cause?: RolloutCause;
-  /** See `restartBaseline`. */
+  /** The `restartedAt` value that triggers no restart. See the function `restartBaseline`. */
   readonly restartBaseline?: string;
 }
 
 /**
- * Builds the StatefulSet that maintains a cluster's pods and claims by ordinal. It leaves all decisions about them to
- * the operator.
+ * Builds the StatefulSet that maintains a cluster's pods and claims by ordinal. The operator, and not the StatefulSet
+ * controller, decides when to restart a pod or delete a claim.
  */
 export function statefulSet(cluster: EtcdCluster, platform: Platform, state: StatefulSetState): StatefulSet {
   const { name } = cluster.metadata;
@@ -56,7 +56,10 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
   };
 }
 
-/** Adds the serving label. It is not part of the template's hash, so it restarts no pod. */
+/**
+ * Adds the label by which the client Service selects serving pods. It is not part of the template's hash, so it
+ * restarts no pod.
+ */
 function withServingLabel(template: PodTemplate): PodTemplate {
   const { metadata } = template;
   return { ...template, metadata: { ...metadata, labels: { ...metadata.labels, [LABELS.serving]: "true" } } };

@@ -10,9 +10,9 @@ export type RolloutCause = "Spec" | "Operator";
 
 /** The spec's fields that the hash leaves out. */
 type UnhashedField =
-  // `templateChange` compares the quota that follows from the storage.
+  // `templateChange` separately compares the quota, which is derived from the storage size.
   | "storage"
-  // These reach the template only through the TLS mode and `status.life`, which are hashed.
+  // These fields affect the template only through the TLS mode and `status.life`, which are hashed.
   | "tls"
   | "auth"
   | "bootstrap"
@@ -29,15 +29,16 @@ type UnhashedField =
 
 /**
  * Returns the annotation value that identifies the inputs of a pod template: the spec's generation, and a hash of the
- * spec fields that affect the template.
+ * spec fields that affect the template. Both parts also include the TLS mode and `status.life`, which changes with each
+ * in-place restore.
  */
 export function templateSource(
   { metadata: { generation = 0 }, spec, status }: EtcdCluster,
   tlsMode: TlsMode = "Disabled",
 ): string {
   const { image, version, server, resources, scheduling, ...optionalFields } = hashedFields(spec);
-  // A new incarnation and each step of a TLS mode change count as spec changes too, so they are not queued with
-  // operator upgrades.
+  // An in-place restore and each step of a TLS mode change count as spec changes too, so that their rollouts do not
+  // wait in the queue for operator upgrades.
   const transitions = [
     ...(status?.life === undefined ? [] : [status.life]),
     ...(tlsMode === "Disabled" ? [] : [tlsMode]),
@@ -67,8 +68,9 @@ export function matchesTemplateSource(cluster: EtcdCluster, source: string, tlsM
 }
 
 /**
- * The compiler rejects a spec field that is neither here nor in `UnhashedField`. Add a new field last. It is hashed only
- * if it is set, so an optional field leaves the hashes of existing StatefulSets unchanged.
+ * Returns the spec fields that are hashed. The compiler rejects a spec field that is neither here nor in
+ * `UnhashedField`. Add a new field last. It is hashed only if it is set, so an optional field leaves the hashes of
+ * existing StatefulSets unchanged.
  */
 function hashedFields(spec: EtcdClusterSpec): Record<Exclude<keyof EtcdClusterSpec, UnhashedField>, unknown> {
   const { image, version, server, resources, scheduling, podMetadata } = spec;

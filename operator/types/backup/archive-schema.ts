@@ -2,7 +2,10 @@ import { DURATION, DURATION_PATTERN } from "../schema/duration.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int64, text, time } from "../schema/status-fields.ts";
 
-/** `EtcdBackupSchedule.spec.archive`. */
+/**
+ * The schema of `EtcdBackupSchedule.spec.archive`. An archive is a continuous record of a cluster's changes, which an
+ * archiver pod uploads to the backup store in files called segments.
+ */
 export const ARCHIVE = {
   type: "object",
   description:
@@ -28,7 +31,9 @@ export const ARCHIVE = {
 } as const satisfies Schema;
 
 /**
- * The maximum number of untimed spans in the status. If there are more, `recoverableFrom` moves past the oldest ones.
+ * The maximum number of entries in `status.archive.untimed`. An untimed span is a period in which the archiver could
+ * not reach the cluster, so its writes can be restored by revision but not by time. If there are more spans,
+ * `recoverableFrom` moves past the oldest ones.
  */
 export const MAX_UNTIMED_SPANS = 32;
 
@@ -118,7 +123,10 @@ export interface ArchiverState {
   readonly archive: ArchiveStatus;
   /** The reason why the archive needs an unscheduled backup. Set only while it needs one. */
   readonly backupCause?: string;
-  /** Set if no restorable window reaches the last archived revision, which means that new writes cannot be restored. */
+  /**
+   * Set if the last archived revision is outside every range of revisions that can be restored. New writes then cannot
+   * be restored.
+   */
   readonly isInterrupted?: boolean;
   /** The reason why the archive lacks the revisions in `lastGap`. */
   readonly gapCause?: string;

@@ -10,12 +10,12 @@ export interface BackupLocation {
 }
 
 /**
- * Replaces the cluster UID in the key of a backup from the archive, because that key is fixed before a Job finds the
- * cluster.
+ * The folder that replaces the cluster UID in the key of a backup that is rebuilt from the archive of changes. The UID
+ * cannot be used, because the key is chosen before the backup's Job looks up the cluster.
  */
 export const FROM_ARCHIVE_FOLDER = "from-archive";
 
-/** Replaces the cluster UID in the key of a backup of an external etcd. */
+/** The folder that replaces the cluster UID in the key of a backup of an external etcd. */
 export const EXTERNAL_FOLDER = "external";
 
 const SNAPSHOT_FILE = "snapshot.db";
@@ -51,9 +51,9 @@ export function siblingSnapshotKey(key: string): string {
 }
 
 /**
- * Returns the relative path of a snapshot in the folder that passes it from one container to the next. The path is the
- * snapshot's key without empty, `.` and `..` segments. Buckets accept those in a key, but in a file path they are
- * redundant or escape the folder.
+ * Returns the relative path of a fetched snapshot in the folder that a pod's containers share. The path is the
+ * snapshot's key without empty, `.` and `..` segments. Buckets accept those segments in a key, but in a file path they
+ * are redundant or escape the folder.
  */
 export function fetchedSnapshotPath(key: string): string {
   const segments = key.split("/").filter((segment) => segment !== "" && segment !== "." && segment !== "..");

@@ -180,7 +180,8 @@ export type EtcdBackupSchedule = CustomResource<"EtcdBackupSchedule", EtcdBackup
 
 /**
  * The condition types of a schedule. Ready is False while the schedule cannot start backups, or if the last backup
- * failed. Archiving requires `spec.archive`, and Restorable requires `spec.rehearsal`.
+ * failed. Archiving requires `spec.archive`. Restorable requires `spec.rehearsal`, which schedules test restores
+ * (rehearsals).
  */
 export type BackupScheduleConditionType = "Ready" | "Archiving" | "Restorable";
 

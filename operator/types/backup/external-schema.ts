@@ -1,7 +1,10 @@
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 
-/** A client URL without a path. It has no character that a command line or the kubelet would interpret. */
+/**
+ * The pattern of a client URL without a path. It allows no character that a command line or the kubelet would
+ * interpret.
+ */
 export const ENDPOINT_PATTERN = String.raw`^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}/?$`;
 
 const LABEL_RULE = "The Secret needs the label kvorum.io/external-etcd=true.";

@@ -7,14 +7,14 @@ export const MANIFEST_FORMAT = 1;
 export const VOLUME_SCHEME = "file://";
 
 /**
- * The `endpoint` of a snapshot that was rebuilt from the archive. Because of its scheme, no release selects such a
- * snapshot as the latest backup.
+ * The `endpoint` of a snapshot that was rebuilt from the archive of changes. It starts with `VOLUME_SCHEME`, so that no
+ * release selects such a snapshot as the latest backup.
  */
 export const ARCHIVE_ENDPOINT = `${VOLUME_SCHEME}archive`;
 
 /**
  * The metadata of a backup, stored as JSON next to its snapshot. It is written last, after the stored snapshot has been
- * read back and verified, so a backup without a manifest does not count as existing. The fields that describe the data
+ * read back and verified, so a backup without a manifest is treated as nonexistent. The fields that describe the data
  * are read from the snapshot itself.
  */
 export interface Manifest {
@@ -31,10 +31,10 @@ export interface Manifest {
   readonly endpoint: string;
   /** For a backup of a volume, the reason why the member's last writes may be missing. */
   readonly logTrouble?: string;
-  /** For a rebuilt snapshot, a description of its sources and of the data that it lacks. */
+  /** For a snapshot that was rebuilt from the archive, a description of its sources and of the data that it lacks. */
   readonly note?: string;
   readonly revision: number;
-  /** -1 if the store was never compacted. */
+  /** The revision of the last compaction, or -1 if the data was never compacted. */
   readonly compactRevision: number;
   /** The hash at `revision` and `compactRevision`, comparable with the output of `etcdctl endpoint hashkv`. */
   readonly hashKV: number;
@@ -51,7 +51,7 @@ export interface Manifest {
   /** The snapshot's key within the store, in the form that a restore accepts. */
   readonly key: string;
   readonly sizeBytes: number;
-  /** The age recipient that the stored file is encrypted for. Absent if the file is not encrypted. */
+  /** The public key (an `age` recipient) that the stored file is encrypted for. Absent if the file is not encrypted. */
   readonly encryptedFor?: string;
   /** The checksum of the whole stored file, as sha256sum prints it. Verifying it requires no decryption key. */
   readonly sha256: string;
@@ -68,7 +68,7 @@ export function formatManifest(manifest: Manifest): string {
   return `${JSON.stringify(manifest, undefined, 2)}\n`;
 }
 
-/** A parsed manifest, or the reason why the text is not a valid manifest. */
+/** A parsed manifest, or (`Foreign`) the reason why the text is not a manifest that this release can read. */
 export type ParsedManifest =
   { readonly kind: "Manifest"; readonly manifest: Manifest } | { readonly kind: "Foreign"; readonly reason: string };
 

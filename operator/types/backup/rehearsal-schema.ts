@@ -2,7 +2,7 @@ import { cronSchedule } from "../schema/cron.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int64, text, time } from "../schema/status-fields.ts";
 
-/** `EtcdBackupSchedule.spec.rehearsal`. */
+/** The schema of `EtcdBackupSchedule.spec.rehearsal`. A rehearsal is a test restore of a backup in a throwaway Job. */
 export const REHEARSAL = {
   type: "object",
   description:

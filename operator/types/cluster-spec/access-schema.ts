@@ -2,7 +2,10 @@ import type { FromSchema, Schema } from "../schema/schema.ts";
 
 const LABEL_KEY = { type: "string", minLength: 1, maxLength: 317 } as const;
 const LABEL_VALUE = { type: "string", maxLength: 63 } as const;
-/** Limits the cost to the API server of the validation rule that runs on each peer. */
+/**
+ * The maximum number of peers in a list. It limits the API server's cost for the validation rule that runs on each
+ * peer.
+ */
 const MAX_PEERS = 32;
 
 /**

@@ -2,7 +2,10 @@ import type { FromSchema, Schema } from "../schema/schema.ts";
 
 const DEFRAGMENT = { type: "string", enum: ["Automatic", "Disabled"] } as const;
 
-/** `spec.maintenance`. It has no default, because that would change stored clusters. */
+/**
+ * The schema of `spec.maintenance`. It has no default, because the API server would also apply a default to existing
+ * clusters.
+ */
 export const MAINTENANCE = {
   type: "object",
   description: "Maintenance that the operator performs on its own.",

@@ -96,9 +96,11 @@ export const SCHEDULING = {
 } as const satisfies Schema;
 
 /**
- * Kubernetes 1.30 to 1.33 ignore maxLength when they estimate the cost of a CEL rule on an int-or-string, and refuse a CRD
- * with such a rule on 16 values. So a pattern checks every value, and a rule adds a readable message for the usual ones.
- * The rule indexes the map because those versions find no size bound for `self.cpu`.
+ * The schema of a map from resource names to quantities.
+ *
+ * Kubernetes 1.30 to 1.33 ignore maxLength when they estimate the cost of a CEL rule on an int-or-string, and reject a
+ * CRD that applies such a rule to 16 values. A pattern therefore checks every value, and rules add a readable message
+ * for `cpu` and `memory`. The rules use index syntax, because those versions find no size bound for `self.cpu`.
  */
 const RESOURCE_LIST = {
   type: "object",

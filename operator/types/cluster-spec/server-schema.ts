@@ -101,7 +101,7 @@ const requestsEtcd36 = (object: string): string =>
 
 /**
  * Requires a storage downgrade before a switch to v3.6, because a 3.6 member does not start on 3.7 data. The rule
- * rejects only a change of the field, so that the status can always be written.
+ * applies only when `compatibility` changes, so that it never blocks a status update.
  */
 export const STORAGE_DOWNGRADE_RULE = {
   rule: `!${requestsEtcd36("self")} || ${requestsEtcd36("oldSelf")} || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'`,

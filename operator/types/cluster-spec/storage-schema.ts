@@ -6,9 +6,10 @@ const hasAutomaticRenewal = (storage: string): string =>
 
 /**
  * An object-level rule that keeps `storage.size` from falling below the current volume size. A size increase can be
- * reverted as long as it has not been granted.
+ * reverted as long as the volumes have not been expanded. The rule does not apply with `renewal: Automatic`, which lets
+ * the operator replace the volumes, or if `autoGrow.limit` covers the current size.
  *
- * The rule checks only a change of the spec, so that the status can always be written. An increase is always accepted,
+ * The rule applies only when the size changes, so that it never blocks a status update. An increase is always accepted,
  * because a volume can be larger than requested.
  */
 export const NO_VOLUME_SHRINK_RULE: Rule = {
@@ -20,10 +21,10 @@ export const NO_VOLUME_SHRINK_RULE: Rule = {
 
 /**
  * An object-level rule for shrinking volumes: the data must stay below 80% of the new quota, which is half of the new
- * size. The sizes in the status can be a minute old, so the operator checks again.
+ * size. The database sizes in the status can be a minute old, so the operator repeats the check.
  *
- * The one-element list makes CEL parse the quantity only once. On Kubernetes 1.29, a quantity inside the loop exceeds
- * the cost budget, and so does `max()` on the result of `map`.
+ * The one-element list makes CEL parse the quantity only once. On Kubernetes 1.29, parsing the quantity inside the loop
+ * exceeds the API server's cost limit for rules, and so does `max()` on the result of `map`.
  */
 export const DATA_FITS_RULE: Rule = {
   rule: `!${hasAutomaticRenewal("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))`,

@@ -2,7 +2,10 @@ import { EXTERNAL_PROPERTIES } from "../backup/external-schema.ts";
 import type { FromSchema, Rule, Schema } from "../schema/schema.ts";
 import { text } from "../schema/status-fields.ts";
 
-/** `EtcdCluster.spec.bootstrap.takeOver`. */
+/**
+ * The schema of `EtcdCluster.spec.bootstrap.takeOver`. In a takeover, the cluster's members join a running etcd (the
+ * source) and then replace its members.
+ */
 export const TAKE_OVER = {
   type: "object",
   description:
@@ -57,7 +60,8 @@ const IS_RUNNING =
   "has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])";
 
 /**
- * Rejects spec changes during a takeover that would disconnect this cluster's members from those of the source etcd.
+ * A rule that applies during a takeover. It rejects the spec changes that would disconnect this cluster's members from
+ * the members of the source etcd.
  */
 export const TAKE_OVER_IN_PROGRESS_RULE: Rule = {
   rule: `!(${IS_RUNNING}) || (${IS_REQUESTED} && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode != 'Required')`,

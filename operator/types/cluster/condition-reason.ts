@@ -82,7 +82,7 @@ export const CLUSTER_REASONS = {
 export type ClusterReason = keyof typeof CLUSTER_REASONS;
 
 /**
- * The phrase in the message of a volume expansion condition that indicates that all restarts are delayed. The kubectl
- * plugin searches for it.
+ * The phrase that a condition's message contains while all pod restarts are waiting for a volume expansion. The kubectl
+ * plugin searches for this phrase.
  */
 export const RESTARTS_DELAYED_TEXT = "and no pod is restarted meanwhile";

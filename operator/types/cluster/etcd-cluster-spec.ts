@@ -13,7 +13,8 @@ import { TLS } from "../cluster-spec/tls-schema.ts";
 import { TAKE_OVER } from "../cluster-spec/takeover-schema.ts";
 
 /**
- * The maximum number of members in a cluster. Every write waits for a majority, so more members only make it slower.
+ * The maximum number of members in a cluster. Every write waits for a majority, so more members would only slow down
+ * writes.
  */
 export const MAX_REPLICAS = 7;
 

@@ -89,7 +89,12 @@ const MEMBER = {
   },
 } as const satisfies Schema;
 
-/** `EtcdCluster.status`. */
+/**
+ * The schema of `EtcdCluster.status`. Its descriptions use these terms:
+ * - A permit is the operator's signed permission for a pod to start a member.
+ * - The seed is the first member of a new cluster.
+ * - An incarnation (`life`) is the cluster's data from its creation or an in-place restore until the next such restore.
+ */
 export const ETCD_CLUSTER_STATUS = {
   type: "object",
   description: "The observed state of the cluster.",

@@ -2,15 +2,17 @@ import type { EtcdCluster } from "./etcd-cluster.ts";
 import { LABELS } from "../names.ts";
 
 /**
- * Returns the incarnation that the members' volumes belong to, which the API calls `life`. It is the EtcdCluster's UID
- * until an in-place restore starts a new incarnation under the same name. A member never starts on a volume of another
- * incarnation, so the former members cannot come back next to the new ones.
+ * Returns the ID of the cluster's current incarnation, which the API calls `life`. An incarnation is the cluster's data
+ * from its creation or an in-place restore until the next such restore. The ID of the first incarnation is the
+ * EtcdCluster's UID.
+ *
+ * A member never starts on a volume of another incarnation, so the former members cannot run alongside the new ones.
  */
 export function incarnationOf({ metadata, status }: Pick<EtcdCluster, "metadata" | "status">): string {
   return status?.life ?? metadata.uid;
 }
 
-/** Returns the incarnation that an in-place restore starts. */
+/** Returns the ID of the incarnation that an in-place restore starts. */
 export function incarnationAfterRestore(clusterUid: string, restoreUid: string): string {
   return `${clusterUid}.${restoreUid}`;
 }
@@ -20,13 +22,13 @@ export function incarnationAfterRestore(clusterUid: string, restoreUid: string):
  * label.
  */
 export function incarnationLabels({ status }: Pick<EtcdCluster, "status">): Readonly<Record<string, string>> {
-  // Use only the second UID, because two UIDs are too long for a label value.
+  // Use only the restore's UID, because two UIDs are too long for a label value.
   return status?.life === undefined ? {} : { [LABELS.life]: status.life.slice(status.life.indexOf(".") + 1) };
 }
 
 /**
- * Checks whether an incarnation is a current or former one of the EtcdCluster with this UID. It could also belong to an
- * earlier EtcdCluster of the same name.
+ * Checks whether an incarnation, current or former, belongs to the EtcdCluster with this UID. Returns false for an
+ * incarnation of an earlier EtcdCluster of the same name.
  */
 export function isIncarnationOf(clusterUid: string, incarnation: string): boolean {
   return incarnation === clusterUid || incarnation.startsWith(incarnationAfterRestore(clusterUid, ""));

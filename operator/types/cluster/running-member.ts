@@ -37,20 +37,23 @@ export interface RunningMember {
    */
   readonly plainConnections?: number;
   /**
-   * The errors that the member reports: alarms and the lack of a leader. If the health check failed, its error comes
-   * last.
+   * The errors that the member reports, such as alarms and the lack of a leader. If the health check failed, its error
+   * comes last.
    */
   readonly errors: readonly string[];
 }
 
-/** The statistics that a member reports for automatic maintenance, in addition to etcd's Status response. */
+/**
+ * The statistics on disk and memory usage that a member reports for automatic maintenance, in addition to etcd's Status
+ * response.
+ */
 export interface MemberSpace {
   readonly keys: number;
   /** The number of older revisions and deletions that a compaction would remove. */
   readonly oldRevisions: number;
   readonly indexBytes: number;
   readonly indexLimitBytes: number;
-  /** Whether the key index has raised NOSPACE, or would raise it at the next write. */
+  /** Whether the size of the in-memory key index has raised the NOSPACE alarm, or would raise it at the next write. */
   readonly isMemoryFull: boolean;
   readonly isDefragmenting: boolean;
   /** Whether the last defragmentation failed, less than ten minutes ago. */

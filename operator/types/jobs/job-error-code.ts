@@ -1,4 +1,7 @@
-/** The error codes of Jobs, and for each whether a retry can succeed without manual intervention. */
+/**
+ * The error codes of Jobs. A code is Transient if a retry can succeed without manual intervention. Some codes occur
+ * only in a rehearsal, which is a test restore of a backup.
+ */
 const JOB_ERRORS = {
   StoreUnreachable: "Transient",
   StoreRefused: "Permanent",
@@ -9,9 +12,9 @@ const JOB_ERRORS = {
   ReferenceNotFound: "Transient",
   BackupNotFound: "Permanent",
   BackupExists: "Permanent",
-  /** An object is in an archive tier of the store, such as Glacier. */
+  /** An object is in a cold storage tier of the store, such as Glacier. */
   ObjectArchived: "Permanent",
-  /** In a rehearsal: the archive cannot rebuild the revision that the status reports as restorable. */
+  /** In a rehearsal: the archive of changes cannot rebuild the revision that the status reports as restorable. */
   ArchiveBroken: "Permanent",
   /** The archive does not cover the requested time or revision. */
   TargetNotCovered: "Permanent",

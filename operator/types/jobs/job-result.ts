@@ -21,7 +21,10 @@ export type JobResult =
   | { readonly ok: true; readonly command: "archive-verify"; readonly revision: number }
   | FailedResult;
 
-/** The result of a successful rehearsal: the backup was restored, had the expected hash, and was served by a member. */
+/**
+ * The result of a successful rehearsal (a test restore): the backup was restored, had the expected hash, and was served
+ * by a member.
+ */
 export interface RehearsalPassed {
   readonly revision: number;
   readonly readyAt: string;
@@ -49,13 +52,16 @@ export interface FoundBackup extends Pick<
 > {
   /** The UIDs of other clusters of the same name that also have backups in the store. */
   readonly others: readonly string[];
-  /** The last archived revision. Set only if the archive continues after the backup. */
+  /** The last revision in the cluster's archive of changes. Set only if the archive continues after the backup. */
   readonly archivedRevision?: number;
-  /** The number of backups that could not be read, and the cause for the newest of them. */
+  /** The number of backups that could not be read, and the reason why the newest of them could not be read. */
   readonly skipped?: { readonly count: number; readonly cause: string };
 }
 
-/** The result of a restore Job. `NotSeed` and `Owned` mean that there was nothing to do in this pod. */
+/**
+ * The result of a restore Job. Two outcomes mean that there was nothing to restore: `NotSeed` if the pod is not the
+ * cluster's first member, and `Owned` if a member already owns the volume.
+ */
 export type RestoreResult =
   { readonly outcome: "NotSeed" | "Owned" } | ({ readonly outcome: "Restored" } & RestoredMarker);
 

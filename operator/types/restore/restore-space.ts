@@ -1,6 +1,6 @@
-/** During a restore, the volume temporarily holds both the snapshot and the restored data. */
+/** The number of copies of the data on the volume during a restore: the snapshot and the restored data. */
 const COPIES = 2;
-/** The WAL's first segment is allocated at its full size, and LevelDB needs space for its compactions. */
+/** Additional space for the WAL's first segment, which is allocated at its full size, and for LevelDB's compactions. */
 const RESERVED_BYTES = 160 * 1024 * 1024;
 
 /** Returns the free space that the restore of a snapshot needs on the first member's volume. */

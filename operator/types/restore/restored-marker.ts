@@ -1,4 +1,7 @@
-/** The marker that a restore writes next to the data, for the member that starts on the data and for the operator. */
+/**
+ * The content of the marker file that a restore writes next to the restored data. It informs the operator and the
+ * member that starts on the data.
+ */
 export interface RestoredMarker {
   readonly clusterUid: string;
   /** A description of the backup for messages: its key and its store. */
@@ -14,7 +17,7 @@ export interface RestoredMarker {
 }
 
 /**
- * The amount by which an in-place restore raises the revision, as etcd's documentation recommends. It exceeds the
- * number of writes between a backup and its restore.
+ * The amount by which an in-place restore raises the revision, as etcd's documentation recommends. It is meant to
+ * exceed the number of writes between a backup and its restore.
  */
 export const REVISION_BUMP = 1_000_000_000;

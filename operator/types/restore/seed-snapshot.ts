@@ -8,8 +8,8 @@ export interface SeedSnapshot {
 }
 
 /**
- * Returns the snapshot that a cluster's first member starts from. Returns undefined if the member starts empty, or once
- * the cluster has an ID.
+ * Returns the snapshot that the seed (a cluster's first member) starts from. Returns undefined if the seed starts
+ * empty, if it starts on a volume that is adopted from a deleted cluster, or once the cluster has an ID.
  */
 export function seedSnapshot({ spec, status }: EtcdCluster): SeedSnapshot | undefined {
   if (status?.clusterID !== undefined) return undefined;

@@ -1,7 +1,10 @@
 import { goDurationMs } from "../../../server/base/go-duration.ts";
 import type { Schema } from "./schema.ts";
 
-/** The pattern of an unsigned Go duration, as metav1.Duration uses it: `100ms`, `1m30s`, `720h`. */
+/**
+ * The pattern of an unsigned Go duration with the units ms, s, m and h, as metav1.Duration accepts it: `100ms`,
+ * `1m30s`, `720h`.
+ */
 export const DURATION_PATTERN = "^([0-9]+([.][0-9]+)?(ms|s|m|h))+$";
 
 /** The schema of a field that holds a duration. */
@@ -15,7 +18,9 @@ export const DURATION = {
 
 const DURATION_REGEXP = new RegExp(DURATION_PATTERN);
 
-/** Parses a duration into milliseconds. Returns undefined if the text is not a duration. */
+/**
+ * Parses a duration into milliseconds. Returns undefined if the text is not a duration that matches `DURATION_PATTERN`.
+ */
 export function durationMs(text: string): number | undefined {
   return DURATION_REGEXP.test(text) ? goDurationMs(text) : undefined;
 }

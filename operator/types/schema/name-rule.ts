@@ -1,6 +1,9 @@
 import type { Rule } from "./schema.ts";
 
-/** Returns a rule that rejects an object whose name would be invalid for the objects that are named after it. */
+/**
+ * Returns a rule that limits the length and the characters of an object's name, so that the names derived from it are
+ * valid.
+ */
 export function nameRule(kind: string, maxLength: number, reason: string): Rule {
   const limit = String(maxLength);
   return {

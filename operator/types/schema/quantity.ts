@@ -12,7 +12,7 @@ export const QUANTITY = {
   ],
 } as const satisfies Schema;
 
-/** Matches every string that CEL's `isQuantity` accepts, odd ones such as `1.` included. */
+/** Matches every string that CEL's `isQuantity` accepts, including unusual ones such as `1.`. */
 export const QUANTITY_PATTERN = "^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$";
 
 const QUANTITY_REGEXP = /^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:([KMGTPE]i)|([numkMGTPE])|[eE](-?[0-9]{1,2}))?$/;
@@ -36,8 +36,9 @@ const FACTORS: Readonly<Record<string, number>> = {
 };
 
 /**
- * Returns the numeric value of a quantity, such as a size in bytes, or undefined if the input is not a quantity. A
- * JavaScript number represents sizes up to 8 PiB exactly, which exceeds any cluster's volume.
+ * Returns the numeric value of a quantity, such as a size in bytes. Returns undefined if the input is negative, has an
+ * exponent of more than two digits, or is not a quantity in a common notation. A JavaScript number represents sizes up
+ * to 8 PiB exactly, which exceeds any cluster's volume.
  */
 export function quantityValue(quantity: number | string): number | undefined {
   const match = QUANTITY_REGEXP.exec(String(quantity));

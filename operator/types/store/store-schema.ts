@@ -1,7 +1,10 @@
 import { NAME_REFERENCE, referenceTo } from "../schema/reference.ts";
 import type { Schema } from "../schema/schema.ts";
 
-/** The rule for a path without a leading or trailing slash, and without `..`. */
+/**
+ * The CEL expression that accepts an empty string or a relative path. The path has a limited character set, no leading
+ * or trailing slash, and no empty, `.` or `..` segment.
+ */
 export const RELATIVE_PATH_RULE =
   "self == '' || (!self.startsWith('/') && !self.endsWith('/') && self.matches('^[A-Za-z0-9._/=-]+$') && !self.matches('(^|/)[.]{0,2}(/|$)'))";
 

@@ -158,8 +158,9 @@ export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;
 export type EtcdUser = CustomResource<"EtcdUser", EtcdUserSpec, EtcdUserStatus>;
 
 /**
- * A CEL expression that checks whether the name ends like that of a cluster's Secret. It avoids a regular expression,
- * because an API server that assumes no length limit for names would reject a long pattern as too expensive.
+ * A CEL expression that checks whether the object's name has the suffix of one of a cluster's Secrets. It avoids a
+ * regular expression, because an API server that assumes no length limit for names would reject a long pattern as too
+ * expensive.
  */
 const HAS_CLUSTER_SECRET_SUFFIX = clusterSecretNames("", MAX_REPLICAS)
   .map((suffix) => `self.metadata.name.endsWith('${suffix}')`)

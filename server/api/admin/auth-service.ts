@@ -46,8 +46,8 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
     },
     async userAdd({ name, options, password }, call) {
       refuseOnLearner(node);
-      // Check before hashing, or any client could trigger that expensive work. The permission is checked again when the
-      // entry is applied.
+      // Check the permission before hashing, because any client could otherwise trigger that expensive work. The
+      // permission is checked again when the entry is applied.
       await access.requireAdmin(call);
       const hashedPassword = options?.noPassword ? "" : await hashPassword(hasher, password);
       return propose(call, { authUserAdd: { name, hashedPassword, ...(options && { options }) } });
@@ -72,10 +72,7 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
   };
 }
 
-/**
- * Returns the value that is written to the log instead of the password: the base64-encoded bcrypt hash, as requests
- * carry it.
- */
+/** Returns the base64-encoded bcrypt hash of a password. The hash is written to the log instead of the password. */
 async function hashPassword(hasher: PasswordHasher, password: string): Promise<string> {
   if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
     throw new RpcError(Code.UNKNOWN, `bcrypt: password length exceeds ${String(MAX_PASSWORD_BYTES)} bytes`);

@@ -36,8 +36,8 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
     async memberUpdate(request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      // etcd looks up the member first, so an unknown member is reported first. For a known member, etcd would accept
-      // any URLs and fail later.
+      // etcd looks up the member first, so member-not-found takes precedence over invalid URLs. For a known member,
+      // etcd would accept any URLs and fail later.
       const isKnown = node.machine.membership.member(request.ID) !== undefined;
       if (isKnown || request.peerURLs.length > MAX_PEER_URLS) checkPeerUrls(request.peerURLs);
       await node.members.update(request.ID, request.peerURLs, call);

@@ -55,7 +55,7 @@ async function enable(node: Node, requestedVersion: string, context: RequestCont
   return buildResponse(node, node.machine.membership.clusterVersion);
 }
 
-/** Cancels the downgrade. As in etcd, having nothing to cancel is only logged, and the call succeeds. */
+/** Cancels the downgrade. As in etcd, if no downgrade is enabled, the call logs a warning and succeeds. */
 async function cancel(node: Node, context: RequestContext): Promise<DowngradeResponse> {
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Downgrade"]);
   if (node.machine.membership.downgrade.isEnabled) {

@@ -44,8 +44,8 @@ async function check(node: Node, name: CheckName): Promise<CheckResult> {
 }
 
 /**
- * Checks whether the member has no leader and gets none within an election timeout of losing the last one. A probe does
- * not wait as long as a request does.
+ * Checks whether the member has no leader. If the leader was lost less than an election timeout ago, waits for the rest
+ * of that timeout and checks again. This wait is shorter than that of a client request.
  */
 async function isLeaderless({ leadership, clock, config }: Node): Promise<boolean> {
   if (leadership.leader !== NO_NODE) return false;

@@ -23,8 +23,8 @@ export interface LoginOptions {
 
 /**
  * Handles the Authenticate RPC: verifies a password and issues a token. The password never enters the Raft log. The
- * login itself does, so that every member learns a simple token. It is valid only if users and roles have not changed
- * since the password was verified (etcd etcdserver/v3_server.go).
+ * login is proposed without it, so that every member records the token if simple tokens are in use. A login is valid
+ * only if users and roles have not changed since the password was verified (etcd etcdserver/v3_server.go).
  */
 export async function login(
   options: LoginOptions,

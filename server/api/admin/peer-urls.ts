@@ -6,8 +6,8 @@ const SCHEMES = new Set(["http:", "https:", "unix:", "unixs:"]);
 const HOST_AND_PORT = /^(?:\[[\da-fA-F:.%\w]+\]|[^\s:[\]<>"%]*):\d+$/;
 
 /**
- * The limit on a member's peer URLs, which is more than any member needs. Every member stores them, and one request
- * could otherwise hold a hundred thousand.
+ * The maximum number of peer URLs for one member, which is more than any member needs. Every member stores the URLs,
+ * and without a limit one request could hold a hundred thousand.
  */
 export const MAX_PEER_URLS = 100;
 

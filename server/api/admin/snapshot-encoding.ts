@@ -5,8 +5,8 @@ const TAG = { remainingBytes: 0x10, blob: 0x1a, version: 0x22 } as const;
 const encoder = new TextEncoder();
 
 /**
- * Encodes a SnapshotResponse with a single copy of its chunk. The generated codec makes three copies, which keeps the
- * garbage collector busy for a whole database. As in etcd, the response has no header.
+ * Encodes a SnapshotResponse, copying its chunk only once. The generated codec makes three copies, which adds up to a
+ * lot of garbage over a whole database. As in etcd, the response has no header.
  */
 export function encodeSnapshotResponse(response: unknown): Uint8Array {
   const { remainingBytes, blob, version: text } = response as SnapshotResponse;

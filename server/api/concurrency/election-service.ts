@@ -34,8 +34,8 @@ import {
 import { CallWatches } from "../watch/watch-feed.ts";
 
 /**
- * etcd's Election service. Candidates queue under the election's name (`wait-queue`), and the first in the queue is the
- * leader (etcd api/v3election, concurrency.Election).
+ * etcd's Election service. Candidates queue under the election's name (see `wait-queue.ts`), and the first in the queue
+ * is the leader (etcd api/v3election, concurrency.Election).
  */
 export function electionService(services: QueueServices): Implementation<typeof Election> {
   return {
@@ -86,7 +86,7 @@ async function campaign(
   return create(CampaignResponseSchema, { leader, ...(header && { header }) });
 }
 
-/** The fields of a leader key that identify a leadership, as Campaign returned them. */
+/** The fields of a `LeaderKey` that identify one leader's tenure, as Campaign returned them. */
 type Leadership = Pick<LeaderKey, "key" | "rev" | "lease">;
 
 async function proclaim(
@@ -104,7 +104,7 @@ async function proclaim(
   return header;
 }
 
-/** Deletes the leader key. Does nothing if that leadership has already ended. */
+/** Deletes the leader key. Does nothing if the key has already been deleted or re-created. */
 async function resign(
   { kv }: QueueServices,
   { key, rev }: Leadership,

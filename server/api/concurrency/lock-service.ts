@@ -16,8 +16,8 @@ import {
 import { CallWatches } from "../watch/watch-feed.ts";
 
 /**
- * etcd's Lock service. Clients queue under the lock's name (`wait-queue`), and the first in the queue holds the lock
- * (etcd api/v3lock, concurrency.Mutex).
+ * etcd's Lock service. Clients queue under the lock's name (see `wait-queue.ts`), and the first in the queue holds the
+ * lock (etcd api/v3lock, concurrency.Mutex).
  */
 export function lockService(services: QueueServices): Implementation<typeof Lock> {
   return {

@@ -24,15 +24,15 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import type { CallWatches } from "../watch/watch-feed.ts";
 
 /**
- * The TTL of the lease that is granted for a client that provides none. That lease is not kept alive (etcd's
+ * The TTL of the lease that is granted when a client provides no lease of its own. That lease is not kept alive (etcd's
  * concurrency.NewSession).
  */
 const SESSION_TTL_SECONDS = 60n;
 
 /**
- * The services on which a wait queue is built. A wait queue underlies locks and elections: each waiter puts a leased
- * key under a common prefix, and the keys are ordered by create revision. All its requests are ordinary client
- * requests, made with the caller's own permissions.
+ * The services on which a wait queue is built. Locks and elections are wait queues: each waiter puts a leased key under
+ * a common prefix, and the keys are ordered by create revision. A queue makes only ordinary client requests, with the
+ * caller's own permissions.
  */
 export interface QueueServices {
   readonly node: Node;
@@ -165,9 +165,9 @@ export async function withFaultsAsUnknown<T>(run: () => T | Promise<T>): Promise
 }
 
 /**
- * Removes what a failed call left behind, on a best-effort basis. Lease expiry removes anything that remains. The
- * removal uses the caller's credentials in a context that is never canceled, because no new work is started for a
- * canceled call.
+ * Calls `remove` to delete the key that a failed call left behind, on a best-effort basis. If the removal fails, the
+ * key is deleted when its lease expires. The removal uses the caller's credentials in a context that is never canceled,
+ * because no new work is started for a canceled call.
  */
 export async function cleanUpAfterFailure(
   call: CallContext,

@@ -33,8 +33,9 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
 }
 
 /**
- * Validates a Txn request, and yields between time slices if it has many operations. A nested txn may have `maxOps`
- * operations minus the length of its parent's longest list.
+ * Validates a Txn request, and yields between time slices if it has many operations. The compare, success and failure
+ * lists may each have `maxOps` entries. For a nested txn, that limit is reduced by the length of its parent's longest
+ * list.
  */
 export function* checkTxn(request: TxnRequest, maxOps: number): Slices<void> {
   checkTxnShape(request, maxOps);

@@ -79,7 +79,10 @@ export function kvService(
   };
 }
 
-/** Rejects a deletion that does not fit in memory. Only a caller that may delete the keys learns their number. */
+/**
+ * Rejects a deletion that needs more memory than the member has free. That error reveals the number of keys, so a
+ * caller without permission for the request gets a permission error instead.
+ */
 async function checkDeletionFits(
   node: Node,
   access: Access,
@@ -108,7 +111,10 @@ function range(node: Node, request: RangeRequest, call: CallContext): RangeRespo
   );
 }
 
-/** Records the duration of a whole read, including the wait for linearizability, if etcd 3.7's metrics are on. */
+/**
+ * Runs a read and, if etcd 3.7's latency metrics are enabled, records its total duration. That duration includes the
+ * wait for linearizability.
+ */
 function withLatencyMetric<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
   if (!node.machine.compatibility.hasLatencyMetrics) return read();
   const startMs = node.clock.monotonicMs();
@@ -142,7 +148,8 @@ async function observeAsyncOutcome<T>(pending: Promise<T>, observe: (isSuccess: 
 
 function executeRange(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
-  // The fast path is skipped for a client that is not reading its responses, so that small responses wait too.
+  // Skip the single-key fast path if the client is not reading its responses, so that even small responses are subject
+  // to backpressure.
   const pointResponse = call.consumer?.hasSendBacklog === true ? undefined : readPoint(node.machine.mvcc, request);
   return pointResponse ? completeHeader(node, pointResponse) : node.read(buildRangeResponse(node, request, call), call);
 }
@@ -150,7 +157,8 @@ function executeRange(node: Node, request: RangeRequest, call: CallContext): Ran
 function* buildRangeResponse(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
   const { mvcc } = node.machine;
   const response = completeHeader(node, yield* readRange(mvcc, mvcc, request));
-  // JSON takes several times the size of the message, so over HTTP a response is counted with its copy.
+  // A range is encoded in place only if the transport holds a single copy of the response. Over HTTP, the JSON takes
+  // several times the size of the message, so the encoded copy is counted against the memory budget too.
   yield* response.encode(consumer?.copies === 1);
   return response;
 }

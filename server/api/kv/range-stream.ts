@@ -22,12 +22,15 @@ import { checkRange } from "./kv-checks.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 
-/** The memory that two chunks in flight use, as records and as encoded messages. */
+/**
+ * The memory that a stream reserves from the member's budget for responses. It covers two chunks in flight, each as
+ * stored records and as an encoded message.
+ */
 const RESERVED_BYTES = 4 * 1024 * 1024;
 
 /**
- * After this time, a stream that blocks a compaction is aborted. Otherwise a client that reads very slowly could delay
- * the compaction until the quota is full.
+ * After this time, a stream that blocks a compaction or a snapshot installation is aborted. Otherwise a client that
+ * reads very slowly could delay a compaction until the quota is full.
  */
 const MAX_BLOCKING_STREAM_MS = 5 * 60 * 1000;
 

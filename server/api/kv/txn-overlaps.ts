@@ -13,7 +13,7 @@ const SLICE_OPS = 2000;
 /**
  * Rejects a transaction branch that could write a key twice: by two puts, or by a put and a delete. Overlapping deletes
  * are allowed. The two branches of a nested txn may share a key, because only one of them runs. A nested txn may delete
- * a key that was put before it (etcd's checkIntervals). Takes O(n log n), and yields between time slices.
+ * a key that an earlier nested txn puts (etcd's checkIntervals). Takes O(n log n), and yields between time slices.
  */
 export function* checkOverlaps(operations: readonly RequestOp[]): Slices<void> {
   if (operations.length < 2 && operations[0]?.request.case !== "requestTxn") return;
@@ -70,8 +70,9 @@ class WriteSet {
 }
 
 /**
- * Visits operations in the order in which they can conflict: for each list, first its deletes, then its txns, then its
- * puts. A put is rejected if an operation that was visited earlier, and may run together with it, writes the same key.
+ * Detects conflicting writes. In each list of operations, it visits the deletes first, then the nested txns, and then
+ * the puts. A put is rejected if a previously visited operation writes the same key and can run in the same
+ * transaction.
  */
 class OverlapChecker {
   /**

@@ -2,7 +2,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 
 /**
  * Registers the counter of requests, streams and connections that failed because of a bug. It should stay at zero, so
- * it is suited to an alert.
+ * any increase is worth an alert.
  */
 export function registerBugMetrics(guard: { readonly bugs: number }, metrics: Metrics): void {
   metrics.counterFunc(

@@ -4,7 +4,7 @@ import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-/** Information about the process that the metrics report in addition to the node's own. */
+/** The process information that the metrics report but that `Node` does not hold. */
 export interface NodeIdentity {
   /** The runtime and its version, such as "node v26.0.0". */
   readonly runtime: string;

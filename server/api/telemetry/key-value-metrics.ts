@@ -131,7 +131,7 @@ function indexMemory(node: Node): readonly MetricRow[] {
 }
 
 function hasMemoryAlarm({ machine, selfId }: Node): boolean {
-  // A snapshot from the leader includes the alarm, but not its cause.
+  // A snapshot from the leader includes the alarm but not its cause, so a full index also counts as the cause.
   const isCausedByMemory = machine.indexMemory.hasCausedNoSpaceAlarm || machine.indexMemory.isFull;
   return isCausedByMemory && machine.alarms.list(AlarmType.NOSPACE).some(({ memberID }) => memberID === selfId);
 }

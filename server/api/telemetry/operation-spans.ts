@@ -27,8 +27,8 @@ export interface OperationSpan {
   /** Returns the span's attributes, or undefined if this request gets no span. */
   attributes(request: unknown): SpanAttributes | undefined;
   /**
-   * Checks whether a stream message is the response to the oldest request with an open span. Without this method, spans
-   * end with their call.
+   * Checks whether a stream message is the response to the oldest request that has an open span. If this method is not
+   * defined, the spans end when the call finishes.
    */
   endsSpan?(response: unknown): boolean;
 }

@@ -8,8 +8,8 @@ import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 
 /**
- * The maximum number of spans in one stream that wait for their responses. Their memory is not accounted for, so the
- * oldest span ends early when the limit is reached.
+ * The maximum number of open request spans in one stream. Spans do not count against any memory budget, so the oldest
+ * span is ended early when the limit is reached.
  */
 const MAX_OPEN_SPANS = 16;
 

@@ -10,9 +10,9 @@ export const MAX_MERGED_REVISIONS = 1000;
 const RUN_OVERHEAD_BYTES = 96;
 
 /**
- * The events of one watch response, accumulated revision by revision. A run is an immutable linked list: a longer run
- * points to the one that it extends. Watchers of the same keys can therefore share a run, and its events are collected
- * and encoded once.
+ * A run is the list of events for one watch response, accumulated revision by revision. It is an immutable linked list:
+ * adding a revision creates a new run that points to the previous run. Watchers of the same keys can therefore share a
+ * run, and its events are collected and encoded once.
  */
 export class EventRun {
   /** The revision in the response's header. */
@@ -43,8 +43,8 @@ export class EventRun {
   }
 
   /**
-   * Returns all events, oldest first. The list is not cached, because a longer run would retain it and its encoding
-   * without accounting for either.
+   * Returns all events, oldest first. The list is not cached, because any run that extends this one would keep the list
+   * and its encoding in memory, and `bytes` includes neither.
    */
   events(): readonly Event[] {
     if (!this.#previous) return this.#lastEvents;

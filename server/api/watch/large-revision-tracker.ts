@@ -3,17 +3,25 @@ import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 
-/** The streams that hold each copy of a revision's events. The first stream in the set is charged for the copy. */
+/**
+ * The streams that have queued each in-memory copy of a revision's events. The copy counts against the memory budget of
+ * only the first stream in the set.
+ */
 const streamsByCopy = new WeakMap<object, Set<LargeRevisionTracker>>();
 
 /**
- * Charges the large revisions in one watch stream's queue to the client memory budget, because the queue's own limit
- * does not bound them. Streams that read a revision in the same history scan share its events, which are charged once.
- * Every other scan makes a copy.
+ * Counts the large revisions in one watch stream's queue against the member's memory budget for clients. The queue's
+ * own size limit does not bound them, because a revision is always queued whole.
+ *
+ * Each scan of the key history creates its own in-memory copy of a revision's events. Streams that are served by the
+ * same scan share that copy, so it is counted for only one of them. When that stream releases the copy, the next stream
+ * takes over its size.
  */
 export class LargeRevisionTracker {
   readonly #memory: CallMemory | undefined;
-  /** The size of each copy, and the number of watchers for which it is queued. */
+  /**
+   * For each copy of a revision's events in this queue: its size, and the number of watchers for which it is queued.
+   */
   readonly #copies = new Map<object, { readonly bytes: number; watchers: number }>();
   #countedBytes = 0;
 

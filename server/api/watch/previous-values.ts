@@ -10,17 +10,22 @@ import { eventBytes } from "./watch-bytes.ts";
 
 /** The number of events that get their previous values in one time slice. */
 const SLICE_EVENTS = 512;
-/** No further revision is added to a group once it has this size. A group's previous values are fetched together. */
+/**
+ * Previous values are fetched for a group of consecutive revisions at a time. No further revision is added to a group
+ * once it has reached this size.
+ */
 const GROUP_BYTES = 2 * 1024 * 1024;
 
 /** The events with their previous values, or the number of bytes that could not be reserved for them. */
 type PreviousValuesResult = readonly Event[] | number;
 
 /**
- * Adds `prev_kv` to the next group of whole revisions, which starts at `events[from]`. That is each key's value at the
- * revision before its event. It stays absent if the event created the key or that revision is compacted. Returns
- * synchronously if all values are in memory. If `tryReserve` rejects the size of the result, nothing is read and that
- * size is returned.
+ * Returns the next group of events, starting at `events[from]`, with `prev_kv` added. A group always consists of whole
+ * revisions. `prev_kv` is the key's value at the revision before the event. It stays absent if the event created the
+ * key or that revision is compacted.
+ *
+ * `tryReserve` is called to reserve memory for the result. If it returns false, no values are read and the required
+ * size is returned instead. A small group whose values are all in memory is returned synchronously.
  */
 export function withPreviousValues(
   node: Node,
@@ -70,8 +75,8 @@ function previousVersion(mvcc: Mvcc, { kv }: Event): KeyVersion | undefined {
 function* fetchKeyValues(mvcc: Mvcc, versions: readonly (KeyVersion | undefined)[]): Fetching<readonly KeyValue[]> {
   const existing = versions.filter((version) => version !== undefined);
   const found: KeyValue[] = [];
-  // Detach the records from the cache's slabs. A client that does not read holds them for a long time, and is charged
-  // only for the records, not for whole slabs.
+  // Copy the records out of the cache's slabs (large shared buffers). A client that does not read can keep the records
+  // alive for a long time, and its memory budget counts only the records, not whole slabs.
   for (const batch of fetchInBatches(mvcc, existing))
     for (const record of yield* batch) found.push(decodeRecord(copyIfView(record)));
   return found;

@@ -1,8 +1,8 @@
 import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
 
 /**
- * The memory overhead of an event's objects. `totalEventBytes` excludes it, because watchers share the objects unless
- * they read history.
+ * The memory overhead of an event's JavaScript objects. `totalEventBytes` excludes it, because watchers share these
+ * objects, except when they catch up from history.
  */
 export const EVENT_OBJECT_BYTES = 300;
 

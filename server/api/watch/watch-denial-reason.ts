@@ -15,9 +15,9 @@ const CODE_NAMES = {
 } as const;
 
 /**
- * Checks that the client may read the keys that it wants to watch. Returns the reason for denial, in the wording that
- * Go clients match on, or undefined. A denial does not close the stream: the client gets a watch that is canceled
- * immediately with that reason. Permissions are checked only when a watch is created.
+ * Checks whether the client may read the keys of a watch request. Returns undefined if it may. Otherwise returns the
+ * reason for denial, in the wording that Go clients match on. A denial does not close the stream: the client gets a
+ * watch that is canceled immediately with that reason. Permissions are checked only when a watch is created.
  */
 export function watchDenialReason(
   node: Node,

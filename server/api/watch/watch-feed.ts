@@ -8,11 +8,12 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 
-/** The maximum size of the events that are queued for the reader. Further events are read from history later. */
+/** The feed stops accepting events once its queue has reached this size. Further events are read from history later. */
 const MAX_QUEUED_BYTES = 256 * 1024;
 
 /**
- * The number of copies of the watched keys: one in the caller, one in the watcher, and one in the watch hub as strings.
+ * The number of in-memory copies of the watched keys, which count against the call's memory budget. The caller and the
+ * watcher each hold a copy, and the watch hub holds a third as strings.
  */
 const KEY_COPIES = 3;
 
@@ -83,7 +84,7 @@ export class WatchFeed {
     this.#handle = node.watch(target, from, sink);
   }
 
-  /** Returns the next event. Rejects if the call was canceled, or with the fault compacted. */
+  /** Returns the next event. Rejects if the call was canceled, or if the next revision has been compacted. */
   async next(): Promise<Event> {
     for (;;) {
       if (this.#failure) throw this.#failure;

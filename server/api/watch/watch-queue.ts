@@ -18,15 +18,15 @@ import { WatchBatcher } from "./watch-batcher.ts";
 import { MAX_MERGED_BYTES, WatchSender, type WatchResponseOptions, type WatchSenderOptions } from "./watch-sender.ts";
 
 /**
- * The maximum size of the queue for a client that does not read. Beyond it, the stream's watchers catch up from history
- * later, and the client's requests wait.
+ * The size at which the queue is full, which happens if the client does not read. The stream's watchers then stop
+ * receiving events and catch up from history later, and the client's requests wait.
  */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
 /** The memory that a queued control response uses. A control response is one without events. */
 const CONTROL_RESPONSE_BYTES = 512;
-/** The maximum size of the responses that canceled watchers may leave in the queue before it is purged of them. */
+/** The responses of canceled watchers are purged from the queue once their total size exceeds this. */
 const MAX_CANCELED_BYTES = MAX_QUEUED_BYTES / 4;
-/** The maximum size of the responses that a stream may accumulate during a batching delay. */
+/** A batching delay ends early once the size of the queue exceeds this. */
 const MAX_DELAYED_BYTES = MAX_QUEUED_BYTES / 4;
 
 /** A queued response with events. */
@@ -61,7 +61,10 @@ export interface WatcherQueueState extends WatchResponseOptions {
   isCancelled: boolean;
   /** This watcher's last queued response. New events are merged into it if possible. */
   lastQueued: QueuedEvents | undefined;
-  /** The events collected so far by the current history scan. Undefined outside a scan. */
+  /**
+   * The events collected so far by the current history scan, in which the watcher catches up on past revisions.
+   * Undefined outside a scan.
+   */
   historyBatch: HistoryBatch | undefined;
 }
 
@@ -112,8 +115,8 @@ export class WatchQueue {
   /** The last run that was sent and its events, cached for the same reason. */
   #lastSentRun: { readonly run: EventRun; readonly events: readonly Event[] } | undefined;
   /**
-   * The number of control responses so far. No event may overtake a control response, because it reports its watchers'
-   * progress.
+   * The number of control responses queued so far. Later events must not be merged into a response ahead of a control
+   * response, because the control response reports its watchers' progress.
    */
   #controlCount = 0;
   #sentControlCount = 0;
@@ -203,8 +206,8 @@ export class WatchQueue {
   }
 
   /**
-   * Drops the queued events of a canceled watcher. They are still sent if a progress response is queued behind them,
-   * because that response implies that the client has received them.
+   * Drops the queued events of a canceled watcher. The events are still sent if a progress response is queued behind
+   * them, because that response tells the client that it has received all earlier events.
    */
   cancelWatcher(queueState: WatcherQueueState): void {
     this.#historyBytes -= queueState.historyBatch?.bytes ?? 0;
@@ -245,7 +248,10 @@ export class WatchQueue {
     if (run.exceedsResponseLimits && !this.#isClosed) this.#largeRevisions.add(events);
   }
 
-  /** Releases the memory charged for a response that has left the queue, whether it was sent or dropped. */
+  /**
+   * Stops counting a large response against the memory budget once it has left the queue, whether it was sent or
+   * dropped.
+   */
   #release(item: QueueItem): void {
     if (item.queueState && item.run.exceedsResponseLimits) this.#largeRevisions.remove(item.run.events());
   }
@@ -320,8 +326,8 @@ export class WatchQueue {
   }
 
   /**
-   * Reports the queue's size to the sender, capped at the limit. The excess is a single revision, which
-   * `#heldRevisions` accounts for.
+   * Reports the queue's size to the sender, which counts it against the memory budget. The size is capped at the
+   * queue's limit. Any excess is a single large revision, which `#largeRevisions` counts separately.
    */
   #reportBacklog(): void {
     const objectBytes = Math.min(this.#queuedEvents * EVENT_OBJECT_BYTES, 2 * MAX_QUEUED_BYTES);

@@ -13,8 +13,8 @@ import { withPreviousValues } from "./previous-values.ts";
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
 
 /**
- * The events that are charged to a stream while it waits for memory. Many streams may wait with the same events, which
- * are charged only once.
+ * The events that are already counted against the memory budget by a stream that is waiting for memory. Many streams
+ * may wait with the same events, and each event must be counted only once.
  */
 const countedEvents = new WeakSet<Event>();
 
@@ -32,8 +32,9 @@ export interface WatchSenderOptions {
 }
 
 /**
- * Builds and sends the responses of one watch stream, one at a time. Streams share events, but each response is a copy,
- * so it is built only when it fits in the client memory budget.
+ * Builds and sends the responses of one watch stream, one at a time. Streams share events, but an encoded response is a
+ * separate copy. A response is therefore built only when it fits in the memory budget, which limits the memory that the
+ * member uses for its clients.
  */
 export class WatchSender {
   readonly #options: WatchSenderOptions;
@@ -50,14 +51,14 @@ export class WatchSender {
     this.#memory = options.call.consumer?.memory;
   }
 
-  /** Whether the memory budget allows this stream to hold more than it does now. */
+  /** Whether the memory budget allows this stream to queue more events. */
   get hasMemoryBudget(): boolean {
     return !this.#isWaitingForMemory && (this.#memory?.hasBudget(0) ?? true);
   }
 
   /**
-   * Sets the size of the queue. It is charged while the client is not keeping up, because this stream may soon be the
-   * last one that holds those events.
+   * Sets the size of the stream's queue. While the client is not keeping up, that size counts against the memory
+   * budget, because this stream may soon be the only one that keeps those events in memory.
    */
   setBacklog(bytes: number): void {
     this.#backlogBytes = bytes;
@@ -98,8 +99,8 @@ export class WatchSender {
   }
 
   /**
-   * Adds each key's previous value and sends the response. That can make a response many times larger, so one that
-   * covers several revisions may be split into several responses.
+   * Adds each key's previous value and sends the response. The values can make a response many times larger, so a
+   * response that covers several revisions may be split.
    */
   async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<void> {
     const { node } = this.#options;
@@ -118,7 +119,8 @@ export class WatchSender {
         from,
       );
       while (typeof eventsOrRequiredBytes === "number") {
-        // Flush first, because streams that held memory while waiting for more could deadlock.
+        // Send the pending events first. Streams that keep their reservations while they wait for more memory could
+        // deadlock.
         await flush();
         await this.#waitForMemory(eventsOrRequiredBytes, response);
         if (this.#isFinished) return;

@@ -21,8 +21,8 @@ export function watchService(node: Node, access: Access, limits: WatchLimits): I
         stream.close();
       }
       if (!call.isCancelled) return;
-      // A request may still be waiting for authentication. It is counted as abandoned only while this handler runs, so
-      // wait for it.
+      // A request may still be waiting for authentication. The memory of a canceled call is counted only while its
+      // handler runs (see `memory/abandoned-requests.ts`), so wait for that request to finish.
       await Promise.allSettled([serving]);
       throw new DomainError("watch-canceled");
     },

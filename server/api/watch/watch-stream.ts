@@ -23,7 +23,7 @@ const NO_WATCH = -1n;
 const PROGRESS_JITTER = 0.1;
 /** The approximate memory of a watcher, in addition to its keys. */
 const WATCHER_BYTES = 1024;
-/** The approximate memory of a watch ID that is kept without its watcher. */
+/** The approximate memory of a watch ID that stays in use after a compaction has canceled its watcher. */
 const ID_BYTES = 128;
 
 /** The state of one Watch stream: creates and cancels its watchers, and sends their progress notifications. */
@@ -137,9 +137,13 @@ export class WatchStream {
     this.#queue.push({ watchId: id, canceled: true });
   }
 
-  /** Sends a progress response, but only if every watcher has received all events. kube-apiserver relies on that. */
+  /**
+   * Sends a progress response, but only if the stream has watchers and all of them have received all events.
+   * kube-apiserver relies on that.
+   */
   requestProgress(): void {
-    // Checking any one watcher shows whether a large revision is currently being delivered to all of them.
+    // While a large revision is being delivered, no watcher counts as synced. Checking any one watcher detects that
+    // case.
     const [firstWatcher] = this.#watchers.values();
     if (!firstWatcher?.handle?.isSynced) return;
     for (const watcher of this.#unsynced) {
@@ -199,7 +203,10 @@ export class WatchStream {
     this.#unsynced.delete(watcher);
   }
 
-  /** Runs in slices, because one stream may have hundreds of thousands of watchers. */
+  /**
+   * Sends progress notifications to the idle, synced watchers that requested them. Runs in time slices, because one
+   * stream may have hundreds of thousands of watchers.
+   */
   #notifyProgress(watchers: Iterator<Watcher>): void {
     this.#isNotifyingProgress = false;
     if (this.#isClosed) return;

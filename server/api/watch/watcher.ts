@@ -16,7 +16,7 @@ export interface WatcherOwner {
 export class Watcher implements WatchSink {
   readonly queueState: WatcherQueueState;
   readonly #queue: WatchQueue;
-  /** Whether a response was sent since the last progress notification was due. */
+  /** Whether the watcher is new or has received events since the last progress notification was due. */
   hasRecentResponse = true;
   /** The memory that this watcher uses. */
   readonly bytes: number;

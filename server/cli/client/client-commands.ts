@@ -19,7 +19,9 @@ const RANGE_COMMANDS = [
   ["watch", "print each change of a key until Ctrl-C"],
 ] as const;
 
-/** Adds `put`, `get`, `del`, `watch` and `status`: a small client that prints what etcdctl prints. */
+/**
+ * Adds `put`, `get`, `del`, `watch` and `status`. These commands form a small client whose output follows etcdctl's.
+ */
 export function addClientCommands(program: Command): void {
   addConnectionFlags(program);
   const resolveOptions = (command: string): Promise<CommandOptions> => {

@@ -47,7 +47,7 @@ function loadTls({
   insecureSkipTlsVerify,
   insecureTransport,
 }: ConnectionFlags): ClientTls | undefined {
-  // An unset shell variable must not turn TLS off.
+  // Reject an empty path, so that an unset shell variable in a command does not silently disable TLS.
   for (const [flag, path] of Object.entries({ cacert, cert, key }))
     if (path === "") throw invalidFlagError(`--${flag} is empty: name a file, or leave the flag out`);
   if (!cert !== !key) throw invalidFlagError("a client certificate needs both --cert and --key");

@@ -44,7 +44,8 @@ export function addConnectionFlags(program: Command): void {
 }
 
 /**
- * Returns the parsed flags. A flag that is not set takes the value of its environment variable, unless that is empty.
+ * Returns the parsed flags. A flag that is not set takes the value of its environment variable. Empty variables are
+ * ignored.
  */
 export function connectionFlags(program: Command): ConnectionFlags {
   const variables = FLAGS.flatMap(([flags]) => {

@@ -9,7 +9,7 @@ import type { CommandOptions } from "./client-options.ts";
 import { DEFAULT_ENDPOINT } from "./connection-flags.ts";
 import { isTimeout, withClient } from "./with-client.ts";
 
-/** One key, or all keys that begin with it. */
+/** Selects a single key or, if `isPrefix` is set, all keys that begin with `key`. */
 export interface KeySelector {
   readonly key: Uint8Array;
   readonly isPrefix: boolean;
@@ -46,7 +46,7 @@ export async function del(options: CommandOptions, keys: KeySelector): Promise<v
  */
 export async function watch(options: CommandOptions, keys: KeySelector): Promise<void> {
   await request(options, "read", async (client) => {
-    // A watch retries forever, so read first to report a wrong endpoint or login.
+    // A watch retries forever. Send a range request first, so that a wrong endpoint or wrong credentials are reported.
     const { header } = await client.kv.range({ ...toKeyRange(keys), countOnly: true }, options);
     for await (const { events } of watchChanges(client, {
       ...toKeyRange(keys),
@@ -74,8 +74,8 @@ async function request<T>(
 }
 
 /**
- * Reads the value from standard input. Rejects empty input, because a failed command in a pipe or an unset shell
- * variable produces it.
+ * Reads the value from standard input. Rejects empty input, because it can be the result of a failed command in a pipe
+ * or of an unset shell variable.
  */
 async function readValueFromStdin(): Promise<Uint8Array> {
   const value = process.stdin.isTTY ? Buffer.of() : await buffer(process.stdin);

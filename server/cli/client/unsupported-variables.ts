@@ -4,7 +4,7 @@ interface UnsupportedVariable {
   readonly name: string;
   /** The commands that the variable affects in etcdctl. Undefined means all commands. */
   readonly commands?: readonly string[];
-  /** The values that have no effect. */
+  /** A pattern that matches the values that have no effect. */
   readonly harmlessValues?: RegExp;
   /** Whether the variable affects only the output format. Users often export such variables for etcdctl. */
   readonly affectsOnlyOutput?: boolean;
@@ -12,7 +12,10 @@ interface UnsupportedVariable {
 
 const KEY_COMMANDS = ["put", "get", "del", "watch"];
 
-/** etcdctl's variables that choose the cluster, the user, the keys or the output, and that this client does not implement. */
+/**
+ * The environment variables of etcdctl that this client does not implement. They select the cluster, the user, the keys
+ * or the output format.
+ */
 const UNSUPPORTED_VARIABLES: readonly UnsupportedVariable[] = [
   { name: "ETCDCTL_DISCOVERY_SRV" },
   { name: "ETCDCTL_AUTH_JWT_TOKEN" },
@@ -23,8 +26,8 @@ const UNSUPPORTED_VARIABLES: readonly UnsupportedVariable[] = [
 ];
 
 /**
- * Throws if a variable would make etcdctl use another cluster, user or key. Warns about one that would change its
- * output.
+ * Checks the environment for etcdctl variables that this client does not implement. Throws if a variable would make
+ * etcdctl use a different cluster, user or key. Prints a warning if a variable would change only the output format.
  */
 export function checkUnsupportedVariables(command: string): void {
   const activeVariables = UNSUPPORTED_VARIABLES.filter(({ name, commands, harmlessValues }) => {

@@ -3,7 +3,7 @@ import { CompactedError } from "../../client/compacted-error.ts";
 import { WatchRefusedError } from "../../client/watch-refused-error.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 
-/** How long each endpoint may take to report its leader after a request has timed out. */
+/** The timeout for checking whether an endpoint has a leader. The check runs after a request has timed out. */
 const DIAGNOSIS_TIMEOUT_MS = 1000;
 
 const NO_LEADER_MESSAGE =
@@ -42,8 +42,8 @@ const ERROR_EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Runs requests on a new client and then closes it. A failed request becomes a CommandError with a one-line cause and
- * remedy.
+ * Creates a client, passes it to `use`, and then closes it. A failed request becomes a CommandError with a one-line
+ * message. For common failures, the message explains the cause and the remedy.
  */
 export async function withClient<T>(options: ClientOptions, use: (client: Client) => Promise<T>): Promise<T> {
   const client = new Client(options);
@@ -80,13 +80,13 @@ function explainFailure(message: string): string {
 }
 
 /**
- * Queries the members to explain a timeout, because the error itself has no cause. It does not log in, because a login
- * needs a leader.
+ * Queries the members to explain a timeout, because the timeout error does not state a cause. The queries are
+ * unauthenticated, because logging in requires a leader.
  */
 async function diagnoseTimeout({ endpoints, tls }: ClientOptions): Promise<string> {
   const hasLeader = async (endpoint: string): Promise<boolean | undefined> => {
     const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
-    // A member without a leader rejects this call before it authenticates the caller.
+    // With this metadata, a member without a leader rejects the call before it authenticates the caller.
     const options = { timeoutMs: DIAGNOSIS_TIMEOUT_MS, metadata: { hasleader: "true" } };
     try {
       await client.maintenance.status({}, options);

@@ -22,7 +22,10 @@ export interface DevOptions {
   readonly isSmokeTest: boolean;
 }
 
-/** Runs the members until a signal arrives or all have exited, then removes their data. */
+/**
+ * Runs a throwaway local cluster until a signal arrives, all members have exited, or the smoke test has finished. The
+ * data is removed when this process exits.
+ */
 export async function runDevCluster({ memberCount, firstPort, isSmokeTest }: DevOptions): Promise<void> {
   const ports = Array.from({ length: memberCount }, (_, index) => firstPort + PORT_STEP * index);
   for (const port of ports.flatMap((clientPort) => [clientPort, clientPort + 1])) await requireFreePort(port);
@@ -43,7 +46,7 @@ export async function runDevCluster({ memberCount, firstPort, isSmokeTest }: Dev
     for (const member of members) member.kill();
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   };
-  // A closed standard output exits the process without passing through `finally`.
+  // Clean up in an exit handler, because the process exits without running `finally` if standard output is closed.
   process.on("exit", cleanUp);
   try {
     await Promise.race([signalReceived, serve(members, folder, isSmokeTest, stopping.signal)]);

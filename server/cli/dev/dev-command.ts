@@ -3,7 +3,7 @@ import { CommandError, ExitCode } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";
 
 const MEMBERS_MAX = 9;
-/** Leaves room below 65536 for the ports of all members. */
+/** The highest allowed value of --port. It keeps the ports of all members below 65536. */
 const FIRST_PORT_MAX = 65_400;
 
 /** Adds `kvorum dev`: a throwaway cluster on the loopback interface. */

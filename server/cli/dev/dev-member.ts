@@ -38,8 +38,8 @@ export class DevMember {
       "initial-cluster": allAddresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
     };
     const env: NodeJS.ProcessEnv = { ...process.env, [DEV_FOLDER_VARIABLE]: folder };
-    // Inherited values of these variables belong to another member. An inherited config file or WAL directory would
-    // make this member use that member's data.
+    // Do not inherit these variables, because their values are meant for another member. With an inherited
+    // configuration file or WAL directory, this member would use the other member's data.
     for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[flagVariableName(flag)];
     this.address = address;
     this.logPath = join(folder, `${address.name}.log`);
@@ -49,7 +49,7 @@ export class DevMember {
       "etcd",
       ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
     ];
-    // Detached, so that Ctrl-C reaches only the parent, which then removes the data.
+    // Detach the child, so that Ctrl-C reaches only the parent, which then removes the data.
     this.#child = spawn(program, args, { env, stdio: ["pipe", logDescriptor, logDescriptor], detached: true });
     closeSync(logDescriptor);
     this.exited = once(this.#child, "exit");

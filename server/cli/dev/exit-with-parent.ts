@@ -6,8 +6,9 @@ export const DEV_FOLDER_VARIABLE = "KVORUM_DEV_FOLDER";
 export const DEV_FOLDER_PREFIX = "kvorum-cluster-";
 
 /**
- * Makes a member of `kvorum dev` remove the cluster's data and exit if its parent is killed. The member's standard input is
- * a pipe from the parent, which the kernel closes however the parent exits. Does nothing in any other member.
+ * Makes a member that `kvorum dev` started remove the cluster's data and exit if its parent process is killed. The
+ * member's standard input is a pipe from the parent, and the kernel closes that pipe no matter how the parent exits.
+ * Does nothing if `kvorum dev` did not start this process.
  */
 export function exitWithParent(): void {
   const folder = process.env[DEV_FOLDER_VARIABLE];
@@ -19,6 +20,6 @@ export function exitWithParent(): void {
       process.kill(process.pid, "SIGKILL");
     }
   };
-  // The pipe must not keep a member alive that has refused to start.
+  // Unref the pipe, so that it does not keep the process alive if the member refuses to start.
   process.stdin.on("close", cleanUpAndExit).resume().unref();
 }

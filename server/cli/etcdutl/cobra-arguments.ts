@@ -1,8 +1,9 @@
 import { CommandError } from "../command-error.ts";
 
 /**
- * Returns a command's single argument, or throws cobra's standard error. etcdutl's other commands have their own
- * wording for this error.
+ * Returns a command's single argument. If there is not exactly one, throws the standard error of cobra, the
+ * command-line library of etcd's tools. Some etcdutl commands have their own wording for this error and do not use this
+ * function.
  */
 export function requireOneArgument(args: readonly string[]): string {
   const [argument] = args;

@@ -52,10 +52,7 @@ export function fishCompletion(tool: string, completions: readonly Completion[])
   return `# fish completion for ${tool}\n${lines.join("\n")}\n`;
 }
 
-/**
- * Returns a fish condition that holds once the command's path has been typed, and until one of its subcommands has
- * been.
- */
+/** Returns a fish condition that is true if the user has typed this command but none of its subcommands. */
 function fishCondition({ path, commands }: Completion, all: readonly Completion[]): string {
   const ancestorConditions = path.map((name) => `__fish_seen_subcommand_from ${name}`);
   const subcommands = commands.map(({ name }) => name);
@@ -99,7 +96,7 @@ function candidateWords({ commands, flags, arguments: values }: Completion): rea
 }
 
 /**
- * Wraps text in single quotes, which all three shells accept. It removes single quotes from the text, because they
+ * Wraps text in single quotes for the fish and PowerShell scripts. It removes single quotes from the text, because they
  * would end the string.
  */
 function singleQuote(text: string): string {

@@ -7,7 +7,7 @@ import { lockWaitMs } from "./lock-wait.ts";
 import { withStoppedMember } from "./stopped-member.ts";
 import { toolLog } from "../io/tool-log.ts";
 
-/** Adds `etcdutl defrag`, which frees the space of deleted rows while the member is stopped. */
+/** Adds `etcdutl defrag`, which frees the disk space of deleted data in a stopped member's data directory. */
 export function addDefragCommand(program: Command): void {
   subcommand(program, "defrag")
     .description("free the disk space of deleted data in a stopped member's data directory")

@@ -25,7 +25,10 @@ import { statusResult } from "./snapshot-status-output.ts";
 
 const BOOLEAN_FLAGS = ["skip-hash-check", "mark-compacted", "force"];
 
-/** Runs `etcdutl`, the equivalent of etcd's tool for snapshot files, which here works on Kvorum's data directories. */
+/**
+ * Runs `etcdutl`. Like etcd's tool of the same name, it works on snapshot files and data directories, but the data
+ * directories must be Kvorum's.
+ */
 export async function etcdutlMain(args: readonly string[]): Promise<void> {
   const program = etcdutlCommand().hook("preAction", () => requireUtf8(rawArguments(args), "ETCD_"));
   await runTool(program, normalizeBooleanFlags(expandCommandNames(program, args), BOOLEAN_FLAGS));
@@ -88,7 +91,8 @@ trailing SHA-256.`,
 }
 
 /**
- * Reads the status of a snapshot file. Any problem with the file is thrown as an error that `explainError` recognizes.
+ * Reads the status of a snapshot file. If the file is missing or invalid, throws an error that `explainError` turns
+ * into a one-line message.
  */
 export async function readStatus(path: string): ReturnType<typeof snapshotStatus> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);

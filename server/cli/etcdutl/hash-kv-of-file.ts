@@ -15,15 +15,18 @@ import { readDatabase } from "../../snapshot/snapshot-file.ts";
 import { CommandError } from "../command-error.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 
-/** The buckets that define the key space. The leases are needed because the loader attaches keys to them. */
+/**
+ * The buckets that are loaded to build the key index. The lease bucket is needed because the loader attaches keys to
+ * their leases.
+ */
 const LOADED_BUCKETS: readonly Bucket[] = ["key", "lease", "meta"];
 /** The size of one batch of rows that is read from a store and hashed. */
 const BATCH_BYTES = 1024 * 1024;
 
 /**
- * Computes the HashKV of a snapshot file, from etcd or Kvorum, or of a stopped member's data directory. The result is
- * the same as that of a member's HashKV call. Revision 0 means the latest revision. Like a member, this holds the index
- * of all keys in memory.
+ * Computes the HashKV, the hash of the key history, of a snapshot file or of a stopped member's data directory. The
+ * snapshot file may come from etcd or Kvorum. The result is the same as that of a member's HashKV call. Revision 0
+ * means the latest revision. Like a running member, this function holds the index of all keys in memory.
  */
 export async function hashKvOfFile(path: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);

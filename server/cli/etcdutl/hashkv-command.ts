@@ -8,7 +8,10 @@ import { hashKvOfFile } from "./hash-kv-of-file.ts";
 import { lockWaitMs } from "./lock-wait.ts";
 import { resultPrinter, type PrintableResult } from "./result-printer.ts";
 
-/** Adds `etcdutl hashkv`, which computes a file's HashKV, the hash that is used to compare members. */
+/**
+ * Adds `etcdutl hashkv`, which computes the hash of the key history in a snapshot file or data directory. The hash is
+ * used to compare members.
+ */
 export function addHashKvCommand(program: Command): void {
   subcommand(program, "hashkv")
     .description("print the hash of the key history in a snapshot file")

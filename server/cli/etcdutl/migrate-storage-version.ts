@@ -60,8 +60,8 @@ export async function migrateStorageVersion({ dataDir, target, isForced, waitMs 
 }
 
 /**
- * Reads the storage version from the store. etcd 3.5 stored no version, but did store the term. Without a term, the
- * data is older and its version cannot be determined.
+ * Reads the storage version from the store. Data from etcd 3.5 has no storage version, but it has a Raft term. Throws
+ * if the term is missing too, because the data is then older and its version cannot be determined.
  */
 async function detectVersion(store: Store): Promise<MinorVersion> {
   const [stored, term] = await store.getMany([META.storageVersion, META.term].map((row) => bucketKey("meta", row)));

@@ -25,8 +25,8 @@ export function statusResult({ hash, revision, totalKey, totalSize, version }: S
 const UNITS = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 
 /**
- * Formats a size in the largest decimal unit in which it is at least 1. Values below 10 get one decimal place, unless
- * the unit is bytes.
+ * Formats a size with decimal units, such as `1.5 MB` or `20 kB`. Values below 10 get one decimal place, unless the
+ * unit is bytes.
  */
 export function formatByteSize(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;

@@ -38,8 +38,8 @@ export async function withStoppedMember<T>(
   await requireKvorumDataDir(folder);
   const lock = await acquireLock(folder, lockWait);
   try {
-    // The store is usable even if etcd has written to the same directory. Restoring from the store is the remedy for
-    // that case.
+    // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
+    // in that case, and restoring from it is the remedy.
     await checkFormat(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
@@ -57,7 +57,7 @@ export async function withStoppedMember<T>(
   }
 }
 
-/** Checks whether a path is a directory, which means that the command received a data directory instead of a file. */
+/** Checks whether a path is a directory. Commands use this to distinguish a data directory from a snapshot file. */
 export async function isFolder(path: string): Promise<boolean> {
   return nodeDisk.list(path).then(
     () => true,

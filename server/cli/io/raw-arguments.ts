@@ -1,19 +1,22 @@
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 
-// Node decodes arguments and variables as UTF-8, and replaces each invalid byte with U+FFFD. Different keys or paths then
-// become the same text. This module gets the original bytes back from the kernel.
+// Node decodes arguments and environment variables as UTF-8, and replaces each invalid byte with U+FFFD. Different keys
+// or paths can then become the same string. This module reads the original bytes from /proc/self.
 
 const REPLACEMENT_CHARACTER = "\ufffd";
 /**
- * To pass through the argument parser, a byte of 0x80 or above is encoded as a lone surrogate by adding this offset.
+ * The offset that is added to a byte of 0x80 or above to encode it as a lone surrogate. This lets arbitrary bytes pass
+ * through the argument parser in a string. The offset by itself marks bytes that cannot be recovered.
  */
 const ESCAPE_OFFSET = 0xdc00;
 
 /**
- * Returns the process's last arguments with every byte preserved; `argumentBytes` gives the bytes of one. An argument that is
- * not UTF-8 comes back as a string that is not well-formed. So does one whose bytes are unknown, for which `argumentBytes`
- * returns undefined.
+ * Returns `args`, which must be the process's last arguments, with their original bytes preserved. Use `argumentBytes`
+ * to get the bytes of an argument.
+ *
+ * An argument that is not valid UTF-8 is returned as a string with lone surrogates, which is not well-formed. The same
+ * applies to an argument whose bytes cannot be recovered. For such an argument, `argumentBytes` returns undefined.
  */
 export function rawArguments(args: readonly string[]): readonly string[] {
   if (!args.some((arg) => arg.includes(REPLACEMENT_CHARACTER))) return args;
@@ -52,7 +55,8 @@ function preserveBytes(text: string, raw: Buffer | undefined): string {
   const hasOriginalBytes = raw?.toString() === text;
   if (hasOriginalBytes && !isUtf8(raw))
     return Array.from(raw, (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE_OFFSET + byte)).join("");
-  // npm and npx run on Node, so they have replaced the bytes before this process started.
+  // If the original bytes are valid UTF-8, the user typed U+FFFD itself. The exception is a process that npm or npx
+  // started, because they also run on Node and may already have replaced invalid bytes.
   if (hasOriginalBytes && process.env["npm_command"] === undefined) return text;
   return text.replaceAll(REPLACEMENT_CHARACTER, String.fromCharCode(ESCAPE_OFFSET));
 }

@@ -27,7 +27,7 @@ export class StandardOutput {
   }
 }
 
-/** Explains a failed write to standard output, such as one to a full disk. */
+/** Converts the error of a failed write to standard output, for example on a full disk, into an error for the user. */
 export function outputFailure(error: Error): CommandError {
   const cause = /^E[A-Z]+: ([^,]+)/.exec(error.message)?.[1] ?? error.message;
   return new CommandError(`cannot write to standard output: ${cause}`, ExitCode.error, { cause: error });

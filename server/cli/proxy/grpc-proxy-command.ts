@@ -31,8 +31,8 @@ import { onShutdownSignal } from "../../main/signals.ts";
 const MAX_RECEIVE_BYTES = 4 * 1024 * 1024;
 
 /**
- * Runs `etcd grpc-proxy`, which serves the client API in front of a cluster and reduces the watches and reads that
- * reach it.
+ * Runs `etcd grpc-proxy`, which serves the client API in front of a cluster. The proxy reduces the number of watches
+ * and reads that reach the cluster.
  */
 export async function grpcProxyMain(args: readonly string[]): Promise<void> {
   await proxyMain(GRPC_PROXY, args, start);

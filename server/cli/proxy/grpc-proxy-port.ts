@@ -13,9 +13,9 @@ import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
-/** The services that a port serves once they are ready. */
+/** The gRPC and HTTP handlers that serve a port's connections. */
 export interface ProxyPortServices {
-  /** Undefined if the port serves only HTTP and no gRPC. */
+  /** The gRPC server, or undefined if the port serves only HTTP. */
   readonly grpc: GrpcServer | undefined;
   readonly http: HttpResponder;
 }
@@ -27,7 +27,7 @@ export interface ProxyPort {
   close(): void;
 }
 
-/** The logger and the guard to which a port reports problems. */
+/** The logger of a port, and the guard that catches and reports bugs in the handling of a connection. */
 interface PortDependencies {
   readonly logger: Logger;
   readonly guard: ClientGuard;
@@ -69,7 +69,7 @@ async function bind(
   const dispatch = (socket: Socket, protocol: "http1" | "http2"): void => {
     void started.promise.then((serve) => serve(socket, protocol));
   };
-  // Use half of the limit, because each client connection may need another connection to the cluster.
+  // Use half of the connection limit, because each client connection may need a second connection, to the cluster.
   const limiter = new ConnectionLimiter(Math.floor(computeMaxConnections(openFilesMax()).clientConnections / 2), () => {
     logger.warn("too many client connections; refusing new ones", { limit: limiter.max });
   });

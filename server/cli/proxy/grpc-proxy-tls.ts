@@ -13,7 +13,10 @@ import type { UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
-/** The client-facing TLS settings: those of the listener, and those for the proxy's connection to itself. */
+/**
+ * The client-facing TLS settings. `server` is for the listener, and `self` is for the proxy's health-check connection
+ * to itself.
+ */
 export interface ProxyServerTls {
   readonly server: ServerTls;
   readonly self: UpstreamTls;
@@ -36,15 +39,15 @@ export async function loadProxyServerTls(flags: FlagValues, logger: Logger): Pro
       cert: readFileSync(certFile),
       key: readFileSync(keyFile),
       ...(trustedCaFile !== undefined && { ca: readFileSync(trustedCaFile) }),
-      // No CA has signed a generated certificate, so it cannot be verified.
+      // Without --cert-file, the certificate is self-signed and cannot be verified.
       isUnverified: flags.text("cert-file") === "",
     },
   }));
 }
 
 /**
- * Loads the TLS settings for connections to the cluster. Returns undefined if no TLS flag is set, and then only https
- * endpoints use TLS.
+ * Loads the TLS settings for connections to the cluster. Returns undefined if no TLS flag is set. In that case, only
+ * https endpoints use TLS.
  */
 export function loadUpstreamTls(flags: FlagValues, logger: Logger): UpstreamTls | undefined {
   const [cert, key, ca] = [flags.optionalText("cert"), flags.optionalText("key"), flags.optionalText("cacert")];
@@ -96,7 +99,7 @@ async function resolveServerTlsFiles(flags: FlagValues, logger: Logger): Promise
     return { certFile, keyFile, trustedCaFile, ...rules };
   }
   if (!flags.isEnabled("auto-tls")) return undefined;
-  // Load the certificate generator on demand, because it is as large as the rest of the proxy.
+  // Load the certificate generator on demand, because its code is as large as the rest of the proxy.
   const { ensureSelfSignedCertificate } = await import("../../host/x509/self-signed.ts");
   const generated = await ensureSelfSignedCertificate({
     folder: join(flags.text("data-dir"), "fixtures", "proxy"),

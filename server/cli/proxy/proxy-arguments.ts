@@ -5,7 +5,7 @@ import { parseOptionValue, type OptionValue, type ValueOfKind } from "../../conf
 /** The definition of an etcd command that runs in front of a cluster: `etcd NAME start`. */
 export interface ProxyCommand {
   readonly name: "gateway" | "grpc-proxy";
-  /** The first line of `etcd NAME --help`. `startTitle` is that of `etcd NAME start --help`. */
+  /** The first line of `etcd NAME --help`. */
   readonly title: string;
   /** The first line of `etcd NAME start --help`. */
   readonly startTitle: string;
@@ -63,8 +63,8 @@ export class FlagValues {
 }
 
 /**
- * Parses the arguments after `etcd NAME` as cobra does in etcd. Flags may also precede `start`, and a repeated list
- * flag accumulates its values. Without `start`, the result is the help text.
+ * Parses the arguments after `etcd NAME` in the same way as cobra, etcd's command-line library. Flags may also precede
+ * `start`, and a repeated list flag accumulates its values. Without `start`, the result is the help text.
  */
 export function parseProxyArguments(command: ProxyCommand, args: readonly string[]): ProxyArguments {
   const options = new Map(command.options.map((option) => [option.name, option]));
@@ -129,7 +129,7 @@ function startHelp(command: ProxyCommand): string {
 }
 
 const KIND_LABELS: Readonly<Partial<Record<OptionKind, string>>> = { bool: "" };
-/** The defaults that the help omits. */
+/** The default values that the help does not show. */
 const ZERO_VALUES: ReadonlySet<string> = new Set(["", "0", "0s", "false"]);
 
 function usageText({ name, options }: ProxyCommand): string {

@@ -12,7 +12,7 @@ import {
   type Entry,
 } from "../../proto/raft-message.ts";
 
-/** Describes an entry for people, as a one-word type and one line of JSON. */
+/** Returns a human-readable description of a Raft log entry: its type, and its content as one line of JSON. */
 export function describeEntry(entry: Entry): { readonly type: string; readonly json: string } {
   switch (entry.type) {
     case EntryType.Normal:
@@ -74,7 +74,7 @@ function bytesToJson(bytes: Uint8Array): unknown {
   return { base64: Buffer.from(bytes).toString("base64") };
 }
 
-/** Returns which step of a membership change an entry is. A joint change has two steps. */
+/** Returns the phase of a membership change. A joint consensus change has two phases, and a simple change has one. */
 function changePhase({ transition, changes }: ConfChangeV2): string {
   if (changes.length === 0) return "leave-joint";
   return transition === ConfChangeTransition.Auto && changes.length === 1 ? "simple" : "enter-joint";

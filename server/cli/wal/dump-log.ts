@@ -11,14 +11,20 @@ import { CommandError } from "../command-error.ts";
 import { describeEntry } from "./describe-entry.ts";
 import { StandardOutput } from "../io/standard-output.ts";
 
-/** The output format: binary requests for programs, or text lines for people. */
+/** The output format: length-prefixed binary requests, or human-readable lines. */
 export type DumpFormat = "requests" | "text";
 
-/** A read can fail because a running member is in the middle of a write or releases a segment, so it is retried. */
+/**
+ * The maximum number of attempts to read the WAL. A read can fail temporarily if a running member is in the middle of a
+ * write or removes a segment file.
+ */
 const MAX_ATTEMPTS = 3;
 const RETRY_PAUSE_MS = 200;
 
-/** Writes the committed entries of a log to standard output. It changes nothing and takes no lock. */
+/**
+ * Writes the committed entries of a WAL to standard output. The text format also lists the uncommitted entries. This
+ * function does not modify the WAL and takes no lock.
+ */
 export async function dumpLog(walFolder: string, format: DumpFormat): Promise<void> {
   const output = new StandardOutput();
   const printer = format === "text" ? textPrinter(output) : requestPrinter(output);

@@ -5,8 +5,8 @@ import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { readWal } from "../../wal/wal-contents.ts";
 
 /**
- * Returns the newest etcd release that an entry after the last snapshot requires, or undefined if none requires more
- * than 3.5.
+ * Returns the etcd release that is needed to read the WAL entries after the last snapshot. This is the newest release
+ * that any of these entries requires. Returns undefined if etcd 3.5 can read them all.
  */
 export async function newestVersionInLog(folder: string): Promise<MinorVersion | undefined> {
   const requiredVersions: { readonly index: Index; readonly version: MinorVersion }[] = [];

@@ -11,7 +11,9 @@ export interface V3DiscoveryConfig {
   readonly requestTimeoutMs: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** If this is undefined, connections to endpoints without an http or https scheme do not use TLS. */
+  /**
+   * The TLS settings. If they are undefined, connections to endpoints without an http or https scheme do not use TLS.
+   */
   readonly tls: V3DiscoveryTls | undefined;
   readonly user: { readonly name: string; readonly password: string } | undefined;
 }
@@ -40,7 +42,7 @@ export interface V2DiscoveryConfig {
 export interface DnsDiscoveryConfig {
   readonly kind: "dns";
   readonly domain: string;
-  /** Distinguishes clusters that share a domain. */
+  /** A suffix of the SRV names that distinguishes clusters in the same domain. */
   readonly serviceName: string | undefined;
 }
 
@@ -110,7 +112,10 @@ const V3_ONLY_FLAGS = [
   "discovery-password",
 ] as const;
 
-/** Rejects a user without a password. etcd would connect anonymously, which would surprise a user who set the flag. */
+/**
+ * Rejects --discovery-user without a password. etcd would ignore the flag and connect anonymously, which is not what
+ * the user intended.
+ */
 function validateUser(settings: Settings): string | undefined {
   const user = settings.get("discovery-user");
   return user !== "" && parseCredentials(settings) === undefined

@@ -8,9 +8,10 @@ const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/i;
 const UNSPECIFIED = new Set(["0.0.0.0", "::"]);
 
 /**
- * Returns the source address for connections to peers if the feature gate SetMemberLocalAddr is enabled. It is the
- * first advertised IP address that is neither loopback nor unspecified, so that peers find it in this member's
- * certificate. Returns undefined to let the operating system choose.
+ * Returns the source address for connections to peers if the feature gate SetMemberLocalAddr is enabled. It chooses the
+ * first advertised IP address that is neither loopback nor unspecified, because peers check the source address against
+ * this member's certificate. Returns undefined if the gate is disabled or there is no such address. The operating
+ * system then chooses the address.
  */
 export function memberLocalAddress({ featureGates, initialAdvertisePeerUrls }: LocalAddressConfig): string | undefined {
   if (!featureGates.SetMemberLocalAddr) return undefined;

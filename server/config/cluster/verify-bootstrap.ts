@@ -17,8 +17,8 @@ export type BootstrapConfig = Pick<
 
 /**
  * Returns the reason why this member cannot bootstrap or join the configured cluster, or undefined if it can. Call this
- * only while the data directory is empty. After that, the log determines the membership, and the flags may be out of
- * date.
+ * only while the data directory is empty. Once the member has data, its Raft log determines the membership, and the
+ * flags may be out of date.
  */
 export async function verifyBootstrap(config: BootstrapConfig, sameUrls: UrlComparator): Promise<string | undefined> {
   const localMember = config.initialCluster.find((member) => member.name === config.name);

@@ -2,7 +2,7 @@ import { parseDuration } from "../values/duration.ts";
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 
-/** etcd's default for a `jwt` token without a `ttl` option. */
+/** etcd's default lifetime for a `jwt` token without a `ttl` option. */
 const DEFAULT_TTL_MS = 5 * 60 * 1000;
 const KNOWN_JWT_OPTIONS = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
 

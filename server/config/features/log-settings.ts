@@ -18,9 +18,9 @@ export type LogFormat = "json" | "console";
 export interface LogRotation {
   /** The file is rotated before it would exceed this size. */
   readonly maxBytes: number;
-  /** 0 keeps rotated files regardless of their age. */
+  /** The number of days to keep rotated files. 0 keeps them regardless of their age. */
   readonly maxAgeDays: number;
-  /** 0 keeps any number of rotated files. */
+  /** The maximum number of rotated files to keep. 0 means no limit. */
   readonly maxBackups: number;
   /** Whether the timestamp in a rotated file's name is local time instead of UTC. */
   readonly isLocalTime: boolean;

@@ -1,18 +1,19 @@
-/** The largest fraction of the open-file limit that LevelDB uses. */
+/** The maximum fraction of the open-file limit that the store (LevelDB) uses. */
 const STORE_FRACTION = 1 / 5;
 /**
- * The file descriptors reserved for the log, the listeners, Node itself and the connections to peers. etcd reserves the
- * same number for itself and its store.
+ * The number of file descriptors that are reserved for the WAL, the listeners, Node itself and outgoing connections to
+ * peers. etcd reserves the same number for itself and its store.
  */
 const RESERVED_DESCRIPTORS = 80;
 /** The fraction of the open-file limit for incoming connections on the peer port. */
 const PEER_FRACTION = 1 / 10;
 const MAX_PEER_CONNECTIONS = 1024;
-/** The minimum for each limit. With fewer connections, the server would be unusable. */
+/** The minimum value of each connection limit. With fewer connections, the server would be unusable. */
 const MIN_CONNECTIONS = 16;
 
 /**
- * The maximum numbers of concurrent connections. They ensure that the log and the store can always open their files.
+ * The limits on concurrent connections. They keep connections from using up the file descriptors that the WAL and the
+ * store need.
  */
 export interface MaxConnections {
   readonly clientConnections: number;

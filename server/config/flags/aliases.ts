@@ -1,13 +1,16 @@
 import type { FeatureGate } from "./feature-gates.ts";
 
-/** An old name of a flag or feature gate. etcd 3.7 has removed these names. Kvorum accepts them in every mode. */
+/**
+ * An old name of a flag or feature gate. etcd 3.7 has removed these names, but Kvorum accepts them in every
+ * compatibility mode.
+ */
 export interface Alias {
   readonly name: string;
   readonly flag?: string;
   readonly gate?: FeatureGate;
 }
 
-/** The 23 `experimental-` names. */
+/** The `--experimental-*` flags of etcd 3.6, each with the flag or feature gate that replaces it. */
 export const ALIASES = [
   { name: "experimental-enable-distributed-tracing", flag: "enable-distributed-tracing" },
   { name: "experimental-distributed-tracing-address", flag: "distributed-tracing-address" },

@@ -6,7 +6,7 @@ import type { Parsed } from "../parsed.ts";
 interface GateDefinition {
   readonly default: boolean;
   readonly stage: "alpha" | "beta";
-  /** The default is "works". */
+  /** Whether the gate has an effect. Defaults to "works". */
   readonly status?: OptionStatus;
   readonly help: string;
 }

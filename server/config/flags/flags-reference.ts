@@ -36,7 +36,7 @@ if a key is repeated, the last value wins. Booleans and numbers follow YAML 1.1:
 booleans, and \`010\` is octal. Unlike etcd, Kvorum rejects two spellings of one key, and settings in a second YAML document.
 `;
 
-/** Returns the reference page for all flags, in Markdown. */
+/** Returns the manual's reference page for the server's flags and feature gates, in Markdown. */
 export function flagsReference(): string {
   return [INTRODUCTION, ...OPTION_GROUPS.map(groupSection), gatesSection()].join("\n");
 }
@@ -66,7 +66,7 @@ function gatesSection(): string {
   return `## Feature gates\n\n${note}\n${markdownTable(["Gate", "Stage", "Default", "Status", "Description"], rows)}`;
 }
 
-/** Renders a table. It pads the columns in the same way as the code formatter. */
+/** Renders a Markdown table. It pads the columns as the repository's code formatter would. */
 function markdownTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = headings.map((title, column) =>
     Math.max(3, title.length, ...rows.map((cells) => cells[column]?.length ?? 0)),

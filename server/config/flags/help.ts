@@ -20,7 +20,7 @@ export const USAGE = `Usage:
 
 const STATUS_NOTES = { works: "", ignored: " (Accepted, but has no effect.)" } as const;
 
-/** Returns the text of `--help`, which lists every flag with its default under its heading. */
+/** Returns the text of `--help`: the usage, followed by the flags and their defaults, grouped by topic. */
 export function helpText(): string {
   const groups = OPTION_GROUPS.map(({ title, options }) => `${title}:\n${options.map(flagHelp).join("")}`);
   return `${USAGE}\n${groups.join("\n")}`;

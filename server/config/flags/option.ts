@@ -3,8 +3,8 @@ export type OptionKind =
   "bool" | "string" | "strings" | "int" | "uint" | "uint32" | "duration" | "urls" | "feature-gates";
 
 /**
- * Whether a flag has an effect. `works` means the same effect as in etcd. `ignored` means none, because Kvorum does not
- * have the feature that the flag tunes.
+ * Whether a flag has an effect. `works` means that it has the same effect as in etcd. `ignored` means that it has no
+ * effect, because Kvorum does not have the feature that the flag tunes.
  */
 export type OptionStatus = "works" | "ignored";
 
@@ -14,7 +14,9 @@ export interface Option {
   readonly kind: OptionKind;
   /** The default as a user would type it. It is parsed like any other value. */
   readonly default: string;
-  /** The default that the help shows if the real one is derived from other flags. */
+  /**
+   * The default to show in the help instead of `default`, for example if the real default is derived from other flags.
+   */
   readonly defaultShown?: string;
   readonly help: string;
   readonly status: OptionStatus;

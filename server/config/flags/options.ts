@@ -37,10 +37,13 @@ export interface OptionGroup {
 
 const OPTIONS_BY_CURRENT_NAME: ReadonlyMap<string, Option> = new Map(OPTIONS.map((option) => [option.name, option]));
 
-/** The old names as separate flags. Each has the same type and default as its replacement. */
+/** The flag definitions for the old `--experimental-*` names. Each has the same type and default as its replacement. */
 export const ALIAS_OPTIONS: readonly Option[] = ALIASES.map(aliasToOption);
 
-/** All flags under their headings, in the order of the help. */
+/**
+ * The flags, grouped and ordered as in the help. --config-file and --version are omitted, because the usage text
+ * describes them.
+ */
 export const OPTION_GROUPS: readonly OptionGroup[] = [
   { title: "Member", options: MEMBER_OPTIONS },
   { title: "Clustering", options: CLUSTERING_OPTIONS },

@@ -6,8 +6,9 @@ import type { RawSettings } from "../sources/raw-settings.ts";
 import { usageError, warning } from "../refusal.ts";
 
 /**
- * Returns the settings that the selected etcd release supports. As in etcd, a flag that the release has removed is
- * rejected on the command line, and ignored in the environment and in a file.
+ * Returns the settings that are supported by the etcd release that --compatibility selects. As in etcd, a flag that the
+ * release has removed is rejected on the command line. In the environment or a configuration file, such a flag is
+ * ignored with a warning. A feature gate that the release does not have is always rejected.
  */
 export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: RawSettings): RawSettingsResult {
   const { release, removedFlags, unsupportedFeatureGates } = compatibilityNamed(rawSettings.get("compatibility"));

@@ -16,7 +16,9 @@ export type ConfigFile =
   | { readonly kind: "parsed"; readonly rawSettings: RawSettings; readonly warnings: readonly ConfigWarning[] }
   | ConfigRefusal;
 
-/** Flags that have no key in the file, because they locate the file or are read before it. */
+/**
+ * Flags that cannot be set in the configuration file. --config-file and --version are read before the file is loaded.
+ */
 const NOT_IN_FILE = new Set(["config-file", "version", "discovery-fallback"]);
 
 /** A nested mapping in the file, and the flags that its keys correspond to. */
@@ -96,7 +98,8 @@ interface Entry {
  * in etcd, keys are case-insensitive. A key without a value keeps its default.
  *
  * An unknown top-level key only causes a warning, because etcd ignores it. An unknown key in a section is an error
- * unless its value is false, because it may be meant to keep unauthenticated clients out.
+ * unless its value is false. Such a key may be a misspelled security setting, and ignoring it could let unauthenticated
+ * clients in.
  */
 export function readConfigFile(path: string, text: string): ConfigFile {
   const document = parseDocument(text);
@@ -135,7 +138,7 @@ function readEntry(path: string, { key, flag, inSection, value }: Entry): EntryR
   }
   const text = toFlagText(option, value);
   if (text === undefined) return refusal(`invalid value for ${key} in ${path}: the value has the wrong type`);
-  // A path with a replaced character would name another file.
+  // Decoding replaces invalid UTF-8 with U+FFFD. A path that was changed in this way would name a different file.
   if (text.includes("\uFFFD")) return refusal(`invalid value for ${key} in ${path}: not UTF-8; save the file as UTF-8`);
   const parsed = parseOptionValue(option, text);
   if (!parsed.ok) return refusal(`invalid value for ${key} in ${path}: ${parsed.reason}`);

@@ -12,7 +12,10 @@ export type RawSettingsResult =
   | { readonly kind: "parsed"; readonly rawSettings: RawSettings; readonly warnings: readonly ConfigWarning[] }
   | ConfigRefusal;
 
-/** Variables that must not cause a warning. They are read elsewhere, or etcd's own tests set them for every server. */
+/**
+ * Variables that must not be reported as unrecognized. Each is either read elsewhere or set for every server by etcd's
+ * own tests.
+ */
 const OTHER_KNOWN_VARIABLES = new Set(["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH"]);
 
 /** Returns the name of a flag's environment variable, such as `ETCD_FOO_BAR` for `--foo-bar`. */
@@ -21,8 +24,8 @@ export function flagVariableName(flag: string): string {
 }
 
 /**
- * Adds the settings from the environment to those from the command line. Rejects a setting that appears in both,
- * because a person who sees only one of them could be misled about its value.
+ * Adds the settings from the environment to those from the command line. Rejects a setting that appears in both places,
+ * because a user who checks only one place could be misled about its value.
  */
 export function addEnvironment(commandLine: RawSettings, environment: Environment): RawSettingsResult {
   const merged = new Map(commandLine);

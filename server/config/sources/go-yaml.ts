@@ -3,8 +3,9 @@ import type * as Yaml from "yaml";
 import { isMapping } from "../../base/is-mapping.ts";
 
 /**
- * Reads YAML and JSON as etcd's library does (sigs.k8s.io/yaml, on go-yaml v2), which follows YAML 1.1 in part. Scalars that YAML 1.1
- * and 1.2 read differently, such as `no`, `010` and `1_000`, stay text here: their meaning depends on the type of their setting.
+ * Reads YAML and JSON in the same way as etcd's library (sigs.k8s.io/yaml, based on go-yaml v2), which partly follows
+ * YAML 1.1. YAML 1.1 and 1.2 interpret some scalars differently, such as `no`, `010` and `1_000`. This module keeps
+ * them as strings, because their meaning depends on the type of the setting.
  */
 
 const TRUE_PATTERN = /^(?:[yY]|yes|Yes|YES|on|On|ON)$/;
@@ -17,7 +18,7 @@ export function coerceYamlBoolean(value: unknown): unknown {
   return TRUE_PATTERN.test(value) || FALSE_PATTERN.test(value) ? TRUE_PATTERN.test(value) : value;
 }
 
-/** Loads the library on first use, because most members start without a configuration file. */
+/** Loads the `yaml` package on first use, because most members start without a configuration file. */
 export function loadYamlLibrary(): typeof Yaml {
   return createRequire(import.meta.url)("yaml") as typeof Yaml;
 }
@@ -68,7 +69,7 @@ function nodeToValue(node: unknown, document: Yaml.Document, yaml: typeof Yaml):
 
 /**
  * Returns the entries for one key, expanding the merge key `<<`. Unlike in the YAML specification, a merge overwrites
- * the keys above it. Among merged mappings, the first one wins.
+ * the keys that precede it. If several merged mappings have the same key, the first mapping wins.
  */
 function expandMergeKey(key: unknown, value: unknown): readonly (readonly [string, unknown])[] {
   if (key !== "<<") return [[String(key), value]];

@@ -6,8 +6,8 @@ import type { ConfigWarning } from "../refusal.ts";
 import type { Settings } from "../settings.ts";
 
 /**
- * Returns a warning for each ignored flag that differs from its default, and for each ignored feature gate that the
- * user enabled.
+ * Returns warnings about settings that Kvorum accepts but ignores. It reports each such flag that differs from its
+ * default, and each such feature gate that is enabled although it is disabled by default.
  */
 export function ignoredSettingWarnings(settings: Settings): readonly ConfigWarning[] {
   const flags = OPTIONS.filter(

@@ -6,9 +6,9 @@ import { refusal, type ConfigRefusal } from "../refusal.ts";
 type ReadFile = (path: string) => string;
 
 /**
- * Refuses a start that would use an empty data directory and leave an older release's data behind. Older releases
- * parsed the configuration file as YAML 1.2 with case-sensitive keys. With `Data-Dir: d`, for example, they stored
- * their data in the default data directory.
+ * Refuses to start with an empty data directory if an older Kvorum release stored the member's data in a different one.
+ * Older releases parsed the configuration file as YAML 1.2 with case-sensitive keys. For example, they ignored
+ * `Data-Dir: d` and stored their data in the default data directory.
  */
 export function refuseMovedDataDir(
   { path, text }: { readonly path: string; readonly text: string },

@@ -145,7 +145,8 @@ function validateCipherSuites(settings: Settings): string | undefined {
 
 /**
  * Rejects setting both allowed common names and allowed host names, because a certificate is verified against only one
- * of them. Like etcd, it skips the check without peer TLS, where there is no certificate to verify.
+ * of the two lists. As in etcd, the check is skipped if peer TLS is disabled, because there is then no certificate to
+ * verify.
  */
 function validateAllowedPeerNames(settings: Settings): string | undefined {
   const commonNames = settings.get("peer-cert-allowed-cn");

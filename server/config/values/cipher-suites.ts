@@ -1,6 +1,7 @@
 /**
- * Maps the cipher suites that etcd accepts from their names in Go's crypto/tls, including the old spellings, to their
- * OpenSSL names. As in etcd, the TLS 1.3 suites are not configurable: a TLS 1.3 connection always offers all of them.
+ * The OpenSSL names of the cipher suites that etcd accepts, keyed by their names in Go's crypto/tls. The keys include
+ * Go's old spellings. As in etcd, the TLS 1.3 suites are not configurable: a TLS 1.3 connection always offers all of
+ * them.
  */
 const CIPHER_SUITES: Readonly<Record<string, string>> = {
   TLS_AES_128_GCM_SHA256: "TLS_AES_128_GCM_SHA256",

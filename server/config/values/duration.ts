@@ -2,7 +2,7 @@ import { goDurationMs } from "../../base/go-duration.ts";
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 
-/** Go's durations are 64-bit nanoseconds. */
+/** The upper limit of a duration, because Go stores durations as signed 64-bit counts of nanoseconds. */
 const MAX_DURATION_MS = 2 ** 63 / 1e6;
 
 /** Parses a duration in Go's syntax (`1m30s`, `100ms`, `1.5h`, `0`) and returns milliseconds. */

@@ -11,7 +11,7 @@ export interface NetworkUrl {
   readonly host: string;
   readonly port: number;
   readonly text: string;
-  /** Whether other processes may listen on it as well (SO_REUSEPORT). */
+  /** Whether other processes may listen on the same port (SO_REUSEPORT). */
   readonly reusePort?: true;
 }
 

@@ -19,23 +19,26 @@ const ELECTION_MESSAGES: ReadonlySet<MessageType> = new Set([
 ]);
 
 export interface ElectionHoldOptions {
-  /** The removal report that the previous process received, if it left a marker file (`RemovalMarker`). */
+  /**
+   * The removal report that this member received before it restarted, if the report was saved in a marker file
+   * (`RemovalMarker`).
+   */
   readonly pastRemoval: PastRemoval | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Whether this process has known a leader. */
+  /** Checks whether this member has had a leader since it started. */
   readonly hasHadLeader: () => boolean;
 }
 
 /**
- * Keeps a member from campaigning and voting after peers have reported that the cluster continued without it. The hold
- * begins when the member decides to exit for that reason, and applies again at its next start. If the peers repeat the
- * report, the member exits again (`RemovalReports`, `IncompatiblePeers`). If a leader is elected without it, the hold
- * is lifted.
+ * Keeps a member from campaigning and voting after peers have reported that the cluster continued without it. This
+ * restriction is called the hold. It begins when the member decides to exit because of such a report, and applies again
+ * at the next start. If the peers repeat the report, the member exits again (see `RemovalReports` and
+ * `IncompatiblePeers`). If the other members elect a leader, the hold is lifted.
  *
- * Ordinary messages from peers do not lift the hold: those peers may not have applied the removal yet, or may run on an
- * older copy of their disks. The hold costs nothing, because a removed member never rejoins under the same ID, and a
- * cluster that still includes it elects a leader without it.
+ * Ordinary messages from peers do not lift the hold, because those peers may not have applied the removal yet, or may
+ * run on an older copy of their disks. The hold does no harm: a removed member never rejoins under the same ID, and a
+ * cluster that still includes the member elects a leader without its vote.
  */
 export class ElectionHold {
   readonly #options: ElectionHoldOptions;
@@ -65,7 +68,7 @@ export class ElectionHold {
   }
 
   /**
-   * Lifts the hold from an earlier process once there has been a leader, and logs reminders until then. Call it on
+   * Lifts a hold from before the restart once this member has had a leader, and logs reminders until then. Call it on
    * every tick.
    */
   tick(): void {

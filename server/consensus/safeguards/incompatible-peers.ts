@@ -10,8 +10,8 @@ export interface IncompatiblePeersOptions {
   readonly logger: Logger;
   readonly client: Pick<LogClient, "onOriginMismatch">;
   /**
-   * Whether this data directory may have been created in place of a lost one. That is the case on its first start, or
-   * if an earlier process left a removal marker.
+   * Whether this data directory may have been created in place of a lost one. That is possible on the member's first
+   * start, or if a marker file records an earlier report that the cluster continued without this member.
    */
   readonly mayBeSuperseded: boolean;
   readonly onSuperseded: LogClient["onSuperseded"];
@@ -50,7 +50,7 @@ const MAJORITY_LOST_DISKS_MESSAGE =
   "all data directories and stop the other members. Then start this member with --force-new-cluster and " +
   "add the others again with empty data directories. This discards any writes that they have accepted since";
 
-/** The most mismatches that are reported. An unknown peer can use any ID, so the set needs a limit. */
+/** The maximum number of mismatches that are reported. An unknown peer can use any ID, so the set needs a limit. */
 const MAX_REPORTED_MISMATCHES = 100;
 
 /**
@@ -86,11 +86,12 @@ export class IncompatiblePeers {
   }
 
   /**
-   * Decides whether to believe that the cluster has continued without this member. A peer in this member's
-   * configuration counts as one vote, because it alone may have been started with --force-new-cluster.
+   * Decides whether to accept a peer's report that the cluster has continued without this member. A single peer may
+   * have been started with --force-new-cluster. Reports from peers in this member's configuration are therefore
+   * accepted only when the remaining voters are not a majority.
    *
-   * A peer outside the configuration is believed immediately. It belongs to a cluster that this member's log does not
-   * know, as happens when an initial member bootstraps a second time.
+   * A report from a peer outside the configuration is accepted immediately. Such a peer belongs to a cluster that this
+   * member's log has no record of, as happens when an initial member bootstraps a second time.
    */
   #onSuperseded(peer: NodeId): void {
     const { raft, mayBeSuperseded, onSuperseded } = this.#options;

@@ -3,8 +3,8 @@ import { jointVoteResult, jointVoters } from "../../raft/quorum-joint.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 
 /**
- * Checks whether this member and its supporters are too few to form a quorum of the current voters. Also true if the
- * configuration has no voters.
+ * Checks whether this member and the voters that pass `isSupporter` are too few to form a quorum. Also returns true if
+ * the configuration has no voters.
  */
 export function lacksQuorum(raft: Pick<RawNode, "status">, isSupporter: (id: NodeId) => boolean): boolean {
   const { id: selfId, configuration } = raft.status();

@@ -10,9 +10,12 @@ import { jointVoters } from "../../raft/quorum-joint.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import type { KnownMembers } from "../known-members.ts";
 
-/** An unknown peer can use any ID, so the set of reporters needs a limit. */
+/** The maximum number of peers whose reports are tracked. An unknown peer can use any ID, so the set needs a limit. */
 const MAX_REPORTERS = 32;
-/** The bytes at each end of an entry that its fingerprint covers. The request ID is at one of the ends. */
+/**
+ * The number of bytes at each end of an entry that are hashed for its fingerprint. The request ID is at one of the
+ * ends.
+ */
 const FINGERPRINT_BYTES = 256;
 
 export interface OlderCopyGuardOptions {
@@ -25,12 +28,14 @@ export interface OlderCopyGuardOptions {
 }
 
 /**
- * Keeps a member that runs on an older copy of its data directory from electing a leader that lacks the writes that it
- * has forgotten. Raft relies on a voter's log to hold everything that the voter acknowledged (Raft thesis 3.6.1).
+ * Protects elections when this member runs on an older copy of its data directory. Such a member has lost writes that
+ * it acknowledged, so its vote could elect a leader that lacks them. Raft relies on a voter's log to hold everything
+ * that the voter acknowledged (Raft thesis 3.6.1).
  *
- * Peers record each member's applied index. A member whose log is shorter than that index helps to elect only the voter
- * with the newest log, which requires all voters to be running. This also lets a cluster recover from copies of
- * different ages. The guard is lifted once the member has caught up with a leader.
+ * Peers record each member's applied index. If this member's log ends before the recorded index, the guard becomes
+ * active. The member then helps to elect only the voter with the newest log, which requires all voters to be running.
+ * This also lets a cluster recover from copies of different ages. The guard is lifted once the member has caught up
+ * with a leader.
  */
 export class OlderCopyGuard implements LogComparison {
   readonly #options: OlderCopyGuardOptions;
@@ -39,8 +44,8 @@ export class OlderCopyGuard implements LogComparison {
   /** The ends of the other voters' logs, as reported at first contact or in a vote request. */
   readonly #peerLogEnds = new Map<NodeId, EntryId>();
   /**
-   * The log end of the peer with the highest applied index. Its voters matter because a copy may list voters that have
-   * since been removed.
+   * The log end of the peer with the highest applied index. Its voter list is needed because an older copy may list
+   * voters that have since been removed.
    */
   #mostAdvancedPeer: LogEnd | undefined;
   #leaderCommit: Index = 0;
@@ -50,18 +55,22 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   /**
-   * Returns an index that this member's log will never fall below. Returns 0 while peers have recorded a higher one.
+   * Returns the applied index, which this member's log will never fall below. Returns 0 while the guard is active,
+   * because peers have then recorded a higher index.
    */
   appliedIndexToReport(): Index {
     return this.#isActive ? 0 : this.#appliedIndex;
   }
 
-  /** False for an older copy in which this member is the only voter, because it would win without any other vote. */
+  /**
+   * Whether this member may campaign. False if it runs on an older copy in which it is the only voter, because it would
+   * win without any other vote.
+   */
   get mayCampaign(): boolean {
     return !this.#isActive || this.#otherVoters().length > 0;
   }
 
-  /** Whether every other voter has compared its log with this member's. */
+  /** Whether every other voter has reported the end of its log. */
   get hasAllLogEnds(): boolean {
     return this.#otherVoters().every((id) => this.#peerLogEnds.has(id));
   }
@@ -104,8 +113,8 @@ export class OlderCopyGuard implements LogComparison {
   onRecordedIndex(peer: NodeId, applied: Index): void {
     const { raft, log, logger, members, onFailure } = this.#options;
     if (applied === 0 || members.isRemoved(peer)) return;
-    // A sole leader knows every member that has ever followed it, unless it elected itself on an older copy before that
-    // peer connected.
+    // A leader that is the sole voter has a record of every member that ever followed it. An unknown peer therefore
+    // shows that this member elected itself on an older copy before that peer connected.
     const isLeader = raft.basicStatus().role === "leader";
     if (!members.isKnown(peer) && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
       return onFailure(new ExplainedError(soleVoterMessage(peer)));
@@ -123,8 +132,8 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   /**
-   * Checks whether a message must be kept from Raft: a vote request or a vote that could elect a member without the
-   * newest log.
+   * Checks whether a message must be dropped before it reaches Raft. While the guard is active, it drops vote requests
+   * and votes that could elect a member without the newest log.
    */
   shouldDrop({ type, from, index, logTerm, commit, reject }: Message): boolean {
     if (type === MessageType.App) this.#leaderCommit = commit;
@@ -158,8 +167,8 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   /**
-   * Describes the entry at `index`. Only requests have a fingerprint, because initial members may use different names
-   * for each other in their first entries.
+   * Returns the index, term and fingerprint of the entry at `index`. Only normal entries have a fingerprint, because
+   * initial members may use different names for each other in their first membership entries.
    */
   #describeEntry(index: Index): Pick<LogEnd, "index" | "term" | "fingerprint"> {
     const { log } = this.#options;
@@ -173,8 +182,8 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   /**
-   * Checks whether this member has applied the leader's commit index and an entry of its term. Everything that earlier
-   * leaders committed precedes such an entry.
+   * Checks whether this member has applied the log up to the leader's commit index, including an entry of the current
+   * term. Everything that earlier leaders committed precedes such an entry.
    */
   #hasCaughtUp(): boolean {
     const { raft, log } = this.#options;
@@ -189,7 +198,10 @@ export class OlderCopyGuard implements LogComparison {
     });
   }
 
-  /** Checks whether a voter is known to have been removed by an entry that a log with this end contains. */
+  /**
+   * Checks whether the most advanced peer has applied the removal of `voter`, and whether the log that ends at `end` is
+   * recent enough to contain that removal.
+   */
   #isRemovedVoter(voter: NodeId, end: EntryId): boolean {
     if (!this.#mostAdvancedPeer) return false;
     const { appliedIndex: index, appliedTerm: term, voters } = this.#mostAdvancedPeer;

@@ -5,10 +5,11 @@ import type { Logger } from "../../ports/logger.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";
 
-/** How long to wait for unreachable peers. By then their streams are either open or dead. */
+/** How long to wait for unreachable peers. By then their streams have either opened or timed out. */
 const PEER_WAIT_MS = 5000;
 /**
- * After this many election timeouts, a removed member has lost its leader, whose last heartbeat came before the report.
+ * The number of election timeouts after which a removed member has certainly lost its leader. The leader sent its last
+ * heartbeat before the removal was reported.
  */
 const LEADER_LOSS_TIMEOUTS = 3;
 
@@ -18,30 +19,36 @@ export interface RemovalReportsOptions {
   readonly logger: Logger;
   readonly isConnected: (id: NodeId) => boolean;
   readonly electionTimeoutMs: number;
-  /** Whether this process has known a leader. */
+  /** Checks whether this member has had a leader since it started. */
   readonly hasHadLeader: () => boolean;
-  /** The peers whose reports a working cluster refuted before this process started. */
+  /**
+   * The peers whose reports were refuted before this process started. A report is refuted if the cluster continues to
+   * work with this member.
+   */
   readonly refuted: readonly NodeId[];
   /** Called when the reports of these peers show that the cluster has removed this member. */
   readonly onRemoved: (reporters: readonly NodeId[]) => void;
   /**
-   * Called with the state to persist, which replaces the previous one. It must be saved because the power may fail at
+   * Called with the state to persist, which replaces the previous state. It must be saved because the power may fail at
    * any moment.
    */
   readonly onDisputed: (dispute: RemovalDispute) => void;
 }
 
 /**
- * Decides whether to believe peers that report this member as removed.
+ * Decides whether to accept reports from peers that this member was removed.
  *
- * A single peer may have been started with --force-new-cluster, and removed the others in a diverged history under the
- * same cluster ID. A working majority must not exit because of it. Reports therefore count only if the remaining voters
- * are not a majority. A peer that a working cluster has refuted never counts again, because this member may later lack
- * a leader for another reason: a restart of another member, or a power outage after which that peer starts first.
+ * A single peer may have been started with --force-new-cluster. That peer has removed the other members in its own
+ * diverged history, under the same cluster ID. A working majority must not exit because of such a peer. Reports are
+ * therefore accepted only if the remaining voters are not a majority.
+ *
+ * If this member still has a leader some time after a report, the report is refuted, and later reports from that peer
+ * are ignored. Otherwise they could be accepted when this member lacks a leader for another reason, such as a restart
+ * of another member, or a power outage after which that peer starts first.
  *
  * Members that were down during their removal are a different case. They must not form a second cluster from the old
  * majority. A member that has had no leader since it started therefore does not campaign while a report is pending, and
- * believes the report if no leader appears.
+ * accepts the report if no leader appears.
  */
 export class RemovalReports {
   readonly #options: RemovalReportsOptions;
@@ -72,8 +79,8 @@ export class RemovalReports {
   }
 
   /**
-   * Clears the unconfirmed reports, because a leader was elected after they were made. This does not yet refute the
-   * reporters permanently.
+   * Clears the unconfirmed reports, because a leader was elected after they were made. Later reports from the same
+   * peers still count.
    */
   onLeader(): void {
     if (this.#unconfirmedReporters.size === 0) return;
@@ -82,8 +89,8 @@ export class RemovalReports {
   }
 
   /**
-   * Lets a peer's reports count again after it has rejoined this cluster with an empty disk. It has lost the history
-   * that made its report wrong.
+   * Stops ignoring a peer's reports after the peer has rejoined this cluster with an empty disk. The peer has lost the
+   * diverged history that caused its wrong report.
    */
   onRejoined(peer: NodeId): void {
     if (this.#refutedReporters.delete(peer)) this.#saveDispute();
@@ -137,8 +144,8 @@ export class RemovalReports {
   }
 
   /**
-   * Checks whether this member lacks a majority among the voters that pass `isCounted` and have not reported its
-   * removal.
+   * Checks whether this member and its supporters are too few for a majority. A supporter is a voter that passes
+   * `isCounted` and has no pending or refuted report of this member's removal.
    */
   #lacksMajority(isCounted: (id: NodeId) => boolean): boolean {
     return lacksQuorum(

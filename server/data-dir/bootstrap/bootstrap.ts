@@ -12,7 +12,7 @@ import { computeClusterId, memberId } from "./member-id.ts";
 import { readableMembers } from "../safeguards/readable-members.ts";
 import { sameStrings, type SameUrls } from "./same-urls.ts";
 
-/** The timeout for asking one peer whether it already knows this member. */
+/** The timeout for the request that checks whether one peer already lists this member. */
 const PEER_TIMEOUT_MS = 1000;
 /** The timeout for requests to the members of a running cluster. */
 const JOIN_TIMEOUT_MS = 10_000;
@@ -28,8 +28,8 @@ export interface InitialCluster {
   readonly token: string;
   readonly members: readonly InitialMember[];
   /**
-   * The identity that this member must have if it joins a running cluster. If undefined, it becomes the member that the
-   * cluster lists at its peer URLs.
+   * The IDs that this member must have if it joins a running cluster. If undefined, the member takes the ID that the
+   * cluster lists for its peer URLs.
    */
   readonly expectedIdentity?: MemberIdentity | undefined;
 }
@@ -56,13 +56,16 @@ export class BootstrapError extends ExplainedError {
 /** An attempt to start as the wrong member or in the wrong cluster. A retry does not help. */
 export class WrongMemberError extends BootstrapError {}
 
-/** Waits for running members to dial this one, and resolves with their peer URLs. */
+/**
+ * Returns the peer URLs of "early peers": running members that connect to this member while it is still starting. It
+ * waits briefly for such connections.
+ */
 export type FindEarlyPeers = () => Promise<readonly string[]>;
 
 /**
- * Returns the initial state of a member of a new cluster, after checking that no peer knows it from an earlier
- * bootstrap. The flags of a sole initial member list no peers to query, so it waits for members that joined later to
- * dial it.
+ * Returns the initial state of a member of a new cluster, after checking that no reachable peer has a record of this
+ * member from an earlier bootstrap. If this is the only initial member, the flags list no peers to query. In that case
+ * `findEarlyPeers` waits for connections from members that joined the cluster later.
  */
 export async function bootstrapNew(
   cluster: InitialCluster,
@@ -133,8 +136,9 @@ export async function bootstrapExisting(
 }
 
 /**
- * Finds the expected member, which must be a learner that has never run, at this member's peer URLs. The cluster and
- * this member got the URLs from the same source, so they are compared as strings, without DNS lookups.
+ * Finds the member that the cluster lists at this member's peer URLs. Throws unless it has the expected IDs and is a
+ * learner that has never run. The cluster and this member got the URLs from the same source, so the URLs are compared
+ * as strings, without DNS lookups.
  */
 function findExpectedLearner(
   remote: RemoteMembers,
@@ -208,7 +212,10 @@ async function findMemberByFlags(
   return self;
 }
 
-/** Returns the configured members, with their URLs replaced by the cluster's where it spells them differently. */
+/**
+ * Returns the configured members. If the cluster lists a member under equivalent URLs that are spelled differently, the
+ * result has the cluster's spelling.
+ */
 async function withClusterUrls(
   configured: readonly InitialMember[],
   clusterMembers: readonly RemoteMember[],
@@ -254,8 +261,8 @@ function initialMembersWithIds(cluster: InitialCluster): readonly RemoteMember[]
 }
 
 /**
- * Throws if a peer knows that this member has run before or was removed. Such a member must not bootstrap again on an
- * empty disk.
+ * Throws if a peer's member list shows that this member has run before or was removed. Such a member must not bootstrap
+ * again on an empty disk.
  */
 async function rejectSecondBootstrap(
   { selfId, clusterId }: MemberIdentity,
@@ -267,7 +274,8 @@ async function rejectSecondBootstrap(
     if (result.status === "rejected") continue;
     const { members } = result.value;
     const listedSelf = members.find((member) => member.id === selfId);
-    // A peer that knows any member's client URLs has applied the entries that add all initial members.
+    // If a peer lists any member's client URLs, it has applied the entries that add all initial members. A member that
+    // is missing from its list must therefore have been removed.
     if (
       !listedSelf &&
       result.value.clusterId === clusterId &&
@@ -290,8 +298,9 @@ async function rejectSecondBootstrap(
 }
 
 /**
- * Throws unless the cluster can do without this member's lost data. As in etcd, a voter that has run before may rejoin
- * with an empty disk, but only once a majority without it holds everything committed so far.
+ * Throws unless the cluster can tolerate the loss of this member's data. As in etcd, a voter that has run before may
+ * rejoin with an empty disk. However, enough other voters to form a majority must first hold everything committed so
+ * far.
  */
 async function checkSafeToRejoin(
   self: RemoteMember,

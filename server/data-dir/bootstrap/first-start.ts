@@ -30,8 +30,8 @@ export const EMPTY_CONF_STATE = {
 /**
  * Creates the WAL and the store of a new member. Call it only for a data directory that has never held data.
  *
- * Later starts rely on the order (`checkDataIdentity`). The WAL is created first, with its marker file. The store then
- * gets its final name, and the first entry is written last.
+ * The checks at later starts (`checkDataIdentity`) rely on the order of these steps. The WAL is created first, with the
+ * marker file that identifies it. The store then gets its final name, and the first entry is written last.
  */
 export async function firstStart(options: RecoverOptions): Promise<RecoveredMember> {
   const { disk, folder, cluster, clusterState, calls, findEarlyPeers } = options;
@@ -64,7 +64,10 @@ export async function firstStart(options: RecoverOptions): Promise<RecoveredMemb
   };
 }
 
-/** Creates an empty store for a WAL. The marker file is written before the store gets its final name. */
+/**
+ * Creates an empty store under a temporary name, writes the marker file that ties the store to its WAL, and then
+ * renames the store to `path`.
+ */
 export async function makeStore(
   { disk, folder, openStore }: Pick<RecoverOptions, "disk" | "folder" | "openStore">,
   path: string,
@@ -109,9 +112,9 @@ async function makeWal(
 }
 
 /**
- * Reuses the empty WAL of an interrupted first start if it belongs to the same member. This avoids a moment without a
- * WAL, in which a member that is known to have one would count as lost. Any other WAL here is also empty, and is
- * removed.
+ * Reuses the empty WAL of an interrupted first start if it belongs to the same member. Re-creating the WAL would leave
+ * a moment without one, and a member that is recorded as started would then appear to have lost its data. Any other WAL
+ * in this folder is also empty, and is removed.
  */
 async function reuseEmptyWal(
   { disk, folder, walSegmentBytes: segmentBytes }: RecoverOptions,

@@ -2,7 +2,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { pause } from "../../ports/pause.ts";
 
-/** The total time for DNS lookups, across all comparisons of one start (etcd's VerifyBootstrap). */
+/** The time limit that all DNS lookups of one member start share (etcd's VerifyBootstrap). */
 const RESOLVE_TIMEOUT_MS = 30_000;
 const RETRY_INTERVAL_MS = 1000;
 
@@ -22,8 +22,8 @@ export function sameStrings(a: readonly string[], b: readonly string[]): boolean
 }
 
 /**
- * Compares URLs as etcd does (netutil.URLStringsEqual). If the strings differ, the resolved addresses of the hosts
- * decide. A failed lookup is retried. A name that never resolves matches only itself.
+ * Returns a function that compares URLs as etcd does (netutil.URLStringsEqual). If the strings differ, it compares the
+ * resolved addresses of the hosts. A failed lookup is retried. A name that never resolves matches only itself.
  */
 export function sameUrlsByAddress(resolver: ResolverDependencies): SameUrls {
   let deadlineMs: number | undefined;

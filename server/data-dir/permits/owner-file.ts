@@ -5,19 +5,23 @@ import { parseHexId, permitFromJson, permitJson, type Permit } from "./permit.ts
 /** The format version that this release writes. A higher one means that a newer release wrote the file. */
 const FORMAT_VERSION = 1;
 
-/** A permit was accepted, but no peer has had contact with the member yet. A new permit may replace it. */
+/**
+ * The owner file of a volume for which a permit was accepted, but whose member has not yet communicated with any peer.
+ * A new permit may replace the accepted one.
+ */
 export interface GrantedOwner {
   readonly state: "granted";
   readonly permit: Permit;
   /**
-   * The member that ran on this volume until its WAL was lost. The volume may be used again only by a different member.
+   * The previous member, which ran on this volume until its WAL was lost. Only a member with a different ID may use the
+   * volume again. The name matches the field in `owner.json`.
    */
   readonly before?: MemberIdentity | undefined;
 }
 
 /**
- * The member's WAL is on disk, and peers may have had contact with it. The member restarts without a permit, or counts
- * as lost if the WAL is gone.
+ * The owner file of a volume whose member has written its WAL and may have communicated with peers. The member restarts
+ * without a permit. If the WAL is missing, the member is considered lost.
  */
 export interface StartedOwner {
   readonly state: "started";
@@ -27,6 +31,7 @@ export interface StartedOwner {
 
 /**
  * The contents of `owner.json`. It records which pod may use a volume's data, and whether the member has ever started.
+ * It includes the permit, which is the operator's single-use permission for that pod to start a member on the volume.
  */
 export type OwnerFile = GrantedOwner | StartedOwner;
 

@@ -12,8 +12,8 @@ import type { InitialMember } from "../bootstrap/bootstrap.ts";
 export type PermitMode = "New" | "Join" | "Restore" | "Adopt";
 
 /**
- * The operator's single-use permission for one pod to start a member on a volume that does not hold one yet. The
- * operator signs its JSON, and the volume's owner file stores it.
+ * The operator's single-use permission for one pod to start a member on a volume that holds no member of the pod's
+ * cluster yet. The operator signs the permit's JSON, and the pod stores the permit in `owner.json` on the volume.
  */
 export type Permit = BasePermit<"New"> | BasePermit<"Restore"> | JoinPermit | AdoptPermit;
 
@@ -27,7 +27,7 @@ export interface JoinPermit extends BasePermit<"Join"> {
 export interface AdoptPermit extends BasePermit<"Adopt"> {
   readonly memberId: NodeId;
   readonly etcdClusterId: ClusterId;
-  /** The UID of the EtcdCluster that has owned the volume until now. */
+  /** The UID of the EtcdCluster that owned the volume before the adoption. */
   readonly formerClusterUid: string;
 }
 

@@ -3,8 +3,8 @@ import type { OwnerFile } from "./owner-file.ts";
 import type { Permit } from "./permit.ts";
 
 /**
- * Returns the member and cluster IDs that a permit assigns to the pod. They depend only on the permit, so it cannot
- * start any other member.
+ * Returns the member and cluster IDs that a permit assigns to a pod. A permit is the operator's single-use permission
+ * for the pod to start a member. The IDs depend only on the permit, so a permit cannot start any other member.
  */
 export function permittedMember(permit: Permit): MemberIdentity {
   if (permit.mode === "Join" || permit.mode === "Adopt")
@@ -19,7 +19,7 @@ export function isSameMember(a: MemberIdentity, b: MemberIdentity): boolean {
   return a.selfId === b.selfId && a.clusterId === b.clusterId;
 }
 
-/** Returns the member that an owner file refers to. */
+/** Returns the IDs of the member that a volume's `owner.json` refers to. */
 export function ownerMember(owner: OwnerFile): MemberIdentity {
   return owner.state === "started" ? owner.member : permittedMember(owner.permit);
 }

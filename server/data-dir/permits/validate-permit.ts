@@ -13,8 +13,8 @@ import {
 } from "./volume-verdict.ts";
 
 /**
- * The largest allowed difference between a permit's issue time and the pod's clock. An empty volume has no record of
- * permits that were used on it, so this limit keeps a saved permit from being replayed later.
+ * The maximum difference between a permit's issue time and the pod's clock. An empty volume has no record of permits
+ * that were used on it, so this limit keeps a saved permit from being replayed later.
  */
 const MAX_CLOCK_DIFFERENCE_MS = 15 * 60 * 1000;
 
@@ -25,8 +25,9 @@ export interface PermitRecipient extends Pod {
 }
 
 /**
- * Checks that a permit agrees with the pod, the owner file and the data on the volume. The signature must already be
- * verified. Returns the reason for rejecting the permit, or undefined if it may start the pod's member.
+ * Validates a permit, which is the operator's single-use permission for a pod to start a member on its volume. The
+ * permit must be recent, and must match the pod, the volume's `owner.json` and the data on the volume. Its signature
+ * must already be verified. Returns the reason for rejecting the permit, or undefined if the permit is valid.
  */
 export function validatePermit(
   permit: Permit,

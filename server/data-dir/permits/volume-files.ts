@@ -8,7 +8,10 @@ import { newDataFolder } from "../restore/replacement.ts";
 import { parseRestoredMarker, type RestoredMarker } from "../restore/restored-marker.ts";
 import type { VolumeContents, VolumeFile } from "./volume-verdict.ts";
 
-/** The two metadata files that a volume holds beside the member folder. */
+/**
+ * The two metadata files that a volume holds beside the member folder. `owner.json` records which pod may use the data,
+ * and `restored.json` records that a restore wrote the data.
+ */
 const OWNER_FILE = "owner.json";
 const RESTORED_FILE = "restored.json";
 
@@ -23,7 +26,10 @@ export async function readVolume(disk: Disk, folder: DataFolder): Promise<Volume
   };
 }
 
-/** Returns the marker of the data that an in-place restore has prepared, or undefined unless that data is complete. */
+/**
+ * Reads the `restored.json` of the data that an in-place restore has prepared. Returns undefined if that file is
+ * missing or unreadable, or if the prepared data has no WAL.
+ */
 async function readPreparedRestore(disk: Disk, { root }: DataFolder): Promise<RestoredMarker | undefined> {
   const newData = dataFolder(newDataFolder(root), undefined);
   const marker = await readFile(disk, join(newData.root, RESTORED_FILE), parseRestoredMarker);
@@ -37,7 +43,7 @@ export async function writeOwnerFile(disk: Disk, folder: DataFolder, owner: Owne
 
 /**
  * Removes the data of a first start that never reached a peer, or of an abandoned restore. Call it only if the owner
- * file's state is "granted".
+ * file's state is "granted", which means that the member has not started yet.
  */
 export async function discardData(disk: Disk, folder: DataFolder): Promise<void> {
   await disk.remove(join(folder.root, RESTORED_FILE));

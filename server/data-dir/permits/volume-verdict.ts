@@ -21,24 +21,36 @@ export interface VolumeContents {
   readonly restored: VolumeFile<RestoredMarker>;
   /** "whole" means that there is a WAL. "partial" means that there is member data, but no WAL. */
   readonly data: "none" | "partial" | "whole";
-  /** The marker of data that an in-place restore has prepared, and that has not yet replaced the existing data. */
+  /**
+   * The `restored.json` of new data that an in-place restore has prepared. That data has not yet replaced the existing
+   * data.
+   */
   readonly preparedRestore?: RestoredMarker;
 }
 
-/** The state of a volume, as reported to the operator. */
+/**
+ * The state of a volume, as reported to the operator. A permit is the operator's single-use permission for a pod to
+ * start a member on the volume.
+ *
+ * - Empty: no member of this cluster has used the data. The volume may hold restored data.
+ * - Granted: a permit was accepted, but the member has not started.
+ * - Owned: the member has started, and its WAL exists.
+ * - Lost: the member has started, but its WAL is missing.
+ * - Foreign: the volume belongs to another pod or cluster, or its owner is unknown.
+ */
 export type VolumeState = "Empty" | "Granted" | "Owned" | "Lost" | "Foreign";
 
 /** The action that a pod takes on its volume. */
 export type VolumeVerdict =
   /** The existing member resumes. */
   | { readonly kind: "serve"; readonly owner: StartedOwner }
-  /** A first start that never reached a peer is repeated. */
+  /** The pod has a permit, and repeats a first start that never reached a peer. */
   | { readonly kind: "begin"; readonly owner: GrantedOwner }
   | { readonly kind: "wait"; readonly volume: Exclude<VolumeState, "Owned">; readonly message: string };
 
 /**
- * Decides what a pod does with its volume. In any uncertain case, it waits for the operator. Waiting costs
- * availability, but starting twice or under an old ID costs data.
+ * Decides what a pod does with its volume. In any uncertain case, the pod waits for the operator. Waiting only reduces
+ * availability, whereas bootstrapping twice or starting under an old member ID can lose data.
  */
 export function decideVolumeAction(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { owner, data } = contents;

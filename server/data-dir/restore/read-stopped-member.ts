@@ -20,7 +20,7 @@ import { checkLogPositions } from "../safeguards/data-verdict.ts";
 import { loadStore } from "../store/load-store.ts";
 import { readStoreIdentity } from "../safeguards/identity-marker.ts";
 
-/** The bytes that are read or written at a time. */
+/** The number of bytes to read or write at a time. */
 const CHUNK_BYTES = 256 * 1024;
 
 /** Placeholder settings. None of them affects which keys an entry writes. */
@@ -43,9 +43,15 @@ export interface StoppedMemberOptions {
 
 /** All data that a stopped member has received. */
 export interface StoppedMemberData {
-  /** The member that owns the store. Undefined if the store has no readable marker file, as with an early release. */
+  /**
+   * The member that owns the store. Undefined if the store has no readable marker file to identify it, as with a store
+   * from an earlier release.
+   */
   readonly owner: { readonly selfId: NodeId; readonly clusterId: ClusterId } | undefined;
-  /** The reason why the last writes in the WAL may be missing, if there is one. */
+  /**
+   * The error that prevented part or all of the WAL from being applied, if any. The most recent writes may then be
+   * missing. The name matches the field in the status of an EtcdBackup.
+   */
   readonly logTrouble: string | undefined;
   /** Yields the data as a bbolt database. Each chunk is valid only until the next one is requested. */
   readonly database: () => AsyncGenerator<Uint8Array>;
@@ -55,8 +61,9 @@ export interface StoppedMemberData {
 /**
  * Reads a data directory without writing to it. Returns undefined if it holds no store.
  *
- * The rest of the WAL is applied to a copy of the store. That includes entries that are not known to be committed,
- * because the leader may have acknowledged them. If the WAL cannot be read, only the store is used.
+ * The WAL entries that the store has not yet applied are applied to a copy of the store. They include entries that are
+ * not known to be committed, because the leader may have acknowledged them. If the WAL cannot be read, only the store
+ * is used.
  */
 export async function readStoppedMember(options: StoppedMemberOptions): Promise<StoppedMemberData | undefined> {
   const { disk, folder, scratch } = options;
@@ -105,8 +112,8 @@ interface LoadedStore {
 }
 
 /**
- * Applies the remaining entries of the WAL, and returns the reason if it had to stop early. One of them may be the
- * entry that crashes the member.
+ * Applies the remaining entries of the WAL. If the WAL cannot be read or an entry fails, it returns the reason instead
+ * of throwing, because the WAL may contain the very entry that crashed the member.
  */
 async function applyLog(options: StoppedMemberOptions, loaded: LoadedStore): Promise<string | undefined> {
   const { store, machine, state } = loaded;

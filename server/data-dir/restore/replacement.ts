@@ -4,18 +4,20 @@ import type { DataFolder } from "../data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
 /**
- * The folders of an in-place restore. The new data is built in `fresh`, beside the existing data. It replaces that data
- * as a whole, and only when a permit allows it. The old data stays in `former` until the new data is in service.
+ * The folders that an in-place restore uses to replace a member's data. The new data is built in `fresh`, beside the
+ * existing data. It replaces the existing data as a whole, and only after the operator has authorized that with a
+ * signed permit. The old data stays in `former` until a member serves the new data.
  */
 export const REPLACEMENT_FOLDERS = { former: "former", fresh: "restoring.new" } as const;
 
 /**
- * The journal is written before the first change. A process that finds it completes the replacement, and never rolls it
- * back.
+ * The journal that records the progress of a replacement. It is written before the first change. A process that finds
+ * the journal completes the replacement, and never rolls it back.
  */
 const JOURNAL_FILE = "replacing.json";
 /**
- * Entries that are not member data: the replacement's own files, the process lock, and what the file system creates.
+ * The directory entries that are not member data, and are never moved: the replacement's own files, the process lock,
+ * and the file system's `lost+found`.
  */
 const NON_DATA_ENTRIES = new Set<string>([
   ...Object.values(REPLACEMENT_FOLDERS),
@@ -45,8 +47,8 @@ export async function replaceData(
   folder: DataFolder,
   { keepsFormer }: Pick<Journal, "keepsFormer">,
 ): Promise<void> {
-  // A member removes the former data once it serves. If that data still exists, the current data has never served and
-  // need not be kept.
+  // A member removes the `former` folder once it serves clients. If that folder still exists, the current data was
+  // never served and need not be kept.
   const hasFormerData = await disk.exists(join(folder.root, REPLACEMENT_FOLDERS.former));
   await writeJournal(disk, folder, { phase: "Former", keepsFormer: keepsFormer && !hasFormerData });
   await finishReplacement(disk, folder);
@@ -68,7 +70,10 @@ export async function finishReplacement(disk: Disk, folder: DataFolder): Promise
   return true;
 }
 
-/** Removes the leftover folders of a replacement, once a member serves. Returns whether there were any. */
+/**
+ * Removes the leftover folders of a replacement. Call it once the member serves clients. Returns whether there were
+ * any.
+ */
 export async function discardReplacedData(disk: Disk, folder: DataFolder): Promise<boolean> {
   let found = false;
   for (const name of Object.values(REPLACEMENT_FOLDERS)) {

@@ -32,7 +32,7 @@ import { encodeWalMetadata } from "../wal-survey.ts";
  * expected.
  */
 
-/** The bytes of rows that are read from a store at a time. */
+/** The number of bytes to read from a store at a time. */
 const READ_BYTES = 1024 * 1024;
 
 /** The destination of a restore, and the cluster that it creates. */
@@ -225,8 +225,8 @@ function initialPosition(identity: BootstrapState): {
 }
 
 /**
- * Loads the store as a starting member would, so that a failure shows now. A file whose hash was not checked may
- * contain anything.
+ * Loads the store as a starting member would, so that bad data fails the restore instead of the member's first start. A
+ * file whose hash was not checked may contain anything.
  */
 async function verifyStoreLoads(store: Store, identity: BootstrapState, file: string): Promise<void> {
   try {

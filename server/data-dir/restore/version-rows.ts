@@ -4,7 +4,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { CLUSTER, META } from "../../backend/buckets.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
-/** The etcd versions after 3.6 whose rows have the same meaning. Only the version number differs. */
+/** The etcd versions after 3.6 whose stored data has the same format as that of 3.6, apart from the version number. */
 const COMPATIBLE_VERSIONS: ReadonlySet<string> = new Set(["3.7.0"]);
 
 const VERSION_ROWS = [

@@ -3,9 +3,9 @@ import { META } from "../../backend/buckets.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
 /**
- * Identifies the data that a member's log began with. All new clusters with the same members have the same first
- * entries, so Raft cannot detect a member that began with different data, and the cluster would diverge unnoticed.
- * Members therefore compare their origins.
+ * Identifies the data that a member's log began with: a hash of the restored snapshot, or `EMPTY_ORIGIN`. All new
+ * clusters with the same members have the same first entries, so Raft cannot detect a member that began with different
+ * data, and the cluster would diverge unnoticed. Members therefore compare their origins.
  */
 export type DataOrigin = string;
 

@@ -4,7 +4,10 @@ import { separateWalFolder, type LogIdentity, type StoreIdentity } from "./ident
 import { isSameMember } from "../permits/permitted-member.ts";
 import type { WalMarker, WalSurvey } from "../wal-survey.ts";
 
-/** A WAL that was found on disk. If it has no marker file, an earlier release created it. */
+/**
+ * A WAL that was found on disk. `identity` comes from the marker file that ties the WAL to its store. If there is no
+ * such file, an earlier release created the WAL.
+ */
 export interface FoundLog {
   readonly identity: LogIdentity | undefined;
   readonly contents: WalSurvey;
@@ -14,7 +17,7 @@ export interface FoundLog {
 export interface FoundStore {
   readonly folder: string;
   readonly identity: StoreIdentity | undefined;
-  /** The index in the folder's name: that of the snapshot that the store came from, or 0. */
+  /** The index in the folder's name. It is the index of the snapshot that the store was created from, or 0. */
   readonly indexInName: Index;
 }
 
@@ -26,7 +29,7 @@ export interface DataSurvey {
   readonly walFolder: string;
   readonly log: FoundLog | undefined;
   readonly store: FoundStore | undefined;
-  /** Another folder that holds the log to which the store belongs. */
+  /** The folder in which the store's WAL was found, if that WAL is not in `walFolder`. */
   readonly alternateWalFolder: string | undefined;
 }
 
@@ -34,14 +37,14 @@ export interface DataSurvey {
 export type DataVerdict =
   /** No data has ever been stored here, so a new member bootstraps. */
   | { readonly kind: "begin" }
-  /** The WAL and the store belong to one member. It resumes if their positions also match. */
+  /** The WAL and the store belong to the same member. The member resumes if their log positions also match. */
   | { readonly kind: "resume"; readonly log: FoundLog; readonly store: FoundStore | undefined }
   | Refusal;
 
 /** The member must exit without changing anything. */
 export interface Refusal {
   readonly kind: "refuse";
-  /** The finding and its remedy. */
+  /** A description of the problem and its remedy. */
   readonly reason: string;
 }
 
@@ -93,7 +96,8 @@ function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog)
     );
   }
   if (!hasTerm) return { kind: "begin" };
-  // Earlier releases did not sync the directory entry of their first store. A complete WAL can rebuild it.
+  // Earlier releases did not sync the directory entry of their first store, so a crash could lose that store. It can be
+  // rebuilt if the WAL still holds every entry.
   if (!log.identity && markers.every(({ index }) => index === 0)) return { kind: "resume", log, store: undefined };
   return refuse(
     `the WAL in ${walFolder} belongs to ${describeMember(log.contents)}, but its store is missing: mount the ` +
@@ -115,7 +119,7 @@ function walLocationAdvice({ alternateWalFolder }: DataSurvey, identity: StoreId
 
 /** The result of comparing a store's position with its WAL. */
 export type PositionVerdict =
-  /** The WAL continues from the snapshot marker. */
+  /** The store matches the WAL. Replay starts at `marker`, which is a snapshot record in the WAL. */
   | { readonly kind: "fits"; readonly marker: WalMarker }
   /** The store came from a snapshot, and the member crashed before it recorded that in the WAL. */
   | { readonly kind: "installed"; readonly marker: WalMarker }

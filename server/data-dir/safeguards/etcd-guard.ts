@@ -39,7 +39,10 @@ export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promi
   }
 }
 
-/** Creates the directory if it is missing. The note in it also makes tools that skip empty directories copy it. */
+/**
+ * Creates the guard, a directory at etcd's database path, if it is missing. The README in it also ensures that tools
+ * that skip empty directories copy the guard.
+ */
 export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<void> {
   const path = etcdDatabasePath(folder);
   const readmePath = join(path, "README");
@@ -49,7 +52,7 @@ export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promi
     await disk.syncFolder(folder.snapshots);
     await writeDurableFile(disk, readmePath, README_TEXT);
   } catch (error) {
-    // An older data directory must still open on a full disk. The next start tries again.
+    // A data directory that has no guard yet must still open on a full disk. The next start tries again.
     if (!(error instanceof DiskError && error.isFull)) throw error;
   }
 }

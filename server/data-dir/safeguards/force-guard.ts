@@ -9,9 +9,12 @@ import type { RecoverOptions } from "../recovered.ts";
 
 /** A marker file in `DATADIR/member` that exists if the last start had --force-new-cluster. */
 const FORCED_MARKER_FILE = "forced";
-/** How long to wait for another member to show that it is running. */
+/** The timeout for the request that checks whether another member is running. */
 const RESPONSE_TIMEOUT_MS = 2000;
-/** How long the running members get to elect a leader. This member may have been their leader until just now. */
+/**
+ * The time allowed for the running members to elect a leader. This member may have been their leader until it stopped a
+ * moment ago.
+ */
 const ELECTION_WAIT_MS = 5000;
 
 type ForceGuardDependencies = Pick<

@@ -18,18 +18,21 @@ const FORMAT_VERSION = 1;
  * is bootstrapped again has the same ones.
  */
 export interface LogIdentity extends MemberIdentity {
-  /** A random ID from the log's first start. The file calls it `log`. */
+  /** A random ID that is generated when the log is created. The marker file stores it in the field `log`. */
   readonly logId: bigint;
   /**
-   * The data that the log began with. Undefined if the member joined a running cluster, or if an earlier release
-   * created the log.
+   * Identifies the data that the log began with, which is either an empty store or a restored snapshot. Undefined if
+   * the member joined a running cluster, or if an earlier release created the log.
    */
   readonly origin?: DataOrigin | undefined;
 }
 
 /** Identifies the log that a store belongs to. */
 export interface StoreIdentity extends LogIdentity {
-  /** The store's applied index when it was created: the index of a snapshot, or 0. */
+  /**
+   * The store's applied index when it was created: the index of a snapshot, or 0. The name matches the field in the
+   * marker file.
+   */
   readonly bornAt: Index;
   /** The location of the WAL at the member's last start. The error for a missing WAL names it. */
   readonly walFolder: string;
@@ -91,7 +94,10 @@ async function readMarkerFile<T>(disk: Disk, folder: string, parse: (fields: Fie
   }
 }
 
-/** Without marker files, the WAL and the store are matched by their positions, like those of an earlier release. */
+/**
+ * The remedy for a damaged marker file. Without marker files, the WAL and the store are matched by their log positions,
+ * like those of an earlier release.
+ */
 const REPAIR_ADVICE =
   `if you are sure that the WAL and the store belong together, remove ${MARKER_FILE} from both, and the ` +
   "next start re-creates it";

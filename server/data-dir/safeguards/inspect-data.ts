@@ -46,7 +46,7 @@ export async function rejectForeignData(disk: Disk, folder: DataFolder): Promise
 
 /**
  * Checks whether the WAL provides the membership, so that it need not be looked up elsewhere. The WAL of an interrupted
- * first start does not. If there is no WAL, it throws like `inspectData` when one should exist.
+ * first start does not. If the WAL is missing although a store exists, this throws the same error as `inspectData`.
  */
 export async function hasStoredMembership(disk: Disk, folder: DataFolder): Promise<boolean> {
   if (!(await walExists(disk, folder.wal))) {
@@ -92,9 +92,10 @@ async function findStore(disk: Disk, folder: DataFolder): Promise<FoundStore | u
 }
 
 /**
- * Searches for a store's WAL at its last known location and at the default location. A WAL without a marker file may
- * come from an earlier release. A WAL inside another data directory is skipped: this directory is then a copy of that
- * one, and must not write there.
+ * Searches for a store's WAL at its last known location and at the default location. A WAL matches if its marker file
+ * has the store's log ID, or if neither has a marker file, as with an earlier release. A last known location inside
+ * another data directory is skipped, because this data directory is then a copy and must not write to the original's
+ * WAL.
  */
 async function findAlternateWalFolder(
   disk: Disk,

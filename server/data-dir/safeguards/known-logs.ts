@@ -5,25 +5,30 @@ import type { Disk } from "../../ports/disk.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
-/** The file has the form `{"MEMBER": "LOG", …, "first": {"MEMBER": "LOG", …}, "applied": {"MEMBER": INDEX, …}}`. */
+/**
+ * The file has the form `{"MEMBER_ID": "LOG_ID", …, "first": {"MEMBER_ID": "LOG_ID", …}, "applied": {"MEMBER_ID":
+ * INDEX, …}}`.
+ */
 const PEERS_FILE = "peers.json";
 
 interface KnownLog {
   readonly log: string;
-  /** The ID of the log with which the peer bootstrapped the cluster, if this member has seen it. */
+  /** The log ID that the peer had when it bootstrapped the cluster, if this member has seen it. */
   readonly first: string | undefined;
   /**
-   * The peer's applied index. It is kept when the log ID changes, because a new disk does not undo earlier
-   * acknowledgements.
+   * The peer's applied index. It is kept when the log ID changes, because the peer's earlier acknowledgments remain
+   * valid after it gets a new disk.
    */
   applied: Index;
 }
 
 /**
- * Records each peer's log ID and applied index. The log ID is a random number from the log's first start.
+ * Records each peer's log ID and applied index. A log ID is a random number that a member generates when it creates its
+ * WAL.
  *
- * A member that returns with another log ID has lost its disk, and one with a shorter log runs on an older copy. Both
- * have forgotten writes that they acknowledged. Updates are written to disk asynchronously.
+ * A peer that reconnects with a different log ID has lost its disk. A peer that reconnects with a shorter log is
+ * running on an older copy of its data. In both cases, the peer has lost writes that it acknowledged. Updates are
+ * written to disk asynchronously.
  */
 export class KnownLogs {
   readonly #disk: Disk;

@@ -8,7 +8,10 @@ import type { Logger } from "../../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
 const REMOVED_FILE = "removed.json";
-/** A separate file, because an administrator may delete the removal marker. */
+/**
+ * The file that lists the peers whose removal reports proved wrong. It is separate because an administrator may delete
+ * the removal marker.
+ */
 const REFUTED_FILE = "refuted.json";
 /** A member that has had the same leader for this long is considered part of the cluster. */
 const STABLE_LEADER_MS = 60_000;
@@ -22,20 +25,20 @@ export interface RemovalMarkerOptions {
 }
 
 /**
- * Persists peers' reports that the cluster has continued without this member, from the moment that the member has to
- * consider them.
+ * Persists reports from peers that this member was removed from the cluster. A marker file is written when the removal
+ * is confirmed, and also for unconfirmed reports that arrive before this process has had a leader.
  *
- * The member's own log does not contain its removal. After a power outage, such members could start first, form a
- * majority of the membership that they remember, and create a diverged history under the same cluster ID. A member that
- * starts with the marker is restricted by `ElectionHold`. Peers whose reports were wrong are stored too
- * (`RemovalReports`).
+ * A removed member's own log may not contain its removal. After a power outage, several such members could start first,
+ * form a majority of their outdated membership, and create a diverged history under the same cluster ID. To prevent
+ * that, `ElectionHold` restricts elections on a member that starts with the marker file. The peers whose reports proved
+ * wrong are stored too (see `RemovalReports`).
  */
 export class RemovalMarker {
   readonly #options: RemovalMarkerOptions;
   readonly #path: string;
   #pastRemoval: PastRemoval | undefined;
   #refutedReporters: readonly NodeId[];
-  /** Whether the marker file exists because of unconfirmed reports to this process. */
+  /** Whether this process has written the marker file because of reports that are still unconfirmed. */
   #hasUnconfirmedReports = false;
   #removalWrite: Promise<void> | undefined;
   #stableLeaderTimer: Timer | undefined;
@@ -58,12 +61,15 @@ export class RemovalMarker {
     return new RemovalMarker(options, reporters, (await readIds(options, REFUTED_FILE)) ?? []);
   }
 
-  /** The report that the previous process left. Undefined if there was no marker file, or if it has been cleared. */
+  /**
+   * The removal reports that an earlier process recorded. Undefined if there was no marker file, or if it has been
+   * cleared.
+   */
   get pastRemoval(): PastRemoval | undefined {
     return this.#pastRemoval;
   }
 
-  /** The peers that reported a removal although the cluster kept working with this member. */
+  /** The peers whose removal reports proved wrong, because the cluster kept working with this member. */
   get refuted(): readonly NodeId[] {
     return this.#refutedReporters;
   }
@@ -79,8 +85,8 @@ export class RemovalMarker {
   }
 
   /**
-   * Records that the member exits as removed. Later reports do not change the file. It is durable once the promise
-   * resolves.
+   * Records that this member is exiting because it was removed. Later reports do not change the file. The record is
+   * durable once the promise resolves.
    */
   recordRemoval(reporters: readonly NodeId[]): Promise<void> {
     this.#stableLeaderTimer?.cancel();
@@ -88,13 +94,14 @@ export class RemovalMarker {
     return this.#removalWrite;
   }
 
-  /** Records reports that are still unconfirmed or have been refuted. */
+  /** Records the peers whose removal reports are still unconfirmed, and those whose reports proved wrong. */
   recordDispute({ unconfirmed, refuted }: RemovalDispute): void {
     if (this.#removalWrite) return;
     this.#enqueueUpdate(async () => {
       if (String(refuted) !== String(this.#refutedReporters)) await this.#write(REFUTED_FILE, refuted);
       this.#refutedReporters = refuted;
-      // The marker file of an earlier process has the same meaning, and stays until there is a stable leader.
+      // Do not overwrite or remove a marker file from an earlier process. It has the same effect at the next start, and
+      // must stay until there is a stable leader.
       if (this.#pastRemoval) return;
       if (unconfirmed.length > 0) await this.#write(REMOVED_FILE, unconfirmed);
       else if (this.#hasUnconfirmedReports) await this.#remove(REMOVED_FILE);
@@ -103,7 +110,8 @@ export class RemovalMarker {
   }
 
   /**
-   * Called when the leader changes or is lost. Clears the marker of an earlier process once a leader has been stable.
+   * Handles a change or loss of the leader. A marker file from an earlier process is cleared once this member has had
+   * the same leader for `STABLE_LEADER_MS`.
    */
   onLeader(leader: NodeId): void {
     this.#stableLeaderTimer?.cancel();
@@ -131,8 +139,8 @@ export class RemovalMarker {
   }
 
   /**
-   * Queues an update of the files. A failure is only logged: the next start then has the same information as this one
-   * had, and checks with its peers again.
+   * Queues an update of the files. A failure is only logged, because the next start then finds the files unchanged and
+   * checks with its peers again.
    */
   #enqueueUpdate(update: () => Promise<void>): void {
     this.#pendingUpdates = this.#pendingUpdates.then(update).catch((error: unknown) => {

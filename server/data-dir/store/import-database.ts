@@ -5,7 +5,7 @@ import { uint64Bytes } from "../../backend/uint64.ts";
 import type { SnapshotMetadata } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
-/** The bytes of rows that are written to the store in one batch. */
+/** The size at which a batch of rows is written to the store. A batch may exceed it. */
 const BATCH_BYTES = 1024 * 1024;
 
 /** Hooks that filter and transform the rows of an import. */

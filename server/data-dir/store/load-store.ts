@@ -7,13 +7,14 @@ import { runToCompletion, type Slices } from "../../base/slices.ts";
 import { readAhead } from "./read-ahead.ts";
 import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
-/** The bytes of rows that are loaded in one event-loop iteration. LevelDB reads the same amount at a time. */
+/** The approximate number of bytes that are read from LevelDB at a time and loaded in one event-loop iteration. */
 const LOAD_SLICE_BYTES = 256 * 1024;
 
 /**
- * Loads a store's rows into a new state machine: first Kvorum's private rows, then etcd's buckets. Records that the
- * saved index covers are skipped. Throws an ExplainedError if the index does not fit in memory. A member that is
- * already running passes `run`, which does the last step in time slices.
+ * Loads a store's rows into a new state machine: first Kvorum's private rows, then etcd's buckets. If the store holds a
+ * usable saved copy of the key index, that copy is loaded instead of the records that it covers. Throws an
+ * ExplainedError if the index does not fit in memory. A member that is already running passes `run`, which spreads the
+ * last step over several event-loop iterations.
  */
 export async function loadStore(
   store: Store,

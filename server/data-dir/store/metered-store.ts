@@ -1,6 +1,6 @@
 import type { Store, StoreScan } from "../../backend/store.ts";
 
-/** Receives the bytes of the values in one write, or in one slice of a scan. */
+/** A callback that receives the total size of the values in one write, or in one batch of a scan. */
 export type StoreMeter = (operation: "write" | "scan", bytes: number) => void;
 
 /** Wraps a store to report the progress of an import or a load. */

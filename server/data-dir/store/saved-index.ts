@@ -5,11 +5,11 @@ import type { Revision } from "../../base/ids.ts";
 import { decodeRevision } from "../../backend/revision.ts";
 
 /**
- * The header of the key index that is periodically saved in the store. A start reads the saved pages and then only the
- * later records, instead of every record.
+ * The header of the saved index, which is a copy of the in-memory key index that is periodically written to the store
+ * in pages. At startup, a member reads those pages and then only the later records, instead of every record.
  *
- * A full index is written to one of two slots (`place`) alternately, and pages with newer versions are appended to it.
- * Pages are valid only once the header includes them.
+ * Full copies of the index alternate between two slots. Pages with newer key versions are appended to the current slot.
+ * A page is valid only once the header includes it.
  */
 export interface SavedIndexHeader {
   /** The slot that holds the current pages. The name matches the field in the stored JSON. */
@@ -17,7 +17,7 @@ export interface SavedIndexHeader {
   readonly pages: number;
   /** The number of pages that may exist in the other slot. */
   readonly otherPages: number;
-  /** The number of versions on all pages, including those that compactions have since dropped. */
+  /** The number of key versions on all pages, including those that compactions have since dropped. */
   readonly records: number;
   /** The index covers every version up to this revision, and none after it. */
   readonly revision: Revision;
@@ -37,8 +37,8 @@ export const PRIVATE_ROWS: StoreRange = {
 
 export function pageKey(slot: 0 | 1, page: number): Uint8Array {
   const key = new Uint8Array(6);
-  // Each format has its own slots, so that a release that cannot read the header does not overwrite the pages that it
-  // refers to.
+  // Each format version has its own slots. A release that cannot read the header therefore never overwrites the pages
+  // that the header refers to.
   key.set([PAGE_PREFIX, 2 * (FORMAT_VERSION - 1) + slot]);
   new DataView(key.buffer).setUint32(2, page);
   return bucketKey(PRIVATE_BUCKET, key);

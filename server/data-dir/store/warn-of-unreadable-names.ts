@@ -1,7 +1,7 @@
 import type { StateMachine } from "../../apply/state-machine.ts";
 import type { Logger } from "../../ports/logger.ts";
 
-/** The most users, and the most roles, that the warning lists. */
+/** The maximum number of names that the warning lists. The limit applies to users and to roles separately. */
 const MAX_NAMES = 20;
 
 /** Logs a warning if a loaded store has user or role names that are not valid UTF-8. */

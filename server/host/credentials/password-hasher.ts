@@ -7,8 +7,8 @@ import type { PasswordHasher } from "../../ports/password-hasher.ts";
 import { after } from "../../timers/after.ts";
 
 /**
- * The maximum number of logins and new passwords that may wait for a result. A request that is canceled while it waits
- * is never hashed.
+ * The maximum number of callers that may wait for a hash or a comparison. A comparison is skipped if all of its callers
+ * cancel while it is queued.
  */
 export const MAX_WAITERS = 4096;
 /**
@@ -19,8 +19,8 @@ const MAX_THREADS = Math.min(availableParallelism(), 4);
 /** How often to check whether any caller still waits for a running job. */
 const POLL_INTERVAL_MS = 1000;
 /**
- * How long a job may occupy a thread while other jobs are waiting. A hash specifies its own cost, so one comparison can
- * take days.
+ * How long a job may occupy a thread while other jobs are queued. A bcrypt hash specifies its own cost factor, so one
+ * comparison can take days.
  */
 const MAX_RUN_MS = 60_000;
 /** The worker's module, which is TypeScript in the repository and JavaScript in the build. */

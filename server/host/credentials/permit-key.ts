@@ -3,7 +3,10 @@ import { createPublicKey, verify, type KeyObject } from "node:crypto";
 /** The length of an Ed25519 public key (RFC 8032). */
 const KEY_BYTES = 32;
 
-/** The operator's Ed25519 public key. A member uses it to verify that the operator signed a permit. */
+/**
+ * The operator's Ed25519 public key. A member uses it to verify permits. A permit is the operator's signed permission
+ * for a pod to start a member on its volume.
+ */
 export class PermitKey {
   readonly #key: KeyObject;
 

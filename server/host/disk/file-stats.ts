@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { DiskError } from "../../ports/disk-error.ts";
 
-/** The size of a file and the time of its last change. Undefined if the file does not exist. */
+/** Returns a file's size and modification time, or undefined if the file does not exist. */
 export async function fileStats(
   path: string,
 ): Promise<{ readonly size: number; readonly modifiedMs: number } | undefined> {

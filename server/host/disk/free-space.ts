@@ -1,12 +1,12 @@
 import { statfs } from "node:fs/promises";
 import { DiskError } from "../../ports/disk-error.ts";
 
-/** LevelDB needs to create a few files when it reopens. */
+/** A file system with fewer free inodes counts as full, because LevelDB needs to create a few files when it reopens. */
 const MIN_FREE_INODES = 16;
 
 /**
- * The free space, in bytes, that an unprivileged process can use on a folder's file system. Returns 0 if the file
- * system is almost out of inodes.
+ * Returns the free space, in bytes, that an unprivileged process can use on a folder's file system. Returns 0 if the
+ * file system is almost out of inodes.
  */
 export async function freeBytes(folder: string): Promise<number> {
   try {

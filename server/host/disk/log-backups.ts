@@ -6,9 +6,9 @@ import { createGzip } from "node:zlib";
 
 /** The retention, naming and compression settings for rotated log files. */
 export interface BackupRules {
-  /** 0 keeps backups forever. */
+  /** The maximum age of a backup. With 0, there is no age limit. */
   readonly maxAgeDays: number;
-  /** 0 keeps any number of backups. */
+  /** The maximum number of backups. With 0, there is no limit. */
   readonly maxBackups: number;
   /** Whether the timestamps in backup names use local time instead of UTC. */
   readonly isLocalTime: boolean;
@@ -25,8 +25,8 @@ const compressing = new Set<string>();
 let compressionQueue = Promise.resolve();
 
 /**
- * Rotates a log file: renames it to `name-2006-01-02T15-04-05.000.ext` and deletes the backups that the rules do not
- * keep. Compression runs later in the background, because 100 MB take seconds.
+ * Rotates a log file: renames it to `name-2006-01-02T15-04-05.000.ext` and deletes the backups that exceed the age or
+ * count limit. Compression runs later in the background, because compressing 100 MB takes seconds.
  */
 export function rotateLogFile(path: string, rules: BackupRules, now: Date): void {
   const { folder, stem, extension } = splitPath(path);

@@ -55,7 +55,7 @@ function measuredFile(file: DiskFile, stats: DiskStats): DiskFile {
       await file.datasync();
       stats.walSyncSeconds.observe((performance.now() - startMs) / 1000);
     },
-    // The system does not report how much of the time the write took, so all of it counts as sync time.
+    // A synced write is a single call whose write and sync times cannot be separated, so all of it counts as sync time.
     async writeSynced(bytes, position) {
       const startMs = performance.now();
       await file.writeSynced(bytes, position);

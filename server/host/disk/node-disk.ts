@@ -14,7 +14,8 @@ const ZERO_STEP_BYTES = 1024 * 1024;
 const ZERO_STEPS_PER_SYNC = 8;
 
 /**
- * On other systems, O_DSYNC guarantees less than libuv's fdatasync. On macOS, it leaves the data in the drive's cache.
+ * Whether synced writes use O_DSYNC. Only Linux qualifies, because on other systems O_DSYNC guarantees less than
+ * libuv's fdatasync. On macOS, it leaves the data in the drive's cache.
  */
 const HAS_SYNCED_WRITES = process.platform === "linux";
 
@@ -132,8 +133,9 @@ class NodeFile implements DiskFile {
   }
 
   /**
-   * Reopens the file with O_DSYNC through its first descriptor, because the path may refer to another file by now.
-   * Returns undefined if /proc is unavailable or the process is out of descriptors.
+   * Opens the file again with O_DSYNC. It goes through the existing descriptor's entry in /proc, because the path may
+   * refer to another file by now. Returns undefined on systems other than Linux, and if the open fails, for example
+   * because /proc is unavailable or the process is out of descriptors.
    */
   async #openDsyncDescriptor(): Promise<number | undefined> {
     if (!HAS_SYNCED_WRITES) return undefined;

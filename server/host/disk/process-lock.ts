@@ -4,11 +4,12 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { openDatabase, callLeveldown } from "../leveldb/leveldown-database.ts";
 
 /**
- * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB in a folder of its own: LevelDB holds
- * an fcntl write lock on its LOCK file, and the kernel releases that lock however the process exits.
+ * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB database in a folder of its own.
+ * LevelDB holds an fcntl write lock on its LOCK file, and the kernel releases that lock no matter how the process
+ * exits.
  *
- * Node has neither flock nor fcntl. A socket in the abstract namespace is invisible to another container that mounts
- * the same volume, and an exclusively created file survives `kill -9`.
+ * Node has neither flock nor fcntl, and the alternatives do not work. A socket in the abstract namespace is invisible
+ * to another container that mounts the same volume, and an exclusively created file survives `kill -9`.
  *
  * No other code may open the LOCK file, because closing any descriptor of it releases the lock (POSIX).
  */

@@ -14,7 +14,10 @@ export const RESERVED_BYTES = 16 * 1024 * 1024;
 const PLACEHOLDER_FILE = "spare";
 /** How often to try to reserve the space again after it was released or could not be reserved. */
 const RETRY_MS = 30_000;
-/** The space that optional writers leave free. These are the placeholder file and a snapshot that is being received. */
+/**
+ * The free space that optional writes must leave on the disk. The optional writes are those to the placeholder file and
+ * to an incoming snapshot.
+ */
 const MIN_FREE_BYTES = 2 * 1024 * 1024;
 
 /**
@@ -35,7 +38,10 @@ export class ReservedSpace {
   #releasing: Promise<void> | undefined;
   #timer: RunningTimer | undefined;
 
-  /** Each folder gets its own placeholder file. The folders are on different file systems. */
+  /**
+   * Takes the folders in which to reserve space, such as the data and WAL directories. Each gets its own placeholder
+   * file, because they may be on different file systems.
+   */
   constructor(disk: Disk, folders: readonly string[], logger: Logger) {
     this.#disk = disk;
     this.#paths = folders.map((folder) => join(folder, PLACEHOLDER_FILE));
@@ -66,7 +72,7 @@ export class ReservedSpace {
 
   /**
    * Frees the reserved space. Resolves once the space is free, even if another caller started the release. The space is
-   * reserved again when the disk has enough.
+   * reserved again later, when the disk has enough free space.
    */
   release(): Promise<void> {
     return (this.#releasing ??= this.#removePlaceholders().finally(() => {
@@ -92,7 +98,7 @@ export class ReservedSpace {
         this.#reservedPaths.add(path);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        // Another writer may have filled the disk in the meantime, and needs the space that was allocated so far.
+        // Delete the partial file. Another writer may have filled the disk in the meantime, and may need the space.
         await this.#disk.remove(path).catch(() => undefined);
         this.#scheduleRetry();
       }
@@ -118,8 +124,8 @@ export class ReservedSpace {
 }
 
 /**
- * Frees the space that the previous process reserved if the disk is full, so that the member can start. The caller must
- * hold the lock of these folders, which guarantees that no other process relies on the reserve.
+ * If the disk is full, frees the space that the previous process reserved, so that the member can start. The caller
+ * must hold the lock on these folders, which guarantees that no other process relies on the reserved space.
  */
 export async function releaseReservedSpace(disk: Disk, folders: readonly string[], logger: Logger): Promise<void> {
   for (const folder of folders) {
@@ -136,8 +142,8 @@ function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
 }
 
 /**
- * Wraps a disk so that WAL writes use the reserved space before they fail on a full disk. As everywhere, a failed sync
- * is not retried.
+ * Wraps a disk so that a WAL write that hits a full disk releases the reserved space and is retried. A failed sync is
+ * never retried. Writes to an incoming snapshot fail before the disk is full.
  */
 export function diskWithReserve(disk: Disk, reservedSpace: Pick<ReservedSpace, "release">): Disk {
   return {
@@ -165,7 +171,10 @@ function fileWithFreeSpaceCheck(file: DiskFile): DiskFile {
   };
 }
 
-/** Creates the ENOSPC error for an operation that fails early to leave the remaining disk space to others. */
+/**
+ * Creates the ENOSPC error for an operation that fails early in order to leave the remaining disk space to the WAL and
+ * the store.
+ */
 export function noSpaceError(): Error {
   return Object.assign(new Error("not enough free disk space"), { code: "ENOSPC" });
 }

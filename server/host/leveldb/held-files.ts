@@ -70,7 +70,10 @@ export class HeldFiles {
     return names.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10)).slice(0, maxFiles);
   }
 
-  /** Closes and opens one file at a time, because the thread pool's size allows for only one such call. */
+  /**
+   * Opens the named files and closes all others. It handles one file at a time, because libuv's thread pool is sized
+   * for only one concurrent call from this class.
+   */
   async #hold(names: readonly string[]): Promise<void> {
     const namesToHold = new Set(names);
     for (const [name, file] of this.#openFiles) {

@@ -10,10 +10,10 @@ const [FULL, FIRST, LAST] = [1, 2, 4];
 const MASK_DELTA = 0xa282ead8;
 
 /**
- * Checks LevelDB's own write-ahead log, and distinguishes corruption from a torn last batch. LevelDB skips what it
- * cannot read and continues with the next block, which would silently lose the batches in between. Batches are synced
- * one by one, so a crash can damage only the last. A batch that starts in a block after the damage therefore proves
- * corruption.
+ * Checks LevelDB's own write-ahead log, and distinguishes corruption from a partially written last batch. LevelDB skips
+ * unreadable data and continues with the next block, which would silently lose the batches in between. Batches are
+ * synced one by one, so a crash can damage only the last batch. A batch that starts in a block after the damage
+ * therefore proves corruption.
  */
 export class LogInspector {
   #blockCount = 0;

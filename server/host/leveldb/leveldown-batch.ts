@@ -13,9 +13,9 @@ interface NativeBatch {
 }
 
 /**
- * A reusable LevelDB write batch, written atomically. Adding a row takes a third of the time that leveldown's array
- * form takes, because that form looks up each field by name. The batch is reused because it keeps its memory until V8
- * collects it, so one batch per write would pile up.
+ * A reusable LevelDB write batch, written atomically. Adding a row takes a third of the time that it takes with
+ * leveldown's array API, which looks up each field by name. A batch keeps its memory until V8 collects it, so creating
+ * a batch for each write would accumulate memory.
  */
 export class LeveldownBatch {
   readonly #batch: NativeBatch;

@@ -2,8 +2,8 @@ import leveldownModule, { type LevelDown } from "leveldown";
 import { DiskError } from "../../ports/disk-error.ts";
 
 /**
- * The only place that loads leveldown. The cast is needed because it is a CommonJS module whose typings declare a
- * default export that does not exist in Node. Its prebuilt N-API binary needs no install script.
+ * The leveldown binding, which only this file loads. The cast is needed because leveldown is a CommonJS module whose
+ * typings declare a default export that does not exist in Node. Its prebuilt N-API binary needs no install script.
  */
 const leveldown = leveldownModule as unknown as (location: string) => LevelDown;
 

@@ -29,10 +29,12 @@ interface Cursor {
 /**
  * A consistent scan of a key range that keeps no LevelDB iterator open across writes.
  *
- * An iterator holds a snapshot, so compactions keep several versions of a key, and these can end up in two files of one
- * level. LevelDB 1.20, which leveldown bundles, may later compact only the file with the newer version, and the older
- * one comes back (fixed in LevelDB 1.22). The store therefore closes a scan's iterator after every write. The scan
- * continues with a new one, and uses its `history` to undo the writes.
+ * This works around a bug in LevelDB 1.20, which leveldown bundles (fixed in 1.22). An iterator holds a snapshot, so
+ * compactions keep several versions of a key, and these versions can end up in two files of the same level. LevelDB may
+ * later compact only the file with the newer version, which makes the older version visible again.
+ *
+ * The store therefore closes a scan's iterator after every write. The scan continues with a new iterator. It uses
+ * `history`, an undo log, to restore the rows to their values from when the scan was opened.
  */
 export class LeveldownScan implements StoreScan {
   readonly history: ScanHistory;
@@ -58,7 +60,7 @@ export class LeveldownScan implements StoreScan {
 
   async next(byteLimit: number): Promise<readonly StoreRow[]> {
     await this.#options.pendingWrite;
-    // The rows of the previous slices are garbage by now.
+    // The rows of the previous slices are no longer referenced, so they can be garbage collected.
     collectYoungAfter(byteLimit);
     for (;;) {
       const from = this.#position;
@@ -103,7 +105,7 @@ export class LeveldownScan implements StoreScan {
     if (this.#isAborted) throw new ScanAbortedError();
   }
 
-  /** Ends the current iterator once its read has finished. The next read opens another one. Never rejects. */
+  /** Closes the current iterator once its read has finished. The next read opens a new iterator. Never rejects. */
   release(): Promise<void> {
     const cursor = this.#cursor;
     if (!cursor) return this.#iteratorReleased;
@@ -164,9 +166,9 @@ function readRows(
 }
 
 /**
- * Moves rows from the iterator's read-ahead cache to `rows` until the byte budget is used up, and returns the remaining
- * budget. leveldown would deliver each row in a separate callback, which costs more than the row itself. The cache
- * holds the rows in reverse order, each value before its key.
+ * Moves rows from the iterator's read-ahead cache to `rows` until the cache is empty or `bytesLeft` is used up, and
+ * returns the remaining byte count. Otherwise leveldown would deliver each row in a separate callback, which costs more
+ * than reading the row. The cache holds the rows in reverse order, each value before its key.
  */
 function takeReadAhead(iterator: LevelDownIterator, rows: StoreRow[], bytesLeft: number): number {
   const { cache } = iterator as { readonly cache?: unknown };

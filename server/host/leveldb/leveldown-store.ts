@@ -21,30 +21,33 @@ import { noSpaceError, RESERVED_BYTES, type ReservedSpace } from "../disk/reserv
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
 /**
- * The maximum number of reads in libuv's thread pool at a time. Besides them, the store runs at most one write, one
- * compaction and one call from `held-files`. With MAX_CONCURRENT_READS + 3 threads plus those that sync the WAL, a WAL
- * sync therefore never queues behind the store.
+ * The maximum number of reads in libuv's thread pool at a time. In addition, the store runs at most one write, one
+ * compaction and one call from `HeldFiles`. If the pool has MAX_CONCURRENT_READS + 3 threads in addition to those that
+ * sync the WAL, a WAL sync therefore never queues behind the store.
  */
 export const MAX_CONCURRENT_READS = 2;
 
 /** How many bytes a scan reads ahead in one thread pool call. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
-/** How much of a batch is copied to LevelDB in one event-loop iteration: 2000 rows, or fewer if they are large. */
+/**
+ * The amount of a batch that is copied to LevelDB in one event-loop iteration: about 2000 rows, or fewer if they are
+ * large.
+ */
 const SLICE_BYTES = 4 * 1024 * 1024;
 const MIN_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
 /** Sorts after every key, because all keys begin with a bucket name in ASCII. */
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
 /**
- * A scan is aborted if its history of replaced rows grows beyond this. Compactions wait for scans long before that
- * point (`replica/store/compactor`).
+ * A scan is aborted if its history (the undo log of rows that were replaced since it opened) grows beyond this size.
+ * MVCC compactions wait for scans long before that point (`replica/store/compactor`).
  */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
 const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 
 /** Options that only a running member needs. Command-line tools omit them. */
 export interface MemberStoreOptions {
-  /** Released when the disk is full. */
+  /** The disk space that is set aside for emergencies. The store releases it when the disk is full. */
   readonly reservedSpace: ReservedSpace;
   /** Called when a read fails. The store's contents cannot be trusted after that. */
   readonly onUnreadable: (error: unknown) => void;
@@ -60,19 +63,20 @@ export async function openLeveldownStore(folder: string, memberOptions?: MemberS
 }
 
 /**
- * The `Store` port on LevelDB. LevelDB orders batches by their arrival in its own threads, so the store submits one at
- * a time. After a failed write, all later writes fail too, because they would leave a gap.
+ * The `Store` port on LevelDB. LevelDB orders batches by when they reach its own threads, so the store submits one
+ * batch at a time. After a failed write, all later writes fail too, because they would leave a gap.
  *
- * When LevelDB switches to a new log, it closes the old one without syncing it. A synced batch in the new log could
- * then survive a power failure that loses unsynced batches of the old one. A synced write that follows unsynced ones
- * therefore first makes LevelDB flush its buffer to a table file. Writers that always sync never pay for this.
+ * When LevelDB switches to a new log, it closes the old log without syncing it. A synced batch in the new log could
+ * then survive a power failure that loses unsynced batches in the old log. Before a synced write that follows unsynced
+ * writes, the store therefore flushes LevelDB's write buffer to a table file. Callers that always sync never incur this
+ * cost.
  *
- * No compaction may see a write while an older snapshot exists (`leveldown-scan` explains why). A write stays in
- * LevelDB's write buffer at least until the next one begins, so each write waits until the snapshots from before the
- * previous write are released.
+ * LevelDB must not compact a write while a LevelDB snapshot from before that write exists (`leveldown-scan` explains
+ * why). A write stays in the write buffer at least until the next write begins. Each write therefore waits until the
+ * snapshots from before the previous write are released.
  *
  * After a background failure, even a briefly full disk, LevelDB rejects all writes and leaves its half-written files
- * behind. Reopening removes them, so the store reopens once before it treats a full disk as a failure.
+ * behind. Reopening removes them, so the store reopens the database once before it treats a full disk as a failure.
  */
 class LeveldownStore implements Store {
   readonly #folder: string;
@@ -83,8 +87,8 @@ class LeveldownStore implements Store {
   #heldFiles: HeldFiles | undefined;
   #database: LevelDown;
   /**
-   * The batch that is reused for all writes that fit in one slice. A large write gets its own batch, because this one
-   * would keep the memory forever.
+   * The batch that is reused for all writes of up to `SLICE_BYTES`. A larger write gets its own batch, because the
+   * reused batch would keep the memory forever.
    */
   #smallBatch: LeveldownBatch;
   #reopening: Promise<void> | undefined;
@@ -222,7 +226,10 @@ class LeveldownStore implements Store {
     return callLeveldown("write", this.#folder, (done) => batch.write(sync, done));
   }
 
-  /** Compacting an empty range flushes the write buffer to a synced table file, and does nothing else. */
+  /**
+   * Flushes the write buffer to a synced table file. It does so by compacting an empty range, which has no other
+   * effect.
+   */
   async #flushWriteBuffer(): Promise<void> {
     await callLeveldown("flush", this.#folder, (done) => this.#database.compactRange(LAST_KEY, LAST_KEY, done));
     this.#hasUnsyncedWrites = false;
@@ -246,7 +253,10 @@ class LeveldownStore implements Store {
     return scan;
   }
 
-  /** Resolves when LevelDB has released every snapshot that it holds now. Iterators hold one, and so does `getMany`. */
+  /**
+   * Closes the scans' iterators, and resolves when LevelDB has released all of its current snapshots. Each iterator and
+   * each `getMany` call holds a snapshot.
+   */
   async #releaseSnapshots(): Promise<void> {
     await Promise.allSettled([...this.#lookups, ...[...this.#scans].map((scan) => scan.release())]);
   }
@@ -282,7 +292,7 @@ class LeveldownStore implements Store {
 
   /**
    * Frees the files that a compaction had to keep for open scans. LevelDB deletes them only when it next writes a
-   * table, so this flushes the write buffer once the scans have closed.
+   * table, so this method flushes the write buffer once the scans have closed.
    */
   async #freeFilesAfterScans(): Promise<void> {
     await Promise.all([...this.#scans].map((scan) => scan.closed));

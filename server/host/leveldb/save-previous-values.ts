@@ -11,8 +11,11 @@ import { RECORD_RANGE, type ScanHistory } from "./scan-history.ts";
 const SLICE_OPERATIONS = 2000;
 
 /**
- * Saves the values that a write is about to replace in the history of each open scan, so that the scans keep a
- * consistent view. No other write may run meanwhile.
+ * Saves the values that a write is about to replace in the history (undo log) of each open scan, so that the scans keep
+ * a consistent view. No other write may run meanwhile.
+ *
+ * Records (the rows of the `key` bucket) that are appended after the last existing record need no undo entries. A
+ * history stores only the first such key, as `appendedFrom`.
  */
 export async function savePreviousValues(
   database: LevelDown,

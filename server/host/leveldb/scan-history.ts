@@ -3,7 +3,7 @@ import type { StoreRange, StoreRow } from "../../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
 import { SortedMap } from "../../base/sorted-map.ts";
 
-/** The key range of the `key` bucket. Nearly all writes append to it. */
+/** The key range of the `key` bucket, whose rows are called records. Nearly all writes append to it. */
 export const RECORD_RANGE = {
   from: byteString(bucketRange("key").from),
   to: byteString(bucketRange("lease").from),
@@ -12,25 +12,25 @@ export const RECORD_RANGE = {
 /** The memory that a saved row needs in addition to its key and value. */
 const ROW_OVERHEAD_BYTES = 150;
 
-/** A half-open range of keys; `to` undefined means "to the end". */
+/** A half-open range of keys. If `to` is undefined, the range has no upper bound. */
 export interface KeySpan {
   readonly from: ByteString;
   readonly to: ByteString | undefined;
 }
 
-/** Rows in key order, and the key at which the scan continues; undefined if it is complete. */
+/** Rows in key order, and the key at which the scan continues. `next` is undefined only if no rows remain. */
 export interface ScanSlice {
   readonly rows: readonly StoreRow[];
   readonly next: ByteString | undefined;
 }
 
 /**
- * The undo log of one scan: the earlier values of the rows in its range that were written after it opened. Applying it
- * to the current rows gives the scan's view.
+ * The undo log of one scan. When a row in the scan's range is written after the scan has opened, the log saves the
+ * row's previous value. Applying the log to the current rows gives the scan's consistent view.
  */
 export class ScanHistory {
   readonly span: KeySpan;
-  /** The records from this key on were appended after the scan was opened, so none of them needs an entry. */
+  /** The first key of the records that were appended after the scan was opened. These records need no undo entries. */
   appendedFrom: ByteString | undefined;
   /** A value of undefined means that the row did not exist. */
   #previousValues = new SortedMap<{ readonly value: Uint8Array | undefined }>();

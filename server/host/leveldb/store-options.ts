@@ -4,13 +4,19 @@ import type { DatabaseOptions } from "./leveldown-database.ts";
 
 const MIB = 1024 * 1024;
 
-/** The store may use a fifth of the process's open files. `held-files` gets one half, and LevelDB's tables the other. */
+/**
+ * The store may use a fifth of the process's open file limit. Half of that is for `HeldFiles`, which keeps files open
+ * so that deleting them is fast. The other half is for LevelDB's tables.
+ */
 export const HELD_FILES_SHARE = 1 / 10;
 const TABLE_FILES_SHARE = 1 / 10;
 
 /** LevelDB maps this many tables into memory. They need no descriptor, and their blocks bypass the block cache. */
 const MAPPED_TABLES = 1000;
-/** Each further open table keeps a descriptor, and about this much memory for its block index and its filter. */
+/**
+ * The approximate memory for the block index and the filter of each open table beyond `MAPPED_TABLES`. Such a table
+ * also needs a descriptor.
+ */
 const TABLE_BYTES = 64 * 1024;
 const TABLE_MEMORY_SHARE = 1 / 32;
 
@@ -18,7 +24,7 @@ const TABLE_MEMORY_SHARE = 1 / 32;
 export function storeOptions(memoryBytes = machineMemoryBytes(), openFiles = openFilesMax()): DatabaseOptions {
   const unmappedTables = Math.min((memoryBytes * TABLE_MEMORY_SHARE) / TABLE_BYTES, openFiles * TABLE_FILES_SHARE);
   return {
-    // The value cache and the kernel's page cache already hold the data that a larger block cache would.
+    // The block cache is small, because the value cache and the kernel's page cache already hold the same data.
     cacheSize: 4 * MIB,
     // Up to two write buffers are in memory. Records arrive in key order, so additional files on level 0 cost little.
     writeBufferSize: 4 * MIB,

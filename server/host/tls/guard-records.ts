@@ -1,16 +1,17 @@
 import type { TLSSocket } from "node:tls";
 
 /**
- * The limit on key updates and session tickets per window. TLS libraries update keys only after gigabytes of data, and
- * send two tickets.
+ * The maximum number of key updates and session tickets per window. Normal TLS libraries update keys only after
+ * gigabytes of data, and send two tickets.
  */
 const MAX_MESSAGES = 32;
 const WINDOW_MS = 10_000;
 
 /**
- * Closes a connection that abuses TLS after the handshake, by causing an error or by flooding key updates or session
- * tickets. After an error, Node would keep reading into an unbounded buffer, and each key update or ticket keeps
- * OpenSSL busy. None of this is application data, so no memory or time budget counts it.
+ * Closes a connection that abuses TLS after the handshake, by causing an error or by sending a flood of key updates or
+ * session tickets. After an error, Node would keep reading into an unbounded buffer. Each key update or ticket costs
+ * CPU time in OpenSSL. None of this input is application data, so the server's memory and time limits for clients do
+ * not cover it.
  */
 export function guardRecords(socket: TLSSocket): void {
   let count = 0;

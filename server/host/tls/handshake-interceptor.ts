@@ -5,13 +5,16 @@ import { after, type RunningTimer } from "../../timers/after.ts";
 /** The same timeout as in Node's own TLS server. */
 const HANDSHAKE_TIMEOUT_MS = 120_000;
 /**
- * The factor by which each pause between polls grows. Polling makes a handshake at most a fifth slower, and a silent
- * connection costs 60 reads.
+ * The factor by which the pause between polls grows. Polling makes a handshake at most a fifth slower, and a connection
+ * that sends nothing is polled about 60 times before it times out.
  */
 const BACKOFF_FACTOR = 1.2;
 const readBuffer = Buffer.allocUnsafeSlow(16 * 1024);
 
-/** Node's handle of a TLS socket. Node itself uses `receive` for what was read before the handshake began. */
+/**
+ * Node's internal handle of a TLS socket. Node itself calls `receive` with input that was read before the handshake
+ * began.
+ */
 interface TlsHandle {
   readonly fd: number;
   reading: boolean;
@@ -22,9 +25,12 @@ interface TlsHandle {
 }
 
 export interface InterceptorOptions {
-  /** Input that was read before the handshake began. It has already been counted against the time budget. */
+  /**
+   * Input that was read before the handshake began. It is processed without a call to `waitForBudget`, because the
+   * caller has already accounted for it.
+   */
   readonly initialInput?: Buffer | undefined;
-  /** Resolves when this many more bytes of input may be processed. */
+  /** Limits the time spent on handshakes. Resolves when this many more bytes of input may be processed. */
   readonly waitForBudget?: ((bytes: number) => Promise<void>) | undefined;
   /** Screens the input and forwards the accepted bytes to OpenSSL. Throws to close the connection. */
   readonly screen: (input: Buffer, forward: (bytes: Buffer) => void) => void;

@@ -41,9 +41,9 @@ export interface ScreenHooks {
 }
 
 /**
- * Parses a TLS handshake to extract the remote side's certificates before OpenSSL sees them. OpenSSL decodes every key
- * and checks every signature that an unauthenticated peer presents in one blocking call, and a few KB can take many
- * seconds.
+ * Parses a TLS handshake to extract the remote side's certificates before OpenSSL sees them. In a single blocking call,
+ * OpenSSL decodes every key and checks every signature that an unauthenticated peer presents. A few KB of crafted
+ * certificates can take many seconds.
  */
 export class HandshakeScreen {
   readonly #hooks: ScreenHooks;

@@ -45,7 +45,9 @@ export function recordDecrypter(suiteName: string, secret: Buffer): RecordDecryp
   };
 }
 
-/** HKDF-Expand-Label without a context, for at most one block of the hash (RFC 8446 §7.1). */
+/**
+ * Computes HKDF-Expand-Label with an empty context (RFC 8446 §7.1). `length` must not exceed the hash's output size.
+ */
 function expandLabel(hash: string, secret: Buffer, label: string, length: number): Buffer {
   const name = Buffer.from(`tls13 ${label}`);
   const info = Buffer.concat([Buffer.of(0, length, name.length), name, Buffer.of(0)]);

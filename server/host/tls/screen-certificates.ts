@@ -46,8 +46,8 @@ export function screenCertificates(
 /**
  * Returns the certificates that the verifier accepted, leaf first. Call it only once, after the handshake.
  *
- * The result is empty unless the leaf is the same certificate for which OpenSSL saw proof of the private key. A bug in
- * the handshake parser therefore cannot authenticate an attacker.
+ * OpenSSL has checked that the remote side holds the private key of its leaf certificate. The result is empty unless
+ * the verifier saw that same leaf. A bug in the handshake parser therefore cannot authenticate an attacker.
  */
 export function provenCertificates(socket: TLSSocket): readonly Certificate[] {
   const presented = verifiedChains.get(socket) ?? [];

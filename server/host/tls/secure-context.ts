@@ -2,9 +2,9 @@ import { X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 
 /**
- * Creates the OpenSSL context for a certificate, its key and the trusted CAs. OpenSSL uses the CAs to complete our own
- * chain. If the CAs cross-sign each other, they are left out: OpenSSL would follow the cycle a hundred times, and no
- * member accepts such a chain.
+ * Creates the OpenSSL context for a certificate, its key and the trusted CAs. OpenSSL uses the CAs to complete the
+ * chain that this process presents. If the CAs cross-sign each other, they are left out, because OpenSSL would follow
+ * the cycle a hundred times and no member accepts such a chain.
  */
 export function buildSecureContext(material: SecureContextOptions & { readonly ca?: string[] }): SecureContext {
   const caCertificates = material.ca?.map((pem) => new X509Certificate(pem)) ?? [];

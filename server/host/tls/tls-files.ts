@@ -13,7 +13,7 @@ import { ReloadingTlsMaterial, TlsFileError, type TlsProtocol } from "./tls-mate
 
 /**
  * The TLS settings of one port: its certificate files, and the rules for the remote side's certificates. `ServerTls`
- * and `clientTls` below turn them into connections. The names follow etcd's flags.
+ * and `clientTls` use them to set up connections. The names follow etcd's flags.
  */
 export interface TlsFiles extends TlsProtocol, CertificateRules {
   /** The certificate that this port presents on incoming connections. */
@@ -45,18 +45,19 @@ export class ServerTls {
   }
 
   /**
-   * Starts the TLS handshake on a connection. Each later step of the handshake waits for `waitForBudget`. The returned
-   * socket emits "secure" when the handshake is complete, and the caller must then check it with `verifyPeer`.
+   * Starts the TLS handshake on a connection. Further handshake input is processed only after `waitForBudget` resolves,
+   * so that the caller can limit the time spent on handshakes. The returned socket emits "secure" when the handshake is
+   * complete, and the caller must then check it with `verifyPeer`.
    */
   accept(tcpSocket: Socket, protocols: readonly string[], waitForBudget: (bytes: number) => Promise<void>): TLSSocket {
-    // Take the buffered input first, because Node would pass it to OpenSSL without screening.
+    // Take the buffered input first, because Node would pass it to OpenSSL before `screenCertificates` has checked it.
     const initialInput = bufferedInput(tcpSocket);
     const socket = new TLSSocket(tcpSocket, {
       isServer: true,
       secureContext: this.#material.freshContext(),
       ALPNProtocols: [...protocols],
       requestCert: this.#requiresClientCertificate,
-      // The verifier decides instead, because OpenSSL's rules differ from Go's.
+      // `CertificateVerifier` decides instead of OpenSSL, whose rules differ from those of Go and etcd.
       rejectUnauthorized: false,
     });
     // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
@@ -79,7 +80,7 @@ export class ServerTls {
   }
 }
 
-/** Opens a TLS connection. The server is verified before any data is sent. */
+/** Opens a TLS connection. Unless verification is disabled, the server is verified before any data is sent. */
 export type TlsConnect = (options: ConnectionOptions) => TLSSocket;
 
 /**

@@ -68,7 +68,7 @@ export interface MaterialFiles {
 export interface TlsMaterial extends SecureContextOptions {
   /**
    * The trusted CAs in PEM, or undefined to use the system's CAs. OpenSSL advertises them to clients as acceptable
-   * issuers, but does not decide whether a certificate is valid.
+   * issuers, but `CertificateVerifier` decides whether a certificate is valid.
    */
   readonly ca?: string[];
 }
@@ -138,8 +138,8 @@ function readMaterial({ certFile, keyFile, caFile, protocol }: MaterialFiles): T
 }
 
 /**
- * Converts the protocol settings to Node's options. Ciphers that this OpenSSL build lacks are omitted, so that only
- * requested ciphers are offered.
+ * Converts the protocol settings to Node's options. Ciphers that this OpenSSL build lacks are omitted, and no others
+ * are offered in their place. The TLS 1.3 suites are always included.
  */
 function protocolOptions({
   minVersion = MIN_VERSION,

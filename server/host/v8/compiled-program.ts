@@ -21,8 +21,8 @@ const CHECKSUM_BYTES = 4;
 
 /**
  * Loads the bundled program from a folder, using the V8 bytecode that the build saved there (`tools/compile-ahead`).
- * Node's own compile cache is created before a file runs, so it lacks nearly all functions. V8 then compiles each on
- * its first call, which takes a fifth of a member's startup time.
+ * Node's own compile cache is created before a file runs, so it lacks nearly all functions. V8 would then compile each
+ * function on its first call, which takes a fifth of a member's startup time.
  *
  * Bytecode whose checksum does not match is ignored. V8 itself checks only its flags and the source's length, and
  * crashes on corrupt bytecode.

@@ -2,9 +2,10 @@ import { constants, PerformanceObserver, type PerformanceEntry } from "node:perf
 import { GCProfiler } from "node:v8";
 
 /**
- * Tracks whether V8 is in the concurrent marking phase of a major garbage collection. Node has no API for that. It
- * notifies observers when marking starts and when the collection ends, but only before the next immediates run. A GC
- * profiler covers the gap, but is too expensive to run all the time.
+ * Tracks whether V8 is in the concurrent marking phase of a major garbage collection. Node has no API for this. Node
+ * notifies performance observers when marking starts and when the collection ends, but the notifications are delayed
+ * until just before the next `setImmediate` callbacks. A GC profiler catches the events in that gap, but is too
+ * expensive to run all the time.
  */
 export class MajorMarking {
   readonly #observer = new PerformanceObserver((list) => this.#processEntries(list.getEntries()));
@@ -14,7 +15,7 @@ export class MajorMarking {
     this.#observer.observe({ entryTypes: ["gc"] });
   }
 
-  /** Calls `callback` from the next batch of immediates, with whether V8 is marking at that exact moment. */
+  /** Schedules `callback` with `setImmediate`, and passes it whether V8 is marking at the moment of that call. */
   check(callback: (isMarking: boolean) => void): void {
     const profiler = new GCProfiler();
     profiler.start();
@@ -37,7 +38,7 @@ export class MajorMarking {
   }
 }
 
-/** The kind of collection that a "gc" entry reports: one of Node's `NODE_PERFORMANCE_GC_*` constants. */
+/** Returns the kind of collection that a "gc" entry reports: one of Node's `NODE_PERFORMANCE_GC_*` constants. */
 export function gcKind(entry: PerformanceEntry): number {
   return (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail.kind;
 }

@@ -3,21 +3,22 @@ import { after } from "../../timers/after.ts";
 
 const MIB = 1024 * 1024;
 /**
- * Garbage is collected once less than this headroom is free. It is a fraction of the limit, but at least as much as can
- * be allocated in one poll interval.
+ * The headroom is the free memory below which garbage is collected. It is this fraction of the limit, but at least
+ * `MIN_HEADROOM_BYTES`, which is as much as the process can allocate in one poll interval. It never exceeds a third of
+ * the limit.
  */
 const HEADROOM_SHARE = 1 / 10;
 const MIN_HEADROOM_BYTES = 56 * MIB;
 const POLL_MS = 20;
-/** The poll interval while memory use is below the threshold by more than the minimum headroom. */
+/** The poll interval while memory use is more than `MIN_HEADROOM_BYTES` below the collection threshold. */
 const SLOW_POLL_MS = 200;
 /** If a collection frees too little, the next one runs when this fraction of the remaining memory has been used. */
 const STEP_SHARE = 1 / 4;
 
 /**
  * Decides when the process is so close to its memory limit that it needs a full garbage collection. V8 schedules
- * collections by the size of its heap and ignores the limit. The garbage of one large request would otherwise still be
- * there during the next.
+ * collections by the size of its heap and ignores the limit. Without this class, the garbage of one large request would
+ * still occupy memory during the next request.
  */
 export class MemoryPressure {
   readonly #limitBytes: number;
@@ -58,7 +59,10 @@ export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): voi
   poll();
 }
 
-/** The resident memory that the kernel cannot reclaim. The rest is mapped files, such as LevelDB's tables. */
+/**
+ * Returns the resident memory that the kernel cannot reclaim. This excludes mapped files, such as LevelDB's tables.
+ * Returns undefined if the system has no /proc.
+ */
 function anonymousBytes(): number | undefined {
   try {
     return Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0) * 1024;

@@ -20,8 +20,8 @@ const POLL_INTERVAL_MS = 2000;
 /** Two full collections within this time mean that a bulk load is running. */
 const BULK_GAP_MS = 500;
 /**
- * For this long after a bulk load is detected, more may be allocated between two full collections: a fraction of the
- * memory, up to a maximum.
+ * How long the allowed growth stays raised after a bulk load is detected. During that time, the process may allocate an
+ * additional `BULK_MEMORY_SHARE` of its memory, up to `MAX_BULK_BYTES`, between two full collections.
  */
 const BULK_DURATION_MS = 10_000;
 const BULK_MEMORY_SHARE = 1 / 16;
@@ -29,8 +29,10 @@ const MAX_BULK_BYTES = 64 * 1024 * 1024;
 
 /**
  * Tunes V8's garbage collector for a server, including the threads that start afterwards. Call it once the program is
- * loaded. The flags are set at run time because, with any of them on its command line, Node cannot use the precompiled
- * code of its own modules and compiles them at every start. V8 rereads the flags at each collection.
+ * loaded.
+ *
+ * The flags are set at run time, which works because V8 rereads them at each collection. If any of them were on the
+ * command line, Node could not use the precompiled code of its own modules, and would compile them at every start.
  */
 export function tuneCollector(): void {
   // Cached code is valid only under the flags that it was saved with. Save it before they change, so that it matches
@@ -51,13 +53,15 @@ export function tuneCollector(): void {
  * Returns how much may be allocated between two full collections, as a percentage of the heap.
  *
  * V8 counts new buffers against this allowance, but does not include existing buffers when it computes the allowance.
- * The index and the log live in buffers, so a member with a small heap and a gigabyte of buffers would collect seven
- * times a second. So would a member that receives tens of megabytes a second, unless it is allowed `bulkBytes`.
+ * The key index and the Raft log are stored in buffers, so a member with a small heap and a gigabyte of buffers would
+ * collect seven times a second. A member that receives tens of megabytes a second has the same problem, so `bulkBytes`
+ * raises the allowance during a bulk load.
  */
 export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes = 0): number {
   const extraBytes = Math.max(bulkBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH_SHARE);
   const factor = 1 + (100 * extraBytes) / heapBytes / HEAP_GROWING_PERCENT;
-  // Round to a few distinct values, because Node caches the compiled code of threads separately for each value.
+  // Round to a few distinct values, because Node keeps a separate compile cache for worker threads for each value of
+  // the flag.
   return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
 }
 

@@ -4,8 +4,8 @@ import { MajorMarking } from "./major-marking.ts";
 const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
 
 /**
- * All callers in a thread share one counter. Objects that survive two collections move to the old generation, so
- * collections must not run in quick succession.
+ * The bytes that all callers in this thread have reported since the last collection. The counter is shared so that
+ * collections do not run in quick succession, because objects that survive two collections move to the old generation.
  */
 let bytesSinceCollection = 0;
 let isScheduled = false;
@@ -18,10 +18,10 @@ let marking: MajorMarking | undefined;
  * accumulate a hundred thousand of them and then block the event loop to free them all, or run several full collections
  * a second to reclaim the memory. A minor collection every few megabytes takes well under a millisecond.
  *
- * The collection is skipped while V8 is marking for a major collection, because V8 would finish that one immediately,
- * which takes 25 to 100 ms.
+ * The minor collection is skipped while V8 is marking for a major collection, because V8 would then finish the major
+ * collection immediately, which takes 25 to 100 ms.
  *
- * Does nothing unless `tuneCollector` has run. Our executables call it.
+ * Does nothing unless `gc` is exposed. Kvorum's executables expose it by calling `tuneCollector`.
  */
 export function collectYoungAfter(bytes: number): void {
   const { gc } = globalThis;

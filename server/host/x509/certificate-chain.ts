@@ -13,7 +13,7 @@ export interface ChainRules {
   readonly trusted: readonly Certificate[];
   readonly purpose: Purpose;
   readonly nowMs: number;
-  /** Defaults to all checks. Tests omit single checks to show that each is needed. */
+  /** The checks to run. Defaults to all checks. Tests omit individual checks to show that each is needed. */
   readonly checks?: ChainChecks;
 }
 
@@ -40,7 +40,10 @@ export interface ChainChecks {
   readonly wholeChain: Readonly<Record<string, Check>>;
 }
 
-/** The signature algorithms that Go accepts: SHA-2 with RSA, RSA-PSS or ECDSA, and Ed25519. */
+/**
+ * The signature algorithms that Go accepts, as patterns for their DER encodings in hexadecimal: SHA-2 with RSA, RSA-PSS
+ * or ECDSA, and Ed25519.
+ */
 const STRONG_SIGNATURES = [
   /^06092a864886f70d01010[bcd]/,
   /^06092a864886f70d01010a.*608648016503040[23]0[123]/,

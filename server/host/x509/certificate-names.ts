@@ -21,8 +21,8 @@ const ADDRESS = 0x87;
 export const SUPPORTED_NAME_TAGS: ReadonlySet<number> = new Set([EMAIL, HOST, URI, ADDRESS]);
 
 /**
- * Parses the subject alternative name extension. Returns the NO_NAMES object itself if it has no name of a supported
- * kind.
+ * Parses the subject alternative name extension. Returns the `NO_NAMES` object itself if the extension has no name of a
+ * supported kind.
  */
 export function parseAlternativeNames(extension: Uint8Array): CertificateNames {
   return parseGeneralNames(derElements(derElements(extension)[0]?.content ?? new Uint8Array()), [4, 16]);

@@ -12,7 +12,7 @@ export interface Certificate {
   readonly issuer: string;
   /** The DER encoding of the signature algorithm and its parameters, in hexadecimal. */
   readonly signatureAlgorithm: string;
-  /** Older versions have no extensions, so they cannot state their purpose. */
+  /** Whether this is an X.509 v3 certificate. Older versions have no extensions, so they cannot state their purpose. */
   readonly isVersion3: boolean;
   /** Whether the certificate is a CA. Undefined if it has no basic constraints. */
   readonly isCA: boolean | undefined;

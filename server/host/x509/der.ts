@@ -44,7 +44,7 @@ export function countElements(bytes: Uint8Array): number {
   return count;
 }
 
-/** An element's content in hexadecimal. */
+/** Returns an element's content in hexadecimal. */
 export function contentHex(element: DerElement | undefined): string {
   return Buffer.from(element?.content ?? []).toString("hex");
 }
@@ -55,7 +55,8 @@ export function contentHex(element: DerElement | undefined): string {
  */
 function contentBounds(bytes: Uint8Array, offset: number): { readonly start: number; readonly end: number } {
   const first = bytes[offset + 1] ?? 0;
-  // OpenSSL also accepts BER, so it would parse such input into different elements than this code does.
+  // Reject indefinite lengths and multi-byte tags. OpenSSL also accepts BER, so it would parse such input into
+  // different elements than this code does.
   if (first === 0x80 || ((bytes[offset] ?? 0) & 0x1f) === 0x1f)
     throw new Error("a DER element has no length or an unsupported multi-byte tag");
   const lengthBytes = first < 0x80 ? 0 : first - 0x80;

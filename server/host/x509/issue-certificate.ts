@@ -36,8 +36,8 @@ export interface CertificateRequest {
   /** Whether the certificate is a CA. */
   readonly isCA: boolean;
   /**
-   * Omits the server usage. This matters because clients treat the common name as a host name if a certificate lists no
-   * hosts.
+   * Whether to omit the serverAuth extended key usage. This matters because clients treat the common name as a host
+   * name if a certificate lists no hosts.
    */
   readonly isClientOnly?: boolean;
   readonly notBefore: Date;
@@ -74,9 +74,9 @@ export async function issueCertificate(request: CertificateRequest): Promise<Iss
 }
 
 /**
- * Creates a self-signed certificate with the name, key and validity period of an intermediate CA. Trusting it trusts
- * the certificates that this CA signs, but no others under its root. The intermediate itself cannot serve that purpose,
- * because OpenSSL requires every chain to end in a self-signed certificate.
+ * Creates a self-signed certificate with the name, key and validity period of an intermediate CA. A client that trusts
+ * the copy accepts the certificates that this CA signs, but no others under the same root. The intermediate itself
+ * cannot serve that purpose, because OpenSSL requires every chain to end in a self-signed certificate.
  */
 export async function selfSignedCopy(ca: IssuedCertificate): Promise<string> {
   const { subject, publicKey, signingKey, algorithm, keyId } = await loadSigner(ca);

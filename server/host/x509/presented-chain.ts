@@ -4,7 +4,8 @@ import { countElements, derElements, contentHex, innerElements, type DerElement 
 
 /**
  * The limits on all certificates that follow the leaf, taken together. An attacker can append certificates to a valid
- * chain. OpenSSL then checks each signature, and each name against each constraint, in the chain that it builds.
+ * chain. OpenSSL would then build a long chain from them, verify each signature, and check each name against each
+ * constraint.
  */
 const MAX_ISSUERS = 16;
 const MAX_ISSUER_BYTES = 20 * 1024;

@@ -12,7 +12,10 @@ const CURVES: Readonly<Record<string, SigningAlgorithm>> = {
   secp521r1: { name: "ECDSA", namedCurve: "P-521", hash: "SHA-512" },
 };
 
-/** The algorithm with which a PEM private key signs certificates; undefined if the key is unreadable or unsupported. */
+/**
+ * Returns the algorithm with which a PEM private key signs certificates, or undefined if the key is unreadable or
+ * unsupported.
+ */
 export function signingAlgorithm(key: string): SigningAlgorithm | undefined {
   try {
     const { asymmetricKeyType, asymmetricKeyDetails } = createPrivateKey(key);

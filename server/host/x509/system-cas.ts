@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { pemCertificates } from "./pem-certificates.ts";
 
-/** The locations of the CA bundle in Linux distributions. The first file that exists is used. */
+/** The locations of the CA bundle in Linux distributions. The first readable file is used. */
 const BUNDLE_FILES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",

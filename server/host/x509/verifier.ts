@@ -24,8 +24,8 @@ export class CertificateVerifier {
   }
 
   /**
-   * Verifies that the first certificate chains to a trusted one. Returns the reason for rejection, or undefined if it
-   * does.
+   * Verifies that the first certificate chains to a trusted certificate. Returns the reason for rejection, or undefined
+   * if the chain is valid.
    */
   verify(presented: readonly Certificate[]): string | undefined {
     this.#refreshTrustedCAs();

@@ -68,11 +68,12 @@ interface UrlRoles {
 }
 
 /**
- * Listens on the client URLs and routes each connection to gRPC or HTTP. The URLs are bound first, so that a port in
- * use fails the start before the disk is touched. Connections that arrive early wait until the member serves.
+ * Listens on the client URLs and routes each connection to gRPC or HTTP. The URLs are bound early in startup, so that a
+ * port that is in use causes a failure before any data is written. Connections that arrive early wait until the member
+ * starts serving.
  */
 export class ClientPort {
-  /** The memory that client connections use, across all URLs. */
+  /** The accounts that track the memory use of client connections, across all URLs. */
   readonly accounts: SocketAccounts;
   readonly #config: Config;
   readonly #logger: Logger;
@@ -121,8 +122,8 @@ export class ClientPort {
   }
 
   /**
-   * Starts serving the metrics URLs, even if the other URLs are still waiting. Probes and metrics matter most when
-   * there is no quorum.
+   * Starts serving the metrics URLs, even if the other URLs are not being served yet. Probes and metrics matter most
+   * when there is no quorum.
    */
   startProbes(probes: HttpResponder): void {
     this.#probes = httpServers(this.#guard, probes, this.accounts);
@@ -130,8 +131,8 @@ export class ClientPort {
   }
 
   /**
-   * Starts serving HTTP, independently of gRPC, so that a waiting member responds to probes. While gRPC is not running,
-   * gRPC connections are closed so that clients try another endpoint.
+   * Starts serving HTTP, independently of gRPC, so that a member responds to probes while it waits to start. While gRPC
+   * is not running, gRPC connections are closed so that clients try another endpoint.
    */
   startHttp(http: HttpServices): void {
     this.#createHttpServers(http);

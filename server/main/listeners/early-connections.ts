@@ -5,8 +5,8 @@ import { after } from "../../timers/after.ts";
 const SWEEP_INTERVAL_MS = 1000;
 
 /**
- * Connections that wait until the member serves. That lasts as long as there is no quorum, so the sockets of probes that have
- * disconnected meanwhile are closed.
+ * Holds connections that arrive before the member starts serving. The wait lasts as long as there is no quorum, so a
+ * periodic sweep closes the sockets of clients, such as probes, that have disconnected in the meantime.
  */
 export class EarlyConnections {
   readonly #waiting = new Map<Socket, () => void>();
@@ -43,7 +43,10 @@ export class EarlyConnections {
   }
 }
 
-/** A stream emits "end" only after its buffered input has been read, and nothing reads a waiting request. */
+/**
+ * Checks whether the client has closed its side of the connection. The "end" event is of no use here, because a stream
+ * emits it only after its buffered input has been read, and a waiting connection is not read.
+ */
 function hasInputEnded(socket: Socket): boolean {
   // oxlint-disable-next-line no-underscore-dangle -- no public property has this
   return (socket as Socket & { _readableState: { ended: boolean } })._readableState.ended;

@@ -5,8 +5,9 @@ import { pause } from "../../ports/pause.ts";
 import type { PeerServer } from "./peer-server.ts";
 
 /**
- * How long to wait for peers to dial. Both values exceed the peers' delay between two attempts (`transport/dial-backoff`).
- * The short one covers a closed port on loopback. The long one also covers proxies and host names that did not resolve.
+ * How long to wait for peers to dial this member. Both values exceed a peer's delay between two attempts
+ * (`transport/dial-backoff`). The shorter value covers the delay after a refused connection on loopback. The longer
+ * value also covers proxies and host names that did not resolve.
  */
 const LOOPBACK_DIAL_WINDOW_MS = 300;
 const DIAL_WINDOW_MS = 1200;
@@ -24,8 +25,8 @@ export async function earlyPeers(
 }
 
 /**
- * Returns how long it takes, after the peer port opens, until every running member that is trying to reach this one has
- * dialed it.
+ * Returns how long to wait after the peer port opens. Within that time, every running member that is trying to reach
+ * this member dials the port.
  */
 export function peerDialWindowMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
   const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));

@@ -23,13 +23,13 @@ import { bindUrl, groupByAddress } from "./bind-url.ts";
 
 /** The path that bootstrapping members request from each other to find out whether the cluster already exists. */
 const MEMBERS_PATH = "/members";
-/** More than the number of peer URLs in any realistic cluster. */
+/** The maximum number of URLs that `waitingPeerUrls` returns. No realistic cluster has this many peer URLs. */
 const MAX_WAITING_PEER_URLS = 32;
 
 /**
- * Listens on the peer URLs. Like the client URLs they are bound early, and requests wait until the member knows its
- * identity. The exception is /members, which gets an immediate 503: two bootstrapping members would otherwise wait for
- * each other's response.
+ * Listens on the peer URLs. Like the client URLs, they are bound early in startup, and requests wait until the member's
+ * identity is known. The exception is /members, which gets an immediate 503, because two bootstrapping members would
+ * otherwise wait for each other's response.
  */
 export class PeerPort {
   readonly #config: Pick<Config, "listenPeerUrls">;
@@ -91,7 +91,7 @@ export class PeerPort {
   start(handleRequest: HttpResponder): void {
     const handler = guardRequests(this.#guard, handleRequest);
     this.#server.off("request", this.#onEarlyRequest).on("request", handler);
-    // Deferred, because the log calls `start` while it is still being constructed.
+    // Deferred, because `start` can be called while the `Consensus` object is still being constructed.
     queueMicrotask(() => {
       for (const [request, response] of this.#earlyRequests.splice(0)) handler(request, response);
     });

@@ -3,9 +3,11 @@ import { isTlsUrl } from "../../config/values/server-url.ts";
 import type { PeerTls } from "../../transport/peer-client.ts";
 
 /**
- * The TLS server name that peers' certificates must have when the peers were found by DNS discovery: the discovery
- * domain. Undefined if the cluster has a CA of its own. Without this check, an attacker who forges DNS responses for
- * the domain could point to hosts with certificates from a public CA (etcd embed/config.go: PeerURLsMapAndToken).
+ * Returns the TLS server name that peer certificates must have after DNS discovery, which is the discovery domain.
+ * Without this check, an attacker who forges DNS responses for the domain could point to hosts with certificates from a
+ * public CA (etcd embed/config.go: PeerURLsMapAndToken).
+ *
+ * Returns undefined if DNS discovery is not used, if a peer CA file is configured, or if no peer URL uses TLS.
  */
 export function peerServerName({ discovery, initialCluster, peerTls }: Config): string | undefined {
   if (discovery?.kind !== "dns" || peerTls.trustedCaFile !== undefined) return undefined;

@@ -53,19 +53,19 @@ export class PeerServer {
     this.#port = new PeerPort(options.config, options.logger, options.guard);
   }
 
-  /** Binds the peer URLs. Rejects with the URL that cannot be bound. */
+  /** Binds the peer URLs. Rejects with an error that names the URL that cannot be bound. */
   listen(): Promise<void> {
     return this.#port.listen(peerServerTls(this.#options.tls, this.#options.logger));
   }
 
-  /** The peer URLs of the members that have connected since `listen` and wait for a response. */
+  /** Returns the peer URLs of the members whose requests are waiting for this member to start. */
   waitingPeerUrls(): readonly string[] {
     return this.#port.waitingPeerUrls();
   }
 
   /**
-   * Starts serving the operator's requests, and the peers' requests while consensus is not running. Without this call,
-   * requests wait until the log is open.
+   * Starts serving with `handler`, which receives the operator's requests, and also the peers' requests while consensus
+   * is not running. If this method is not called, requests wait until consensus starts.
    */
   serve(handler: SimpleHandler): void {
     this.#start(
@@ -73,7 +73,10 @@ export class PeerServer {
     );
   }
 
-  /** Returns the function that starts consensus for the recovered member. */
+  /**
+   * Reads the saved state about the peers' logs, and returns the function that starts consensus once the member has
+   * recovered its own log.
+   */
   async prepare(settings: PeerSettings): Promise<NodeDependencies["openLog"]> {
     const knownLogs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
     return (start, components) => this.#openConsensus(start, components, settings, knownLogs);

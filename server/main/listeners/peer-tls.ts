@@ -7,7 +7,10 @@ import type { PeerTls } from "../../transport/peer-client.ts";
 export interface PeerTlsSettings {
   /** Undefined if this member has no peer TLS. */
   readonly files: TlsFiles | undefined;
-  /** Whether peer certificates are verified. Automatically generated certificates have no CA, so they cannot be. */
+  /**
+   * Whether outgoing connections verify the peer's certificate. Automatically generated certificates have no CA, so
+   * they cannot be verified.
+   */
   readonly isVerified: boolean;
   readonly security: PeerSecurity;
 }

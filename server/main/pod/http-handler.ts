@@ -12,7 +12,7 @@ const MAX_READ_BYTES = 1024 * 1024;
 export interface SimpleRequest {
   readonly method: string;
   readonly path: string;
-  /** Undefined if it was longer than `MAX_BODY_BYTES`. */
+  /** The request body, or undefined if it was longer than `MAX_BODY_BYTES`. */
   readonly body: string | undefined;
 }
 
@@ -54,8 +54,8 @@ async function readBody(request: IncomingMessage): Promise<Pick<SimpleRequest, "
     for await (const chunk of request as AsyncIterable<Buffer>) {
       length += chunk.length;
       if (length <= MAX_BODY_BYTES) chunks.push(chunk);
-      // A body that is only somewhat too large is read to its end, because a client that is disconnected never sees the
-      // error response.
+      // A body of up to `MAX_READ_BYTES` is read to its end even if it is too large, because a client that is
+      // disconnected never sees the error response.
       else if (length > MAX_READ_BYTES) request.socket.destroy();
     }
   } catch {

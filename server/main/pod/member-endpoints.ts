@@ -15,8 +15,9 @@ const IDENTITY_PATH = "/kvorum/v1/identity";
 const PERMIT_PATH = "/kvorum/v1/permit";
 
 /**
- * What an operator-managed member needs to serve the operator's two endpoints on its peer port: one reports the pod's
- * identity, and the other accepts a permit to start.
+ * The dependencies of the two endpoints that an operator-managed member serves on its peer port. One endpoint reports
+ * the pod's identity. The other accepts a permit, which is the operator's signed permission to start a member on this
+ * pod's volume.
  */
 export interface MemberEndpoints {
   readonly identity: () => IdentityResponse;
@@ -49,8 +50,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
       case PERMIT_PATH:
         return checkMethod(request, "POST") ?? handlePermit(endpoints, request);
       case "/version":
-        // Peers check the version before they use a joint configuration, including that of a member that they have just
-        // added.
+        // Before peers use joint consensus, they check the version of every member, including a newly added member that
+        // has not started yet.
         return jsonText(
           200,
           versionJson({

@@ -4,9 +4,10 @@ import { nodeHttpSources } from "../node-services.ts";
 import type { Phase } from "./phase.ts";
 
 /**
- * The health, version and metrics endpoints of an operator-managed member, in every phase. The liveness check passes as
- * long as the process responds, because a restart would not bring a permit or a quorum sooner. The readiness check
- * passes once the member serves clients.
+ * Returns the data sources for the health, version and metrics endpoints of an operator-managed member, in every phase.
+ *
+ * Until the member is running, the readiness check fails and the liveness check passes. Restarting the pod would not
+ * help a member that is waiting for a quorum or for the operator's permission to start.
  */
 export function memberHttpSources(
   currentPhase: () => Phase,

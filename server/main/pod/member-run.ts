@@ -39,13 +39,15 @@ import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
 import { lockFolder, startMember, type MemberOptions } from "../start-member.ts";
 
 /**
- * The interval and the time limit for retrying a start that failed because of the peers' responses, or for lack of any.
+ * The interval between attempts to start the member, after a start failed because the peers rejected it or did not
+ * respond.
  */
 const RETRY_INTERVAL_MS = 1000;
 /** How long to retry the first start with a permit, while the owner file is in the "granted" state. */
 const GRANTED_RETRY_MS = 30_000;
 /**
- * The time limit if the WAL exists but is empty. The member cannot continue on its own, and giving up loses no data.
+ * How long to retry if the member has started before, but its WAL is empty. The member cannot continue without its
+ * peers, and giving up loses no data.
  */
 const STARTED_RETRY_MS = 300_000;
 /**
@@ -55,11 +57,11 @@ const STARTED_RETRY_MS = 300_000;
 const STOP_GRACE_MS = 7000;
 const REMOVED_GRACE_MS = 1000;
 /**
- * A starting member that finds no leader for this long serves clients anyway, like a running member that has lost its
+ * If a starting member finds no leader for this long, it serves clients anyway, like a running member that has lost its
  * quorum.
  */
 const LEADERLESS_TIMEOUT_MS = 10_000;
-/** A starting member that needs more snapshots than this is in a loop, which does not count as progress. */
+/** A member that needs more snapshots than this to catch up is stuck in a loop, so it stops reporting progress. */
 const MAX_CATCH_UP_SNAPSHOTS = 5;
 
 /** The steps of a start. Tests use these names to crash the process between two steps. */
@@ -82,9 +84,12 @@ export interface MemberRunOptions {
 }
 
 /**
- * The lifecycle of an operator-managed member: it inspects the volume, waits for a permit if it needs one, starts the
- * node and serves clients. The owner file is written before each step that other members could observe, so that a
- * restart after a crash knows how far the member got.
+ * Runs the lifecycle of an operator-managed member: inspects the volume, waits for a permit if one is needed, starts
+ * the node and serves clients. A permit is the operator's signed permission to start a member on this volume.
+ *
+ * The volume's owner file records the accepted permit (state "granted"), and later that the member's WAL exists (state
+ * "started"). It is written before each step that other members could observe, so that a restart after a crash can
+ * determine how far the start got.
  */
 export class MemberRun {
   readonly #options: MemberRunOptions;
@@ -176,8 +181,8 @@ export class MemberRun {
   }
 
   /**
-   * Builds the owner file for a permit. It keeps the identity of the member that ran here before, because it is not yet
-   * certain that the new member will start.
+   * Builds the owner file for a permit. Unless a restore replaces the data, the file keeps the identity of the member
+   * that previously ran on this volume, because the new member may still fail to start.
    */
   #ownerFileForPermit(permit: Permit): OwnerFile {
     const { recipient } = this.#options;
@@ -195,7 +200,7 @@ export class MemberRun {
 
   /**
    * Replaces the member's data with the data that an in-place restore prepared. The old data is set aside if a member
-   * may have served from it.
+   * may have served clients from it.
    */
   async #replaceData(): Promise<void> {
     const { owner } = this.#contents;
@@ -218,7 +223,10 @@ export class MemberRun {
     });
   }
 
-  /** Starts the member, and retries for as long as a retry may succeed. */
+  /**
+   * Starts the member. After a bootstrap error, it retries until the time limit expires, but gives up at once on a
+   * `WrongMemberError`.
+   */
   async #startWithRetries(owner: OwnerFile): Promise<void> {
     const retryMs = owner.state === "started" ? STARTED_RETRY_MS : GRANTED_RETRY_MS;
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
@@ -271,8 +279,8 @@ export class MemberRun {
   }
 
   /**
-   * Runs once the WAL is on disk. It verifies the member's identity and marks the owner file as "started". From then
-   * on, a volume without a WAL is known to have lost it.
+   * Verifies the member's identity and marks the owner file as "started". It runs once the WAL is on disk. From then
+   * on, a missing WAL means that the volume has lost data.
    */
   async #beforeParticipating(owner: OwnerFile, member: MemberIdentity): Promise<void> {
     const expected = ownerMember(owner);
@@ -294,7 +302,10 @@ export class MemberRun {
     this.#phase = { kind: "starting", owner: started, message: "waiting for the cluster to register this member" };
   }
 
-  /** Starts serving clients once the member is published to the cluster, or has found no leader for a while. */
+  /**
+   * Starts serving clients once the member has published its name and client URLs through Raft, or has found no leader
+   * for a while.
+   */
   async #serve(node: Node): Promise<void> {
     const { config, logger, auth, clientPort, clientHttp, metrics, tracer, guard } = this.#options;
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
@@ -312,7 +323,7 @@ export class MemberRun {
     });
     clientPort.startGrpc({ methods, ...observers });
     this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
-    // The data that a restore replaced may be needed until the member is published.
+    // Keep the data that a restore replaced until the member is published, because it may still be needed.
     await node.published;
     if (this.#isStopping) return;
     if (await discardReplacedData(nodeDisk, this.#folder)) {
@@ -322,8 +333,8 @@ export class MemberRun {
 
   /**
    * Waits until the member is published to the cluster, or has been without a leader for `LEADERLESS_TIMEOUT_MS`. Until
-   * then, clients are disconnected and try another endpoint. Without a leader, the other members may be gone for good,
-   * so clients must be able to read this member's data and take a snapshot.
+   * then, clients are disconnected and try another endpoint. The timeout exists because the other members may be
+   * permanently lost. Clients must then be able to read this member's data and take a snapshot.
    */
   async #waitUntilPublishedOrLeaderless(node: Node): Promise<void> {
     const published = node.published.then(() => true);
@@ -389,8 +400,8 @@ export class MemberRun {
 }
 
 /**
- * Checks whether the volume's state rules out this permit. An Owned volume accepts no permit, and a Foreign one accepts
- * only an Adopt permit.
+ * Checks whether the volume's state rules out this permit. An Owned volume already holds this cluster's member, and
+ * accepts no permit. A Foreign volume holds data that belongs elsewhere, and accepts only an Adopt permit.
  */
 function rejectsPermit(volume: VolumeState, { mode }: Permit): boolean {
   return volume === "Owned" || (volume === "Foreign" && mode !== "Adopt");

@@ -6,8 +6,11 @@ import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
 import type { Permit } from "../../data-dir/permits/permit.ts";
 
 /**
- * Derives a member's start configuration from its owner file. Only a New permit that has not led to a start yet
- * bootstraps a cluster. Any other start that finds no log either joins as the member that it was, or fails.
+ * Derives a member's start configuration from the volume's owner file. That file holds the permit, which is the
+ * operator's permission to start the member.
+ *
+ * The member bootstraps a cluster only if the permit's mode is New and the member has never started. In all other
+ * cases, a member without a WAL must join the existing cluster with its recorded identity, or fail.
  */
 export function memberStartConfig(config: Config, { state, permit }: OwnerFile): Parsed<Config> {
   const initialCluster = parsePermitCluster(permit);

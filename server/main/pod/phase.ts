@@ -14,12 +14,14 @@ export type Phase =
       readonly volume: VolumeState;
       readonly message: string;
       readonly member: MemberIdentity | undefined;
-      /** The EtcdCluster that the volume belongs to, if this cluster could adopt the volume with an Adopt permit. */
+      /**
+       * The UID of the EtcdCluster that owns the volume. It is set only if this pod's cluster could adopt the volume.
+       */
       readonly formerClusterUid?: string | undefined;
     }
   /**
-   * The member is starting from a permit or from its own data, and does not serve clients yet. `message` explains what
-   * it is waiting for.
+   * The member is starting, either from its existing data or with a permit (the operator's permission to start). It
+   * does not serve clients yet. `message` explains what it is waiting for.
    */
   | { readonly kind: "starting"; readonly owner: OwnerFile; readonly message: string }
   | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
@@ -30,10 +32,13 @@ export interface IdentityResponse extends Pod {
   readonly volume: VolumeState;
   readonly memberId?: string;
   readonly etcdClusterId?: string;
-  /** For a Foreign volume that could be adopted, the EtcdCluster that left it behind. */
+  /**
+   * The UID of the EtcdCluster that left a Foreign volume behind. It is set only if this pod's cluster could adopt the
+   * volume.
+   */
   readonly formerClusterUid?: string;
   readonly message?: string;
-  /** The number of client connections that would be closed if TLS were required. */
+  /** The number of plaintext client connections, which would be closed if TLS were required. */
   readonly plainConnections?: number;
   /** A number that grows while a starting member or a learner catches up with its leader. */
   readonly progress?: number | undefined;

@@ -1,22 +1,24 @@
 import { freeBytes } from "../../host/disk/free-space.ts";
 import type { Node } from "../../node/node.ts";
 
-/** What the operator needs for automatic maintenance, beyond etcd's Status response. */
+/**
+ * The memory and disk usage that the operator needs for automatic maintenance, in addition to etcd's Status response.
+ */
 export interface SpaceReport {
   readonly keys: number;
-  /** The older revisions and deletions that a compaction would remove. */
+  /** The number of old revisions and tombstones that a compaction would remove. */
   readonly oldRevisions: number;
   readonly indexBytes: number;
   readonly indexLimitBytes: number;
-  /** Whether the key index has raised NOSPACE, or would raise it at the next write. */
+  /** Whether the key index's memory limit has raised the NOSPACE alarm, or would raise it at the next write. */
   readonly isMemoryFull: boolean;
   readonly isDefragmenting: boolean;
-  /** Whether the last defragmentation failed, less than ten minutes ago. */
+  /** Whether the last defragmentation failed, and did so less than ten minutes ago. */
   readonly hasDefragmentationFailed: boolean;
   readonly volumeFreeBytes: number | undefined;
 }
 
-/** Reports how a running member uses its space. */
+/** Reports the memory and disk usage of a running member. */
 export function spaceReport(node: Node, volumeFreeBytes: number | undefined): SpaceReport {
   const { machine, stats } = node;
   const { sizes, mvcc, lessor, indexMemory } = machine;
@@ -32,7 +34,10 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
   };
 }
 
-/** Each call returns the last reading of a folder's free space and starts the next, so a slow disk delays no response. */
+/**
+ * Creates a function that returns the last measurement of a folder's free space. Each call also starts a new
+ * measurement in the background unless one is running, so a slow disk never delays a response.
+ */
 export function freeSpaceGauge(folder: string): () => number | undefined {
   let [lastFreeBytes, isReading]: [number | undefined, boolean] = [undefined, false];
   const read = async (): Promise<void> => {

@@ -1,7 +1,7 @@
 import type { PutRequest, RequestOp, ResponseOp, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import { NO_END, type KeyInterval } from "./key-namespace.ts";
 
-/** Keys that operations may change. */
+/** A key or a range of keys that an operation may change. */
 export interface ChangedKeys extends KeyInterval {
   /** The put that changes the key, or undefined for a delete. */
   readonly put: PutRequest | undefined;

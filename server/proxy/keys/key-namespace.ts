@@ -98,7 +98,8 @@ export class KeyNamespace {
   }
 
   /**
-   * Adds the prefix, and rejects an empty key. The cluster could not reject it, because a prefixed key is never empty.
+   * Adds the prefix, and rejects an empty key. The proxy must make this check itself, because the cluster sees only the
+   * prefixed key, which is never empty.
    */
   #prefixNonEmpty(interval: KeyInterval): KeyInterval {
     if (interval.key.length === 0) throw new DomainError("empty-key");

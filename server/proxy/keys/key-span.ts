@@ -17,12 +17,12 @@ export function spanOf({ key, rangeEnd }: KeyInterval): KeySpan {
   return { from, to: isOpenEnded(rangeEnd) ? undefined : byteString(rangeEnd) };
 }
 
-/** Whether two spans have a key in common. */
+/** Checks whether two spans have a key in common. */
 export function spansOverlap(a: KeySpan, b: KeySpan): boolean {
   return (b.to === undefined || a.from < b.to) && (a.to === undefined || b.from < a.to);
 }
 
-/** Whether a key lies within a span. */
+/** Checks whether a key lies within a span. */
 export function spanContains({ from, to }: KeySpan, key: ByteString): boolean {
   return from <= key && (to === undefined || key < to);
 }

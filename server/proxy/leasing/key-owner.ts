@@ -21,7 +21,13 @@ export interface KeyOwnerDependencies {
   readonly leaseId: () => bigint | undefined;
 }
 
-/** Acquires and releases keys. This is the owner's side of the leasing protocol. */
+/**
+ * Acquires and releases keys. This is the owner's side of etcd's leasing protocol, in which a proxy may serve the keys
+ * that it owns from its cache.
+ *
+ * The proxy acquires a key by creating a leasing key, which records the owner. Another proxy that needs to write the
+ * key first writes a revoke request into that leasing key.
+ */
 export class KeyOwner {
   readonly #dependencies: KeyOwnerDependencies;
 

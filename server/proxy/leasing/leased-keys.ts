@@ -5,17 +5,18 @@ import { spanContains, spanOf, type KeySpan } from "../keys/key-span.ts";
 import { OwnedKey } from "./owned-key.ts";
 
 /**
- * The most keys that a proxy owns. Each adds a leasing key to the cluster, and all of those are attached to one lease.
+ * The maximum number of keys that a proxy owns. Each owned key adds a leasing key to the cluster, which records the
+ * owner. All of a proxy's leasing keys are attached to one lease.
  */
 const MAX_OWNED_KEYS = 8192;
 /** A key that has not been read for this long may be released to make space for another. */
 const IDLE_MS = 60_000;
 /**
- * After a revoke request, a key is not acquired again for this long, so that the other proxy can write (etcd's
- * revokeBackoff).
+ * How long a postponed key is not acquired. A key is postponed after a failed acquisition, and after another proxy has
+ * requested its release, so that the other proxy can write (etcd's revokeBackoff).
  */
 const POSTPONE_MS = 2000;
-/** The most keys whose acquisition is postponed. The oldest entry is evicted first. */
+/** The maximum number of keys whose acquisition is postponed. The oldest entry is evicted first. */
 const MAX_POSTPONED_KEYS = 8192;
 
 /** An attempt to acquire a key. The caller must always call `finish`. */
@@ -32,13 +33,13 @@ interface PendingAcquisition {
 }
 
 /**
- * Tracks the keys that the proxy owns, is acquiring or is releasing. It does no I/O: its callers report what happens in
- * the cluster.
+ * Tracks the keys that the proxy owns, is acquiring or is releasing. In etcd's leasing protocol, a proxy may serve the
+ * keys that it owns from its cache. This class does no I/O: its callers report what happens in the cluster.
  */
 export class LeasedKeys {
   readonly #nowMs: () => number;
   readonly #maxOwned: number;
-  /** Ordered from least to most recently read. */
+  /** The owned keys, ordered from least to most recently read. */
   readonly #owned = new Map<ByteString, OwnedKey>();
   readonly #acquiring = new Map<ByteString, PendingAcquisition>();
   readonly #releasing = new Map<ByteString, number>();
@@ -97,7 +98,9 @@ export class LeasedKeys {
     return true;
   }
 
-  /** Returns a promise for the end of the key's current acquisition, if there is one. */
+  /**
+   * Returns a promise that resolves when the key's current acquisition finishes, or undefined if none is in progress.
+   */
   pendingAcquisition(key: Uint8Array): Promise<void> | undefined {
     return this.#acquiring.get(byteString(key))?.finished.promise;
   }
@@ -119,8 +122,8 @@ export class LeasedKeys {
   }
 
   /**
-   * Ends any ownership of a key whose leasing key was created at or before `upTo`. This includes an acquisition whose
-   * response has not arrived yet.
+   * Ends the ownership of a key if its leasing key was created at or before `upToRevision`. This also applies to an
+   * acquisition whose response has not arrived yet.
    */
   endOwnership(key: Uint8Array, upToRevision: bigint): void {
     const id = byteString(key);
@@ -166,7 +169,7 @@ export class LeasedKeys {
     return { finish: () => void this.#blockedSpans.delete(spans) };
   }
 
-  /** Drops all ownership. Called when the session lease is lost. */
+  /** Drops all ownership. It is called when the leasing session ends. */
   forgetAll(): void {
     this.#owned.clear();
     this.#acquiring.clear();

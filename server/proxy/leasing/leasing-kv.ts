@@ -48,9 +48,10 @@ export interface LeasingKv {
 /**
  * Wraps the cluster's KV with the protocol of etcd's leasing package (--experimental-leasing-prefix).
  *
- * Reading a single key makes this proxy its owner. The proxy then serves reads of that key locally, with the result
- * that the cluster would return. It does the same for transactions whose chosen branch holds only such reads. Ownership
- * lasts until a writer with the same prefix requests the key's release.
+ * On a linearizable read of a single key, this proxy tries to become the key's owner. It then serves reads of that key
+ * locally, with the result that the cluster would return. It does the same for a transaction if the deciding compares
+ * and the chosen branch only read owned keys. The proxy releases a key when a writer with the same prefix requests it.
+ * Ownership also ends if, for example, the key is evicted or the proxy's session is lost.
  *
  * Requests with a token always go to the cluster, because only the cluster can check the user's permissions.
  */
@@ -116,8 +117,8 @@ function createTxnHandler(kv: UpstreamKv, lookUpOwned: OwnedKeyLookup, latest: L
 }
 
 /**
- * Routes writes through the leasing protocol. Read-only transactions go directly to the cluster. So do writes with an
- * empty key, which the cluster rejects.
+ * Routes writes through the leasing protocol. Read-only transactions go directly to the cluster. Writes with an empty
+ * key also go directly to the cluster, which rejects them.
  */
 function withLeasingWrites(kv: UpstreamKv, writes: LeasingWrites): UpstreamKv {
   const runOperation = async (request: RequestOp["request"], origin: Origin) => {
@@ -163,8 +164,8 @@ function hasCredentials(origin: Origin): boolean {
 }
 
 /**
- * Tracks the header with the highest revision seen. No other writer has changed an owned key since it was read, so its
- * cached state is also valid at that revision.
+ * Tracks the response header with the highest revision so far. No other writer has changed an owned key since it was
+ * read, so the key's cached state is also valid at that revision.
  */
 class LatestHeader {
   header: ResponseHeader | undefined;

@@ -9,7 +9,7 @@ const OPEN_END = Uint8Array.of(0);
  * key. The layout is that of etcd's leasing package, so that etcd's proxies and ours respect each other's ownership.
  */
 export class LeasingLayout {
-  /** All leasing keys. */
+  /** The interval that contains all leasing keys. */
   readonly allLeasingKeys: KeyInterval;
   readonly #namespace: KeyNamespace;
 
@@ -28,8 +28,9 @@ export class LeasingLayout {
   }
 
   /**
-   * Returns the leasing keys that a write to `keys` affects. These are the keys' own leasing keys, and any leasing keys
-   * inside the range itself, which would otherwise be deleted without a revoke request.
+   * Returns the intervals of leasing keys that a write to `keys` affects. The first holds the leasing keys that belong
+   * to `keys`. If the written range itself overlaps the leasing keys, a second interval holds that overlap. The write
+   * would otherwise delete those leasing keys without requesting that their owners release them.
    */
   affectedLeasingKeys(keys: KeyInterval): readonly KeyInterval[] {
     const overlap = this.#overlapWithLeasingKeys(keys);

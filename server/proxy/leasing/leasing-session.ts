@@ -9,7 +9,10 @@ import type { SessionLeases } from "../upstream/session-leases.ts";
 import { watchFrom } from "../watch/watch-from.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** The TTL of the lease that all of a proxy's leasing keys are attached to. etcd's sessions use the same value. */
+/**
+ * The TTL of the lease that all of a proxy's leasing keys are attached to. A leasing key records that the proxy owns a
+ * key and may serve it from its cache. etcd's sessions use the same TTL.
+ */
 const TTL_SECONDS = 60;
 /**
  * The proxy treats the lease as expired this much earlier than the cluster would, because clocks run at different
@@ -25,7 +28,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 export interface LeasingSessionOptions {
   readonly leases: SessionLeases;
   readonly openWatch: OpenWatch;
-  /** All leasing keys. */
+  /** The interval that contains all leasing keys. */
   readonly keys: KeyInterval;
   /** Rejects if the cluster does not allow unauthenticated reads. */
   readonly checkReadAccess: () => Promise<unknown>;
@@ -44,9 +47,11 @@ interface Session {
 }
 
 /**
- * Maintains the lease that shows that a proxy is alive, and the watch through which it receives revoke requests. If
- * either is lost, the proxy loses all its keys and starts a new session. The lease counts as lost as soon as it may
- * have expired, even without confirmation from the cluster.
+ * Maintains a proxy's session, which consists of a lease and a watch. The lease shows that the proxy is alive. The
+ * watch delivers revoke requests, with which other proxies request the release of a key.
+ *
+ * If the lease or the watch is lost, the proxy loses all its keys and starts a new session. The lease counts as lost as
+ * soon as it may have expired, even without confirmation from the cluster.
  */
 export class LeasingSession {
   readonly #options: LeasingSessionOptions;
@@ -111,7 +116,7 @@ export class LeasingSession {
       this.#session = undefined;
       watch.close();
       onEnd();
-      // Revoke the lease so that other proxies need not wait for it to expire. If this fails, they wait.
+      // Revoke the lease so that other proxies need not wait for it to expire. A failure only delays them.
       await Promise.race([leases.revoke(leaseId).catch(() => undefined), timing.sleep(RETRY_PAUSE_MS)]);
     }
   }

@@ -13,7 +13,8 @@ import {
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 
 /**
- * The value that a writer puts into a leasing key to request that its owner release the key (etcd's leasing package).
+ * The value of a revoke request, as in etcd's leasing package. A leasing key records which proxy owns a key and may
+ * cache it. A writer puts this value into the leasing key to request that the owner release the key.
  */
 const REVOKE = new TextEncoder().encode("REVOKE");
 
@@ -32,8 +33,8 @@ export function compareCreateRevision(key: Uint8Array, createRevision: bigint): 
 }
 
 /**
- * Builds a compare that holds if none of the keys has a lease. Every leasing key has a lease, so an unrelated key in
- * the interval without one does not indicate ownership.
+ * Builds a compare that holds if no key in the interval has a lease. Every leasing key has a lease, so a key without a
+ * lease is unrelated and does not indicate ownership.
  */
 export function compareNoLease({ key, rangeEnd }: KeyInterval): Compare {
   const targetUnion = { case: "lease" as const, value: 0n };
@@ -42,8 +43,8 @@ export function compareNoLease({ key, rangeEnd }: KeyInterval): Compare {
 
 /**
  * Builds a transaction that reads a key and acquires it if it has no owner. A key with a lease is never acquired,
- * because its expiry would delete it without a revoke request. If the acquisition fails, the transaction also reads the
- * leasing key.
+ * because the lease's expiry would delete the key without a revoke request. If the acquisition fails, the transaction
+ * also reads the leasing key.
  */
 export function acquireTxn(key: Uint8Array, leasingKey: Uint8Array, lease: bigint): TxnRequest {
   const read = { request: { case: "requestRange" as const, value: { key } } };

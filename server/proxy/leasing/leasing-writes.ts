@@ -13,9 +13,12 @@ import type { OwnedKey } from "./owned-key.ts";
 import type { Origin } from "../upstream/upstream.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** The most attempts at a write. An attempt can fail again because other proxies reacquire the keys in between. */
+/**
+ * The maximum number of attempts at a write. A retry can fail too, because other proxies may reacquire the keys between
+ * attempts.
+ */
 const MAX_ATTEMPTS = 100;
-/** The most of this proxy's own keys that are released concurrently for one write. */
+/** The maximum number of this proxy's own keys that are released concurrently for one write. */
 const MAX_CONCURRENT_RELEASES = 32;
 
 /** The dependencies of `LeasingWrites`. */
@@ -29,11 +32,11 @@ interface WriteScope {
   /** Single keys. If this proxy owns one of them, it keeps that ownership. */
   readonly retainedKeys: readonly Uint8Array[];
   /**
-   * Keys that no proxy may own, including this one: ranges, and keys that get a lease, whose expiry would delete them
-   * without a revoke request.
+   * The keys that no proxy may own during the write, not even this proxy. These are ranges, and keys that the write
+   * attaches to a lease. That lease's expiry would delete the key without notifying its owner first.
    */
   readonly unownedIntervals: readonly KeyInterval[];
-  /** The leasing keys for both groups. */
+  /** The intervals of the leasing keys for `retainedKeys` and `unownedIntervals`. */
   readonly leasingIntervals: readonly KeyInterval[];
 }
 
@@ -44,7 +47,10 @@ interface OwnedKeyWrite {
   readonly end: (changes: readonly KeyChange[]) => void;
 }
 
-/** Writes keys once no other proxy owns them. This is the writer's side of the leasing protocol. */
+/**
+ * Writes keys once no other proxy owns them. This is the writer's side of etcd's leasing protocol, in which a proxy may
+ * serve the keys that it owns from its cache. Each owned key has a leasing key in the cluster, which records its owner.
+ */
 export class LeasingWrites {
   readonly #dependencies: LeasingWritesDependencies;
 
@@ -52,7 +58,10 @@ export class LeasingWrites {
     this.#dependencies = dependencies;
   }
 
-  /** Runs the operations as the success branch of a guarded transaction. */
+  /**
+   * Runs the operations in a transaction whose compares check that no other proxy owns the keys. After a conflict, it
+   * makes the owners release the keys and retries.
+   */
   async write(operations: readonly RequestOp[], origin: Origin): Promise<TxnResponse> {
     const call = trackCancellation(origin);
     const scope = this.#writeScope(changedKeys(operations));

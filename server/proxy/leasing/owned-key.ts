@@ -3,14 +3,14 @@ import { KeyValueSchema, type KeyValue } from "../../proto/gen/kv_pb.js";
 import type { KeyChange } from "../keys/changed-keys.ts";
 
 /**
- * The most writes to a key that may be in flight, or completed but not yet applied locally, before another write must
- * wait.
+ * The maximum number of unsettled writes to a key. Further writes must wait. A write is unsettled while it is in
+ * flight, and afterward until its change has been applied to the cached state.
  */
 const MAX_UNSETTLED_WRITES = 128;
 
 /** A key that this proxy owns. No other writer changes it, so its cached state is current. */
 export class OwnedKey {
-  /** The create revision of its leasing key. */
+  /** The create revision of the leasing key, which records in the cluster that this proxy owns the key. */
   readonly revision: bigint;
   /** When the key was last read. */
   readAtMs: number;
@@ -26,8 +26,8 @@ export class OwnedKey {
   }
 
   /**
-   * Whether the cached state is valid. While this proxy's writes are in flight, it cannot tell which of them have been
-   * applied.
+   * Whether the cached state is valid. While writes are in flight, the proxy cannot determine which of them the cluster
+   * has applied.
    */
   get isSettled(): boolean {
     return this.#writesInFlight === 0;
@@ -38,7 +38,7 @@ export class OwnedKey {
     return this.#kv;
   }
 
-  /** If too many writes are unsettled, a promise that resolves once they have settled. */
+  /** A promise that resolves once the writes have settled, or undefined if another write may start immediately. */
   get backpressure(): Promise<void> | undefined {
     return this.#writesInFlight + this.#unsettled.length >= MAX_UNSETTLED_WRITES ? this.#settled.promise : undefined;
   }

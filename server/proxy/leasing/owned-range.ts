@@ -13,8 +13,8 @@ import { isWithinRevisionBounds } from "../../proto/revision-bounds.ts";
 const NO_VALUE = new Uint8Array();
 
 /**
- * Checks whether a read can be served from a key's current state: it is a valid read of one key at the current
- * revision.
+ * Checks whether a request is a valid read of one key at the current revision. Only such a read can be served from the
+ * key's cached state.
  */
 export function isSingleKeyRead(request: RangeRequest): boolean {
   const { key, rangeEnd, revision } = request;

@@ -14,16 +14,24 @@ import { changedKeys } from "../keys/changed-keys.ts";
 import type { OwnedKey } from "./owned-key.ts";
 import { hasValidSort, isSingleKeyRead, singleKeyResponse } from "./owned-range.ts";
 
-/** etcd's default for --max-txn-ops. Longer lists are left to the cluster, which enforces its actual limit. */
+/**
+ * etcd's default for --max-txn-ops. A transaction with more compares, or with more operations in a branch, is sent to
+ * the cluster, which enforces its actual limit.
+ */
 const MAX_TXN_OPS = 128;
 
-/** Returns an owned key whose current state is certain, or undefined if it must be read from the cluster. */
+/**
+ * Returns the cached state of a key that this proxy owns under etcd's leasing protocol. Returns undefined if the proxy
+ * does not own the key or its current state is uncertain, so that it must be read from the cluster.
+ */
 export type OwnedKeyLookup = (key: Uint8Array) => OwnedKey | undefined;
 
 /**
- * Evaluates a transaction locally and returns the response that the cluster would return. This requires that the chosen
- * branch only reads, and that the proxy owns the keys of that branch and of the deciding compares. Returns undefined if
- * the transaction must go to the cluster. All keys are read synchronously, so the response is a consistent snapshot.
+ * Evaluates a transaction locally and returns the response that the cluster would return. Returns undefined if the
+ * transaction must go to the cluster.
+ *
+ * The chosen branch must contain only reads of single keys. The proxy must own those keys, and the keys of the compares
+ * that decide the outcome. All keys are read synchronously, so the response is a consistent snapshot.
  */
 export function evaluateTxnLocally(
   request: TxnRequest,
@@ -64,7 +72,8 @@ function comparedKey({ version, createRevision, modRevision, lease, value }: Key
 }
 
 /**
- * Checks that neither branch holds anything that the cluster might reject. Such transactions are left to the cluster.
+ * Checks that the compares and both branches contain nothing that the cluster might reject. A transaction that fails
+ * this check is sent to the cluster.
  */
 function isSimpleTxn({ compare, success, failure }: TxnRequest): boolean {
   const isWithinOpLimit = Math.max(compare.length, success.length, failure.length) <= MAX_TXN_OPS;

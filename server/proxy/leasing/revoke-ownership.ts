@@ -8,10 +8,13 @@ import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 import { watchFrom } from "../watch/watch-from.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** The most revoke requests that are sent concurrently for one interval of a write. */
+/** The maximum number of revoke requests that are sent concurrently for one interval of a write. */
 const MAX_CONCURRENT_REVOKES = 32;
 
-/** The leasing keys of other proxies that were found in an interval at a revision. */
+/**
+ * The leasing keys of other proxies that a read of `interval` found at `revision`. A leasing key records that a proxy
+ * owns a key and may serve it from its cache.
+ */
 export interface OtherProxiesKeys {
   readonly interval: KeyInterval;
   readonly leasingKeys: readonly KeyValue[];
@@ -19,8 +22,9 @@ export interface OtherProxiesKeys {
 }
 
 /**
- * Requests that the owners release these keys, and waits until they have. If an owner does not respond, this takes
- * until its lease expires. Other proxies may acquire the keys again afterwards.
+ * Requests that the owners release these keys, and waits until they have done so. If an owner does not respond, the
+ * wait lasts until its lease expires. A compaction can end the wait early, and other proxies may acquire the keys
+ * again, so the caller must check the ownership again.
  */
 export async function revokeOwnership(
   otherProxiesKeys: OtherProxiesKeys,

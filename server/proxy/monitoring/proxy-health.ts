@@ -5,10 +5,10 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import { after } from "../../timers/after.ts";
 import type { Origin, Upstream } from "../upstream/upstream.ts";
 
-/** How long a read and a watch may take. */
+/** The timeouts of the health check's read and watch. */
 const READ_TIMEOUT_MS = 1000;
 const WATCH_TIMEOUT_MS = 3000;
-/** The key that is read. It need not exist. */
+/** The key that the health checks read and watch. It need not exist. */
 const PROBE_KEY = Uint8Array.of(0x61);
 
 /** A health result in etcd's JSON format. */
@@ -53,7 +53,7 @@ export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
 
 const HEALTHY: Health = { health: "true", reason: "" };
 
-/** Returns an origin that cancels its call after a timeout, and a function that stops the timer. */
+/** Returns a call context (`Origin`) that cancels its call after a timeout, and a function that stops the timer. */
 function originWithTimeout(timeoutMs: number): readonly [Origin, () => void] {
   const timedOut = Promise.withResolvers<void>();
   const timer = after(timeoutMs, timedOut.resolve);

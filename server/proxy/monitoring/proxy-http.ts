@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Logger } from "../../ports/logger.ts";
 import type { Health } from "./proxy-health.ts";
 
-/** A Prometheus text and its content type. */
+/** Metrics in the Prometheus text format, and their content type. */
 export interface MetricsText {
   readonly contentType: string;
   readonly text: string;
@@ -14,9 +14,9 @@ export interface ProxyHttpSources {
   readonly health: () => Promise<Health>;
   /** Checks the health of the proxy itself. */
   readonly proxyHealth: () => Promise<Health>;
-  /** The metrics of a member of the cluster. */
+  /** Returns the metrics of a member of the cluster. */
   readonly memberMetrics: () => Promise<MetricsText>;
-  /** The metrics of the proxy. */
+  /** Returns the metrics of the proxy. */
   readonly proxyMetrics: () => Promise<MetricsText>;
   readonly logger: Logger;
 }

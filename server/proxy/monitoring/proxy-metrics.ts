@@ -2,7 +2,10 @@ import type { Metrics } from "../../ports/metrics.ts";
 import type { CacheCounts } from "../services/kv-proxy.ts";
 import type { WatchRanges } from "../watch/watch-ranges.ts";
 
-/** Registers the metrics for caching and watch coalescing, with etcd's names and metric types. */
+/**
+ * Registers the metrics for caching and watch coalescing. The names and metric types are etcd's, which is why some
+ * gauges end in `_total`. Coalescing means that several watchers share one watch on the cluster.
+ */
 export function registerProxyMetrics(metrics: Metrics, cache: CacheCounts, watches: WatchRanges): void {
   metrics.gaugeFunc("etcd_grpc_proxy_cache_hits_total", "Total number of cache hits", () => cache.hits);
   metrics.gaugeFunc("etcd_grpc_proxy_cache_misses_total", "Total number of cache misses", () => cache.misses);

@@ -14,8 +14,8 @@ export interface ClusterProxyOptions {
 }
 
 /**
- * Creates the proxy's Cluster service. Membership changes are forwarded. The member list names the proxies, so that
- * clients keep using them.
+ * Creates the proxy's Cluster service. Membership changes are forwarded. If `self` is set, the member list contains the
+ * proxies instead of the members, so that clients keep using the proxies.
  */
 export function clusterProxy({ upstream, self, proxies }: ClusterProxyOptions): Implementation<typeof Cluster> {
   const { memberAdd, memberRemove, memberUpdate, memberList, memberPromote } = Cluster.method;

@@ -95,7 +95,10 @@ function countCacheLookup<T>(get: () => T | undefined, counts: CacheCounts): T |
   }
 }
 
-/** Invalidates the keys both before and after a write, because a read in between may have returned the old state. */
+/**
+ * Runs a write, and invalidates its keys both before and after it. A read during the write may have returned the old
+ * state.
+ */
 async function withInvalidation<T>(
   cache: RangeCache,
   changed: readonly KeyInterval[],

@@ -5,7 +5,7 @@ import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { LeaseRenewals } from "../upstream/lease-renewals.ts";
 import type { Upstream } from "../upstream/upstream.ts";
 
-/** The most renewals of one client stream that may be in flight at once. */
+/** The maximum number of lease renewals in flight for one client stream. */
 const MAX_OUTSTANDING_RENEWALS = 1000;
 
 /** The dependencies of the proxy's Lease service. */
@@ -54,7 +54,7 @@ export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependenci
 
 /**
  * Renews the leases that the client requests, concurrently. Returns when the client has stopped sending and all
- * renewals have a response.
+ * renewals have a response, or when the call is canceled. Throws if a renewal fails.
  */
 async function keepAlive(
   call: StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,

@@ -5,7 +5,9 @@ import { RangeRequestSchema, type RangeRequest, type RangeResponse } from "../..
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { spanOf, spansOverlap, type KeySpan } from "../keys/key-span.ts";
 
-/** The most responses that are cached (etcd's DefaultMaxEntries). The least recently used one is evicted first. */
+/**
+ * The maximum number of cached responses (etcd's DefaultMaxEntries). The least recently used response is evicted first.
+ */
 const MAX_ENTRIES = 2048;
 
 interface Entry extends KeySpan {
@@ -44,7 +46,7 @@ export class RangeCache {
   }
 
   /**
-   * Returns the cached response, or undefined on a miss. Throws the fault `compacted` for a compacted revision, as the
+   * Returns the cached response, or undefined on a miss. Throws a `compacted` error for a compacted revision, as the
    * cluster would.
    */
   get(request: RangeRequest, caller: string): RangeResponse | undefined {
@@ -103,7 +105,10 @@ export class RangeCache {
   }
 }
 
-/** Ignores the `serializable` flag, so that the response to a linearizable read can also serve a serializable one. */
+/**
+ * Returns the cache key for a request and its caller. The key ignores the `serializable` flag, so that the response to
+ * a linearizable read can also serve a serializable read.
+ */
 function cacheKey(request: RangeRequest, caller: string): string {
   return `${caller}\n${byteString(toBinary(RangeRequestSchema, { ...request, serializable: true }))}`;
 }

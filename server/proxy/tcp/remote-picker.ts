@@ -9,14 +9,15 @@ export interface Remote {
   /** Only the active remotes with the lowest priority value are used. */
   readonly priority: number;
   /**
-   * The remote's share among those of the same priority. A remote with weight 0 is rarely picked if others have a
-   * weight.
+   * The remote's share of the connections among the remotes of the same priority. A remote with weight 0 is rarely
+   * picked if others have a positive weight.
    */
   readonly weight: number;
 }
 
 /**
- * If some remotes have a weight, one in this many picks goes to a remote without one (RFC 2782: "a very small chance").
+ * If some remotes have a positive weight, a remote with weight 0 is picked with a probability of 1 in this number (RFC
+ * 2782: "a very small chance").
  */
 const UNWEIGHTED_ONE_IN = 100;
 

@@ -25,7 +25,8 @@ export interface SrvDiscoveryOptions {
 }
 
 /**
- * Returns the endpoints of `_etcd-client-ssl._tcp.DOMAIN` and `_etcd-client._tcp.DOMAIN`. Rejects if both lookups fail.
+ * Returns the endpoints of `_etcd-client-ssl._tcp.DOMAIN` and `_etcd-client._tcp.DOMAIN`. Unless `isInsecure` is set,
+ * it omits those that do not present a valid certificate for the domain. Rejects if both lookups fail.
  */
 export async function discoverEndpoints(options: SrvDiscoveryOptions): Promise<readonly DiscoveredEndpoint[]> {
   const { domain, logger, isInsecure } = options;

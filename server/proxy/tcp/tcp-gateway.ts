@@ -15,9 +15,12 @@ export interface TcpGatewayOptions {
   readonly remotes: readonly Remote[];
   /** The interval at which remotes that refused a connection are tried again. */
   readonly retryDelayMs: number;
-  /** Client connections beyond this limit are closed. Each accepted one needs a second connection to a member. */
+  /**
+   * The maximum number of client connections. Further ones are closed. Each accepted connection also needs a connection
+   * to a member.
+   */
   readonly maxConnections: number;
-  /** Confines a bug to the connection in which it occurred. */
+  /** Contains unexpected errors, so that a bug affects only the connection in which it occurred. */
   readonly guard: ClientGuard;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -120,7 +123,7 @@ function dial({ host, port }: Remote): Promise<Socket> {
   });
 }
 
-/** Pipes data in both directions until one socket fails or both have ended. */
+/** Pipes data in both directions. When either socket fails or closes, the other is destroyed. */
 function pipeBothWays(client: Socket, member: Socket): void {
   for (const [from, to] of [
     [client, member],

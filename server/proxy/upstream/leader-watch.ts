@@ -6,8 +6,8 @@ import { after } from "../../timers/after.ts";
 import { originWith, type Origin, type Upstream } from "./upstream.ts";
 
 /**
- * A key that is watched only to detect the loss of the leader, from a revision that is never reached (etcd's
- * grpcproxy/leader).
+ * A key that is watched only to detect the loss of the leader, as in etcd's grpcproxy/leader. The watch starts at a
+ * revision that is never reached.
  */
 const LOST_LEADER_KEY = new TextEncoder().encode("__lostleader");
 const UNREACHABLE_REVISION = 2n ** 63n - 3n;

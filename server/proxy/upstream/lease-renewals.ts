@@ -87,8 +87,8 @@ export class LeaseRenewals {
   }
 
   /**
-   * Retries the pending renewals after a transient stream failure, and rejects them otherwise. Sending a renewal twice
-   * is harmless.
+   * Retries the pending renewals after a transient stream failure. Rejects them after any other failure, or if they are
+   * older than `RENEWAL_TIMEOUT_MS`. Sending a renewal twice is harmless.
    */
   async #retryPending(failure: unknown): Promise<void> {
     const isTransient = failure instanceof RpcError && failure.code === Code.UNAVAILABLE;

@@ -4,7 +4,7 @@ import { Code, RpcError } from "../../rpc/status.ts";
 const MAX_RETRIES_PER_ENDPOINT = 5;
 
 /**
- * Keeps the revisions of responses from decreasing, whichever member serves them
+ * Keeps the revisions of read responses from decreasing, regardless of which member serves them
  * (--experimental-serializable-ordering). A stale response is discarded, and the read is retried on the next member.
  */
 export class RevisionOrder {
@@ -18,7 +18,8 @@ export class RevisionOrder {
   async read<Response extends { readonly header?: { readonly revision: bigint } | undefined }>(
     send: () => Promise<Response>,
   ): Promise<Response> {
-    // Concurrent reads may raise the revision while this one is in flight, so compare with its value at the start.
+    // Concurrent reads may raise the highest revision while this read is in flight, so use the value from when it
+    // started.
     const minRevision = this.#highestRevision;
     for (let attempt = 0; attempt <= MAX_RETRIES_PER_ENDPOINT * this.#endpointCount(); attempt++) {
       const response = await send();

@@ -22,7 +22,7 @@ export interface ChannelSettings {
   readonly tls: UpstreamTls | undefined;
   readonly maxSendBytes?: number;
   readonly maxReceiveBytes?: number;
-  /** Keepalive pings are disabled if this is 0 or unset. */
+  /** The interval between keepalive pings. Pings are disabled if this is 0 or unset. */
   readonly keepaliveTimeMs?: number;
   readonly keepaliveTimeoutMs?: number;
   readonly pingsWithoutCalls?: boolean;
@@ -37,8 +37,8 @@ export class UpstreamChannel {
   readonly grpc: GrpcClient;
 
   /**
-   * `endpoint` is `host:port` or a URL. A URL's scheme determines whether TLS is used. Without a scheme, the settings
-   * do.
+   * `endpoint` is `host:port` or a URL. A URL's scheme determines whether TLS is used. Without a scheme, TLS is used if
+   * `settings.tls` is set.
    */
   constructor(endpoint: string, settings: ChannelSettings) {
     this.endpoint = endpoint;
@@ -75,7 +75,7 @@ export class UpstreamChannel {
   }
 }
 
-/** Whether the connection to an endpoint is encrypted, as etcd's client decides it. */
+/** Checks whether the connection to an endpoint uses TLS, by the same rules as etcd's client. */
 export function isEncrypted(endpoint: string, tls: UpstreamTls | undefined): boolean {
   const [, scheme] = /^([a-z]+):/.exec(endpoint) ?? [];
   if (scheme === "https" || scheme === "unixs") return true;

@@ -16,7 +16,10 @@ import type { KeyNamespace } from "../keys/key-namespace.ts";
 import type { RevisionOrder } from "./revision-order.ts";
 import type { Origin, Upstream } from "./upstream.ts";
 
-/** The cluster's KV API, with keys as the proxy's clients see them. */
+/**
+ * The cluster's KV API, with keys as the proxy's clients see them. `origin` is the client call on whose behalf a
+ * request is sent.
+ */
 export interface UpstreamKv {
   range(request: RangeRequest, origin: Origin): Promise<RangeResponse>;
   put(request: PutRequest, origin: Origin): Promise<PutResponse>;
@@ -60,7 +63,10 @@ export function upstreamKv(
   };
 }
 
-/** Only read-only transactions may be retried. One that writes must not be sent twice. */
+/**
+ * Checks whether a transaction is read-only and may therefore be retried. A transaction that writes must not be sent
+ * twice.
+ */
 function isReadOnly(request: TxnRequest): boolean {
   return changedByTxn(request).length === 0;
 }

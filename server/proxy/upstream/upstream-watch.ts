@@ -13,8 +13,10 @@ const RESUME_PAUSE_MS = 100;
 
 /**
  * Returns a function that opens watches on the cluster. If its member fails, a watch resumes on another member from
- * where it stopped. A watch that requires a leader also leaves a member that has none, because it would receive no
- * events there.
+ * where it stopped.
+ *
+ * If `requirement` is "a leader", a watch also moves away from a member that has no leader, because it would receive no
+ * events there. With "no leader", the watch does not require a leader.
  */
 export function upstreamWatches(
   upstream: Upstream,

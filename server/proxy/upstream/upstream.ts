@@ -25,7 +25,7 @@ export interface UpstreamStream<Request, Response> extends UpstreamResponses<Res
   send(request: Request): void;
 }
 
-/** One method of a generated service: `KV.method.range`. */
+/** One method of a generated service, such as `KV.method.range`. */
 export type Method<Kind extends DescMethod["methodKind"], I extends DescMessage, O extends DescMessage> = DescMethod & {
   readonly methodKind: Kind;
   readonly input: I;
@@ -34,7 +34,7 @@ export type Method<Kind extends DescMethod["methodKind"], I extends DescMessage,
 
 /** The metadata that is forwarded to the cluster: the caller's credentials, and whether it requires a leader. */
 const FORWARDED_METADATA = ["token", "authorization", "hasleader"] as const;
-/** The same limit as in etcd's client. */
+/** The maximum number of attempts at a unary call. etcd's client has the same limit. */
 const MAX_ATTEMPTS = 100;
 /** The delay after each round of attempts on all endpoints (etcd's backoffWaitBetween). */
 const ROUND_PAUSE_MS = 25;
@@ -46,8 +46,8 @@ const CONNECT_POLL_MS = 20;
 export const NO_ORIGIN: Origin = { metadata: () => undefined, onCancelled: () => undefined };
 
 /**
- * Creates an origin with the given metadata that is never canceled. Use it for upstream calls that outlive a client's
- * call or are shared by several.
+ * Creates an origin that has the given metadata and is never canceled. Use it for an upstream call that outlives a
+ * client's call, or that several clients share.
  */
 export function originWith(metadata: Readonly<Record<string, string | undefined>>): Origin {
   return { metadata: (key) => metadata[key], onCancelled: () => undefined };
@@ -80,8 +80,8 @@ export class Upstream {
   }
 
   /**
-   * Makes a unary call with retries. A read is retried on each endpoint in turn. A write is retried only if it was
-   * never sent.
+   * Makes a unary call with retries. A read is retried on each endpoint in turn. A write is retried only if it cannot
+   * have taken effect: it was never sent, or a learner rejected it.
    */
   async unary<I extends DescMessage, O extends DescMessage>(
     method: Method<"unary", I, O>,
@@ -97,7 +97,7 @@ export class Upstream {
       } catch (error) {
         if (!(error instanceof RpcError) || attempt >= MAX_ATTEMPTS || cancellation.isCancelled) throw error;
         const hasTriedAllEndpoints = attempt >= this.#channels.length;
-        // An expired deadline is the caller's or the cluster's own, so there is no time left to retry.
+        // The deadline that expired was set by the caller or by the cluster, so there is no time left to retry.
         if (error.code === Code.DEADLINE_EXCEEDED || !mayRetry(codec.path, error, hasTriedAllEndpoints)) throw error;
         if (attempt % this.#channels.length === 0) await pause(ROUND_PAUSE_MS);
       }
@@ -145,8 +145,8 @@ export class Upstream {
   }
 
   /**
-   * Picks the next channel. With several endpoints, it first waits briefly for one to connect, because an unconnected
-   * one may never respond.
+   * Picks the next channel. With several endpoints, it first waits briefly until any of them is connected, because an
+   * unconnected endpoint may never respond.
    */
   async #pickChannel(): Promise<UpstreamChannel> {
     const deadline = performance.now() + CONNECT_TIMEOUT_MS;

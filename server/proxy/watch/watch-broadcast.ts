@@ -30,8 +30,8 @@ export class WatchBroadcast {
   }
 
   /**
-   * The next revision that the watch will deliver. For a watch without a start revision, this is FROM_NOW_ON until its
-   * first response.
+   * The next revision that the watch will deliver. For a watch without a start revision, this is the placeholder
+   * `FROM_NOW_ON` until its first response.
    */
   get nextRevision(): bigint {
     return this.#nextRevision;
@@ -49,7 +49,10 @@ export class WatchBroadcast {
     for (const receiver of this.receivers) receiver.receive(response);
   }
 
-  /** Adds a watcher, unless it needs events that the broadcast has already passed. Returns whether it was added. */
+  /**
+   * Adds a watcher, unless the watcher may need events from before the broadcast's next revision. Returns whether it
+   * was added.
+   */
   admit(receiver: WatchReceiver, createdResponse: (header: ResponseHeader | undefined) => WatchResponse): boolean {
     const { nextRevision } = receiver;
     // A broadcast that starts at the current revision may miss events for a watcher with an explicit start revision.
@@ -64,8 +67,9 @@ export class WatchBroadcast {
   }
 
   /**
-   * Takes over the receivers of another broadcast, but only one at the same revision. If they joined a broadcast that
-   * is still reading history, they would have to wait, and a compaction could cancel them.
+   * Moves the receivers of another broadcast to this one, and returns whether it did. This broadcast must have received
+   * a response, and both must be at the same revision. Receivers that joined a broadcast that is still reading history
+   * would have to wait, and a compaction could cancel them.
    */
   absorb(other: WatchBroadcast): boolean {
     if (!this.hasReceivedResponse || other.nextRevision !== this.#nextRevision) return false;

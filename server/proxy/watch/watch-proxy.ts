@@ -23,11 +23,14 @@ import type { WatchRanges } from "./watch-ranges.ts";
 import { WatchReceiver } from "./watch-receiver.ts";
 
 /**
- * The most responses that are queued for a client that does not read. Beyond this, its stream is closed, and the client
- * resumes from its last revision.
+ * The maximum number of responses that are queued for a client that is not reading them. Beyond this limit, the proxy
+ * closes the stream, and the client resumes from its last revision.
  */
 const MAX_QUEUED_RESPONSES = 8192;
-/** The corresponding limit on the size of the upstream messages that the queued events reference. */
+/**
+ * The corresponding limit in bytes. A queued event keeps its whole upstream message in memory, so the size of that
+ * message counts toward the limit.
+ */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /** The watch ID in responses that belong to no watcher. */
 const NO_WATCH_ID = -1n;
@@ -72,7 +75,10 @@ class ProxyWatchStream {
   readonly #endResolvers: PromiseWithResolvers<void>;
   readonly #queue = new Fifo<{ readonly response: WatchResponse; readonly bytes: number }>();
   #queuedBytes = 0;
-  /** Many watchers on a stream may reference the same upstream message, which is counted only once. */
+  /**
+   * The buffers of the upstream messages that have been counted toward `MAX_QUEUED_BYTES`. Many watchers on a stream
+   * may reference the same message, which is counted only once.
+   */
   readonly #countedBuffers = new WeakSet<ArrayBufferLike>();
   #isSending = false;
   #isClosed = false;
@@ -170,8 +176,8 @@ class ProxyWatchStream {
     const keys = key.length === 0 ? { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } : { key, rangeEnd };
     const rangeRequest = create(RangeRequestSchema, { ...keys, serializable: true, countOnly: true, limit: 1n });
     try {
-      // Do not use the stream call as the origin. It may create any number of watches, and each check would leave a
-      // cancellation callback on it.
+      // Do not pass the stream's own call as the call context. A stream may create any number of watches, and each
+      // check would leave a cancellation callback on that call.
       const token = this.#call.metadata("token");
       await this.#dependencies.kv.range(
         rangeRequest,

@@ -7,7 +7,10 @@ import type { KeyInterval } from "../keys/key-namespace.ts";
 import { WatchBroadcast, type WatchSource } from "./watch-broadcast.ts";
 import type { WatchReceiver } from "./watch-receiver.ts";
 
-/** A broadcast with at least this many receivers is not merged into another (etcd's maxCoalesceReceivers). */
+/**
+ * A broadcast is one upstream watch and the watchers (receivers) that share it. A broadcast with at least this many
+ * receivers is not merged into another (etcd's maxCoalesceReceivers).
+ */
 const MAX_COALESCE_RECEIVERS = 5;
 
 /** The receiver of an upstream watch's responses. */
@@ -17,7 +20,7 @@ export interface WatchSink {
   deliver(response: WatchResponse): void;
 }
 
-/** Opens an upstream watch. `token` belongs to the first client that requested it. */
+/** Opens an upstream watch. `token` belongs to the first client that requested the watch. */
 export type OpenWatch = (keys: KeyInterval, token: string | undefined, sink: WatchSink) => WatchSource;
 
 interface Subscription {
@@ -45,7 +48,7 @@ export class WatchRanges {
     return this.#subscriptions.size - upstreamCount;
   }
 
-  /** The number of extra deliveries of shared upstream responses, beyond the first receiver of each. */
+  /** The number of responses that sharing has saved. An upstream response with n receivers adds n - 1. */
   get coalescedEvents(): number {
     return this.#coalescedEventCount;
   }
@@ -90,8 +93,9 @@ export class WatchRanges {
   }
 
   /**
-   * Handles the cluster's cancellation of a watch. Watchers that it does not concern move to another broadcast: those
-   * past the compacted revision or, for other causes, those with a different token.
+   * Handles the cluster's cancellation of a watch. Unaffected watchers move to another broadcast. After a compaction,
+   * these are the watchers that need no compacted revision and are ahead of the broadcast. For any other cause, they
+   * are the watchers whose token differs from the broadcast's.
    */
   #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     const { compactRevision } = response;

@@ -36,7 +36,10 @@ export class WatchReceiver {
     this.#notify = notify;
   }
 
-  /** The first revision that the watcher has not seen, or FROM_NOW_ON until its start revision is known. */
+  /**
+   * The first revision that the watcher has not seen, or the placeholder `FROM_NOW_ON` until its start revision is
+   * known.
+   */
   get nextRevision(): bigint {
     return this.#nextRevision;
   }

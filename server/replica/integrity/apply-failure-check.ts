@@ -7,7 +7,7 @@ import { pause } from "../../ports/pause.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 
-/** How long a peer may take to report its outcome for an entry, and the delay before the peers are polled again. */
+/** How long a peer may take to report its outcome for an entry. */
 const PEER_TIMEOUT_MS = 1000;
 /** The delay before the peers are polled again. */
 const RETRY_MS = 100;
@@ -29,13 +29,13 @@ export interface ApplyFailureCheckOptions {
 }
 
 /**
- * Decides what happens when a bug keeps this member from applying an entry. The member asks the voters for their
- * outcome. If most of them failed too, every member skips the entry and continues. A member that disagrees with the
- * majority exits, so that it does not write or serve state that the others lack.
+ * Decides what happens when this member fails to apply an entry because of a bug. The member requests each voter's
+ * outcome for that entry. If most voters failed too, every member skips the entry and continues. A member that
+ * disagrees with the majority exits, so that it does not write or serve state that the others lack.
  */
 export class ApplyFailureCheck {
   readonly #options: ApplyFailureCheckOptions;
-  /** The entry that failed to apply, and at which this member is blocked. */
+  /** The index of the entry that failed to apply. This member is blocked at that entry. */
   #failingIndex: Index | undefined;
   readonly #disputedIndexes = new Set<Index>();
   #isStopped = false;
@@ -45,8 +45,9 @@ export class ApplyFailureCheck {
   }
 
   /**
-   * Returns this member's outcome for an entry. A peer that requests it has failed to apply the entry. If this member
-   * applied it, one of the two is wrong, so this member also checks its outcome against the majority.
+   * Returns this member's outcome for an entry. A peer requests the outcome when the entry has failed to apply on some
+   * member. If this member applied the entry, the members disagree, so this member also checks its own outcome against
+   * the majority.
    */
   reportOutcome(index: Index): EntryOutcome {
     const { consistentIndex, failedEntries } = this.#options.replica.machine;
@@ -97,8 +98,8 @@ export class ApplyFailureCheck {
   }
 
   /**
-   * Returns the entry's outcome on the majority of voters. A tie counts as applied, because an entry that can be
-   * applied should be.
+   * Polls the voters until a majority has the same outcome for the entry, and returns that outcome. A tie counts as
+   * "applied", because applying an entry is preferable to skipping it.
    */
   async #majorityOutcome(index: Index, localOutcome: EntryOutcome): Promise<EntryOutcome> {
     const { replica, clock } = this.#options;

@@ -1,6 +1,6 @@
 import { NO_NODE, type NodeId } from "../../base/ids.ts";
 
-/** One member's hash over a range that all of them have hashed. */
+/** One member's hash of a range of revisions. The hashes that are compared all cover the same range. */
 export interface MemberHash {
   readonly id: NodeId;
   readonly hash: number;

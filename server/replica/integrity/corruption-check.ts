@@ -46,7 +46,7 @@ export interface CorruptionCheckOptions {
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   readonly #timers: readonly Timer[];
-  /** The newest compaction on which all members agreed. Older ones need no check. */
+  /** The revision of the newest compaction whose hash matched on all members. Older compactions need no check. */
   #agreedRevision = 0;
 
   constructor(options: CorruptionCheckOptions) {
@@ -109,8 +109,8 @@ export class CorruptionCheck {
 
   /**
    * Compares the full data of all members (etcd's PeriodicCheck). The same revisions must have the same hash, and no
-   * follower can be ahead of a leader that has caught up with the log. A round raises at most one alarm, because one is
-   * enough to stop the cluster from serving.
+   * follower can be ahead of a leader that has caught up with the log. A round raises at most one alarm, because a
+   * single alarm already stops the cluster from serving.
    */
   async #compareFullHashes(): Promise<void> {
     const { selfId, hashing, catchUp, logger } = this.#options;
@@ -146,8 +146,9 @@ export class CorruptionCheck {
   }
 
   /**
-   * Compares the hashes of one compaction. A member that is unreachable, or that was interrupted and resumed the
-   * compaction, has no comparable hash, so the result may be inconclusive.
+   * Compares the members' hashes of one compaction. Returns "settled" if all members agree or corruption was found, and
+   * "open" if the result is inconclusive. That happens when a member has no comparable hash, because it is unreachable
+   * or because it resumed the compaction after an interruption.
    */
   async #compareCompaction(local: HashKvResult): Promise<"settled" | "open"> {
     const { selfId } = this.#options;
@@ -166,7 +167,8 @@ export class CorruptionCheck {
 
   async #raiseAlarm(memberID: NodeId, { revision, hash }: HashKvResult): Promise<void> {
     const { leadership, logger, propose } = this.#options;
-    // The responses were compared with this member's data as the leader. A new leader runs its own check.
+    // The comparison assumed that this member is the leader. If leadership has moved, the new leader runs its own
+    // check.
     if (!leadership.isConfirmedLeader) return;
     logger.error(
       "data differs between members; raising the CORRUPT alarm, which blocks key requests. Replace the corrupt " +

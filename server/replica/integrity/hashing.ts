@@ -21,7 +21,7 @@ export interface HashingOptions {
   readonly flusher: StoreFlusher;
   /** Tracks reads in progress. While a read holds a pin, a later compaction does not delete rows. */
   readonly pins: Pins;
-  /** Held while a view of the store is read. */
+  /** Tracks open scans of the store. A hash holds one of these pins while it scans. */
   readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly stats?: NodeStats | undefined;
@@ -44,8 +44,8 @@ export class Hashing {
   /**
    * Computes HashKV at a revision, where 0 means the current one. Faults: compacted, future-revision.
    *
-   * If a compaction to this revision has just begun, it waits for the hash that every member stores for that
-   * compaction. A member that responded slightly earlier would return a different hash.
+   * Every member computes and stores a hash for each compaction. If a compaction to this revision has just begun, this
+   * method waits for that hash. Otherwise the result would depend on timing, and members would return different hashes.
    */
   async hashKv(revision: Revision, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult> {
     const { replica, pins } = this.#options;
@@ -65,8 +65,8 @@ export class Hashing {
   }
 
   /**
-   * Wakes the waiting `hashKv` calls, so that they check again. Call it when a compaction has been hashed, or never
-   * will be.
+   * Wakes the waiting `hashKv` calls, so that they check again. Call it when a compaction's hash has been stored, or
+   * when it is clear that no hash will be stored.
    */
   onCompactionHashed(): void {
     for (const wake of this.#compactionHashWaiters.splice(0)) wake();
@@ -85,8 +85,8 @@ export class Hashing {
   }
 
   /**
-   * Computes HashKV at a point. The caller must prevent its rows from being deleted. Returns undefined if a snapshot
-   * has replaced them. Fault: compacted.
+   * Computes HashKV for the revision and compaction revision in `point`. The caller must prevent the hashed rows from
+   * being deleted. Returns undefined if a snapshot has replaced the store. Fault: compacted.
    */
   async hashAt(point: HashPoint, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;

@@ -69,8 +69,9 @@ export class LeaderTransfer {
   }
 
   /**
-   * Transfers leadership to the voter that has been connected longest, for example before a shutdown. Returns false if
-   * there is no such voter.
+   * Transfers leadership to the voter that has been connected longest, for example before a shutdown. Returns whether
+   * another member has become the leader. Returns false without a transfer if this member is not the leader, or if no
+   * suitable voter is connected.
    */
   async transferAway(timeoutMs: number): Promise<boolean> {
     const { selfId, members, leadership, log } = this.#options;

@@ -22,12 +22,12 @@ import type { Replica } from "../../data-dir/replica.ts";
 /** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;
 /**
- * After a process pause, how often this member checks whether it has received messages from the voters again, and how
- * long it waits for them.
+ * After a process pause, this member waits for new messages from the voters. These are the poll interval and the
+ * timeout of that wait.
  */
 const CONTACT_POLL_MS = 10;
 const MAX_CONTACT_WAIT_MS = 2000;
-/** A learner may be promoted once it has this share of the leader's log (etcd's readyPercentThreshold). */
+/** A learner may be promoted once it has this fraction of the leader's log (etcd's readyPercentThreshold). */
 const LEARNER_READY_FRACTION = 0.9;
 /** How often a change that Raft dropped is proposed again. */
 const RETRY_MS = 100;
@@ -47,15 +47,15 @@ export interface MemberChangesOptions {
    */
   readonly moveLeaderFrom: (id: NodeId) => Promise<void>;
   /**
-   * Whether every member's /version shows that it is Kvorum, and so accepts ConfChangeV2. With `mustAnswer`, an earlier
-   * response does not count.
+   * Checks whether every member's /version shows that it runs Kvorum, and therefore accepts ConfChangeV2 for joint
+   * consensus. With `mustRespond`, a member's earlier response does not count.
    */
   readonly canUseJoint: (mustRespond?: boolean) => Promise<boolean>;
 }
 
 /** A requested membership change. */
 interface ChangeRequest {
-  /** Only a joint change has more than one. */
+  /** The individual changes. Only a joint change has more than one. */
   readonly changes: readonly ConfChangeSingle[];
   readonly context?: Uint8Array;
   readonly requestContext: RequestContext;
@@ -77,7 +77,10 @@ interface Waiter {
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
   readonly #waiters = new Map<bigint, Waiter>();
-  /** The IDs of the changes that complete when the joint configuration that they entered has been left. */
+  /**
+   * The IDs of the changes that have entered a joint configuration. They complete when the cluster leaves that
+   * configuration.
+   */
   readonly #awaitingJointExit = new Set<bigint>();
   #lastChange: Promise<void> = Promise.resolve();
   readonly #selfRemoved = Promise.withResolvers<void>();
@@ -186,7 +189,10 @@ export class MemberChanges {
     });
   }
 
-  /** Call it for every applied configuration change, after Raft has been notified of the change. */
+  /**
+   * Completes the requests that are waiting for a configuration change. Call it for every applied change, after Raft
+   * has been notified of the change.
+   */
   onApplied(outcome: ConfOutcome, change: ConfChange | ConfChangeV2, isJointNow: boolean): void {
     const id = changeId(change);
     if (id !== undefined && outcome.fault !== undefined) this.#reject(id, outcome.fault);
@@ -214,9 +220,9 @@ export class MemberChanges {
   }
 
   /**
-   * Runs changes one at a time, because Raft turns a second change into a no-op while one is in progress. A change is
-   * checked before it is queued, so that an invalid one fails immediately. It is checked again against the membership
-   * at the time that it runs.
+   * Runs changes one at a time, because Raft turns a second change into a no-op while the first is in progress. A
+   * change is checked before it is queued, so that an invalid change fails immediately. It is checked again just before
+   * it is proposed, because the membership may have changed.
    */
   async #runChange(request: ChangeRequest): Promise<void> {
     await request.check();
@@ -229,8 +235,8 @@ export class MemberChanges {
   }
 
   /**
-   * Proposes a change and waits until it is applied. Returns "superseded" if another member's change was applied first,
-   * so that this one had no effect.
+   * Proposes a change and waits until it is applied. Returns "superseded" if a change from another member was applied
+   * first, so that this change had no effect.
    */
   async #propose(request: ChangeRequest): Promise<"done" | "superseded"> {
     const { clock, log, nextId, requestTimeoutMs } = this.#options;
@@ -269,8 +275,8 @@ export class MemberChanges {
       if (clock.monotonicMs() >= deadlineMs) this.#reject(id, "timeout");
       if (!this.#waiters.has(id)) return;
       if (!this.#isJoint()) {
-        // Choosing the type of change can take as long as the timeout for an unresponsive member, so the earlier check
-        // is out of date.
+        // Choosing the type of change polls the other members, which can take a full timeout if one is unresponsive.
+        // The earlier check may then be out of date, so it is repeated.
         const change = await this.#buildConfChange(id, request);
         await request.check();
         if ((await log.proposeConfChange(change)) === "accepted") return;
@@ -283,8 +289,9 @@ export class MemberChanges {
    * Builds the configuration change. Learners are added and removed with a simple change. A change of voters uses joint
    * consensus if all members support it.
    *
-   * The exception is a new voter that may be needed to leave the joint configuration, such as the second of two, or one
-   * added while a member is unresponsive. It uses a simple change, because the new member may be an etcd.
+   * There is one exception. The cluster may need the vote of a new voter to leave the joint configuration, for example
+   * when it grows from one voter to two, or while a member is unresponsive. Such a voter is added with a simple change,
+   * because it may run etcd, which does not support joint consensus.
    */
   async #buildConfChange(id: bigint, { changes, context }: ChangeRequest): Promise<ConfChange | ConfChangeV2> {
     const first = must(changes[0]);
@@ -303,15 +310,18 @@ export class MemberChanges {
     return { ...first, id, context };
   }
 
-  /** Checks whether the configuration is joint. Raft accepts no further change until it has been left. */
+  /**
+   * Checks whether the configuration is joint. Raft accepts no further change until the cluster has left the joint
+   * configuration.
+   */
   #isJoint(): boolean {
     return this.#options.replica.confState.votersOutgoing.length > 0;
   }
 
   /**
-   * Checks whether the voters that have started form a quorum once `added` voters are added. If not, a joint
-   * configuration cannot be left until more members start. etcd responds in that state and then waits for them, and
-   * Kvorum does the same.
+   * Checks whether the voters that have started form a quorum once `added` voters are added. A member has started once
+   * it has published its name. Without such a quorum, the cluster cannot leave a joint configuration until more members
+   * start. In that state, etcd responds to the request without waiting for those members, and Kvorum does the same.
    */
   #hasStartedQuorum(added: number): boolean {
     const voters = this.#voters();
@@ -365,8 +375,8 @@ export class MemberChanges {
 
   /**
    * Returns the members' progress once every connected voter has sent a message, or after a timeout. Right after a
-   * process pause, a voter may only appear connected, because its disconnect may still be unread in this member's
-   * sockets.
+   * process pause, a voter that has disconnected may still appear connected, because this member has not read its
+   * sockets yet.
    */
   async #waitForVoterContact(): Promise<ClusterProgress> {
     const { clock, log } = this.#options;
@@ -414,8 +424,9 @@ const decoder = new TextDecoder();
 const CHANGE_ID = /"changeId":(\d+)/;
 
 /**
- * Adds the proposer's request ID to the context, because ConfChangeV2 has no ID field as V1 has. Also adds the voters
- * against which the change was checked, because another member may change them before it is applied.
+ * Adds the proposer's request ID to the context, because ConfChangeV2, unlike ConfChange, has no ID field. Also adds
+ * the voters against which the change was checked (`among`), because another member may change the voters before this
+ * change is applied.
  */
 function withChangeId(id: bigint, context: Uint8Array | undefined, voterIds: readonly NodeId[]): Uint8Array {
   const text = context === undefined ? "{}" : decoder.decode(context);

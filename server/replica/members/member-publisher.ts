@@ -7,8 +7,8 @@ import type { Leadership } from "../leadership.ts";
 
 const POLL_MS = 100;
 /**
- * How many polls with a known leader to wait for a proposal before sending another one. The number doubles with each
- * retry.
+ * The number of polls to wait for a proposal before sending another one. Only polls during which a leader is known
+ * count. The number doubles with each retry.
  */
 const INITIAL_RETRY_POLLS = 5;
 
@@ -22,8 +22,8 @@ export interface MemberPublisherOptions {
   readonly leadership: Pick<Leadership, "leader">;
   readonly propose: (command: Command) => Promise<unknown>;
   /**
-   * Returns this member's attributes in the replicated state, or undefined if there are none yet. The initial members
-   * may have given it a different name.
+   * Returns this member's attributes in the replicated state, or undefined if there are none yet. The stored name may
+   * differ from `name`, because the initial members may have assigned another name.
    */
   readonly attributes: () => Pick<Member, "name" | "clientUrls"> | undefined;
 }
@@ -33,8 +33,8 @@ export class MemberPublisher {
   readonly #options: MemberPublisherOptions;
   readonly #published = Promise.withResolvers<undefined>();
   /**
-   * Whether the attributes already matched at startup. A restarted member finds them in its own data, which proves
-   * nothing about the cluster.
+   * Whether the stored attributes already matched at startup. A restarted member finds them in its own data, so in that
+   * case a match does not prove that the member has reached the cluster.
    */
   readonly #matchedAtStart: boolean;
   #pendingProposals = 0;
@@ -59,9 +59,10 @@ export class MemberPublisher {
   }
 
   /**
-   * Checks whether the attributes have been applied, and proposes them again if necessary. A proposal may be lost with
-   * its leader, or its effect may arrive in a snapshot from the leader. Neither is reported before the proposal times
-   * out, and the member serves no clients meanwhile. Applying the proposal twice is harmless.
+   * Checks whether the attributes have been applied, and proposes them again if necessary. A proposal may be lost when
+   * the leader changes, or its effect may arrive in a snapshot from the leader. In both cases the proposal gets no
+   * response until it times out, and the member serves no clients in the meantime. Applying the proposal twice is
+   * harmless.
    */
   #poll(): void {
     if (this.#isStopped || this.#isApplied) return;

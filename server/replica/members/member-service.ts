@@ -82,7 +82,7 @@ export class MemberService {
     }
   }
 
-  /** The leader's part of `promote`. */
+  /** Promotes a learner on the leader, and updates the promotion metrics. */
   async promoteAsLeader(id: NodeId, context: RequestContext): Promise<void> {
     try {
       await this.#options.changes.promote(id, context);

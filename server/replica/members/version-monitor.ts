@@ -14,7 +14,7 @@ const POLL_INTERVAL_MS = 4000;
 const PEER_TIMEOUT_MS = 1000;
 /** The bytes of the log that are scanned at a time. */
 const PAGE_BYTES = 1024 * 1024;
-/** The initial cluster version while some members are unreachable. */
+/** The cluster version that a new cluster starts with if some members are unreachable. */
 const LOWEST_VERSION = "3.0.0";
 
 export interface VersionMonitorOptions {
@@ -36,7 +36,10 @@ export class VersionMonitor {
   readonly #options: VersionMonitorOptions;
   readonly #timer: Timer;
   #isPolling = false;
-  /** Whether this member was confirmed as leader during a poll, so that it must still decide the cluster version. */
+  /**
+   * Whether this member was confirmed as leader while a poll was running. If so, it must decide the cluster version
+   * after that poll.
+   */
   #isDecisionPending = false;
   /** Whether each member is a Kvorum member, according to its last response. */
   readonly #kvorumMembers = new Map<NodeId, boolean>();
@@ -60,15 +63,18 @@ export class VersionMonitor {
     this.#isDecisionPending = false;
   }
 
-  /** Call it when the cluster has confirmed this member as the leader. */
+  /**
+   * Decides the cluster version, either now or after the running poll. Call it when a quorum has confirmed this member
+   * as the leader.
+   */
   onLeadershipConfirmed(): void {
     this.#isDecisionPending = this.#isPolling;
     this.check();
   }
 
   /**
-   * Updates the storage version and polls the members' versions. Followers poll too, because the next leader must know
-   * which of the others are Kvorum members, including those that are down by then.
+   * Updates the storage version and polls the members' versions. Followers poll too, because a future leader must know
+   * which members run Kvorum, even if those members are down by then.
    */
   check(): void {
     this.updateStorage().catch(this.#logFailure);
@@ -113,7 +119,7 @@ export class VersionMonitor {
     });
   }
 
-  /** Returns the newest release that the log requires since the last snapshot. */
+  /** Returns the newest etcd release that any log entry since the last snapshot requires. */
   async #versionRequiredByLog(): Promise<MinorVersion | undefined> {
     let newest: MinorVersion | undefined;
     let lastIndex = 0;
@@ -126,8 +132,8 @@ export class VersionMonitor {
   }
 
   /**
-   * Checks whether every member accepts ConfChangeV2, which only Kvorum members do. An unreachable member counts by its
-   * last response. With `mustRespond`, every member that has started must respond now.
+   * Checks whether every member accepts ConfChangeV2, which only Kvorum members do. For an unreachable member, its last
+   * response is used. With `mustRespond`, every member that has started must respond now.
    */
   async allAreKvorum(mustRespond = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
@@ -135,7 +141,8 @@ export class VersionMonitor {
     const responses = await this.#fetchVersions(peers);
     if (mustRespond && peers.some(({ name }, index) => name !== "" && !responses[index])) return false;
     return replica.machine.membership.members.every(
-      // A member that has not started applies no entries yet. One that has started but never responded may be an etcd.
+      // A member that has not started (and so has no name) applies no entries yet. A member that has started but never
+      // responded may run etcd.
       (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
     );
   }

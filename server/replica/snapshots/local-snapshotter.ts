@@ -16,7 +16,7 @@ export interface LocalSnapshotterOptions {
   readonly log: () => Pick<Log, "compact">;
   /** The index at which the log begins. */
   readonly snapshotIndex: Index;
-  /** The number of applied entries between two snapshots, and the limit on their bytes. */
+  /** The number of applied entries between two snapshots. */
   readonly snapshotCount: number;
   /** The limit on the total size of the entries between two snapshots. */
   readonly logBytes: number;
@@ -24,8 +24,8 @@ export interface LocalSnapshotterOptions {
 }
 
 /**
- * Triggers compaction of the Raft log. After a set number of applied entries or bytes, it flushes the store and passes
- * the log the index up to which entries may be dropped.
+ * Triggers compaction of the Raft log. After a set number of applied entries or bytes, it takes a local snapshot. That
+ * means flushing the store, and then notifying the log of the index up to which entries may be dropped.
  */
 export class LocalSnapshotter {
   readonly #options: LocalSnapshotterOptions;

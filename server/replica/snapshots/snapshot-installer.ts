@@ -33,7 +33,7 @@ export interface SnapshotInstallerOptions {
   readonly machine: StateMachineOptions;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
-  /** The pins that readers of the store hold. */
+  /** Tracks the reads in progress. Each read holds a pin, and the old store stays open until its pins are released. */
   readonly readers: readonly Pins[];
   readonly onFailure: (error: unknown) => void;
   readonly stats?: NodeStats | undefined;
@@ -46,7 +46,10 @@ export interface SnapshotInstallerOptions {
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
   readonly #stats: NodeStats;
-  /** The folders of the stores whose snapshots Raft has accepted and that are not installed yet, by snapshot index. */
+  /**
+   * The folders of the received stores, by snapshot index. A folder is listed from the time that Raft accepts its
+   * snapshot until the snapshot is installed.
+   */
   readonly #acceptedFolders = new Map<Index, string>();
   #nextFileNumber = 0;
 
@@ -58,7 +61,7 @@ export class SnapshotInstaller {
   /**
    * Receives the body of a snapshot message and imports it into a new store. Resolves with the store's folder once the
    * store is complete and synced. The caller must pass the folder to `accept` or `discard`. File names are never
-   * reused, because an abandoned sender may still be sending.
+   * reused, because an abandoned transfer may still be writing to its file.
    */
   async receive(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<string> {
     const { disk, folder, logger } = this.#options;
@@ -97,8 +100,8 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Deletes the accepted stores at or below the applied index. Raft may accept a snapshot only as proof that entries
-   * are committed, and then never installs it.
+   * Deletes the accepted stores at or below the applied index. Raft sometimes uses an accepted snapshot only to advance
+   * its commit index, and then never installs it.
    */
   async discardObsolete(applied: Index): Promise<void> {
     for (const [index, newFolder] of this.#acceptedFolders) {
@@ -129,7 +132,8 @@ export class SnapshotInstaller {
     const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
     await loadStore(metered, machine, (work) => workQueue.run(work));
     warnOfUnreadableNames(machine, logger);
-    // A snapshot holds this member's alarm, but not its cause.
+    // The snapshot includes this member's NOSPACE alarm, but does not record that the key index's memory limit caused
+    // it. Carry that flag over from the old state.
     if (
       replica.machine.indexMemory.hasCausedNoSpaceAlarm &&
       machine.alarms.isRaisedBy(machine.memberId, AlarmType.NOSPACE)
@@ -194,8 +198,8 @@ export class SnapshotInstaller {
 }
 
 /**
- * Writes the snapshot to a temporary file. The file is not synced, because only the store that is built from it is
- * kept, and a crash before that discards it.
+ * Writes the snapshot to a temporary file. The file is not synced, because it is only the input for the new store. If
+ * the member crashes before that store is complete, the file is discarded.
  */
 async function receiveFile(
   disk: Disk,

@@ -5,7 +5,8 @@ import { FairQueue, type Origin } from "../../base/fair-queue.ts";
 /** The maximum number of snapshots that clients may download at a time. */
 export const MAX_CLIENT_SNAPSHOTS = 4;
 /**
- * A host must leave one slot for other hosts, and a connection must leave one for the other connections of its host.
+ * The limits per host and per connection leave one slot free for other hosts, and one for the other connections of the
+ * same host.
  */
 const MAX_PER_HOST = MAX_CLIENT_SNAPSHOTS - 1;
 const MAX_PER_CONNECTION = MAX_PER_HOST - 1;
@@ -19,7 +20,7 @@ interface Slot extends Origin {
 
 /**
  * Limits how many snapshots clients download at a time, and shares the slots fairly among hosts and connections.
- * Snapshots for followers bypass it, so they never queue behind clients.
+ * Snapshots for followers bypass this limit, so they never queue behind clients.
  */
 export class SnapshotSlots {
   readonly #active = new Set<Slot>();

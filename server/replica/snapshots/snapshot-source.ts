@@ -31,7 +31,7 @@ export interface TakenSnapshot extends SnapshotBody {
 export interface SnapshotSourceOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
-  /** Held while a view of the store is read. */
+  /** Tracks open scans of the store. A snapshot holds one of these pins until it is released. */
   readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
@@ -40,14 +40,19 @@ export interface SnapshotSourceOptions {
 
 /**
  * Streams this member's state as a snapshot in etcd's format, a bbolt database, from one consistent view of the store.
- * A first pass lays out the pages, and a second pass sends them. Unless the records are few, the first pass skips them
- * and reserves pages by their totals. It writes nothing to disk, and its memory use is bounded for a store of any size.
+ * It writes nothing to disk, and its memory use is bounded for a store of any size.
+ *
+ * A first pass lays out the pages, and a second pass sends them. Unless the store is small, the first pass skips the
+ * records (the rows of the bucket `key`), and reserves pages for them based on their total count and size.
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   readonly #stats: NodeStats;
   readonly #slots = new SnapshotSlots();
-  /** False once the store has been found to hold records that are missing from the key index. */
+  /**
+   * Whether the total count and size of the records can be used to reserve pages. It becomes false if the store turns
+   * out to hold records that are missing from the key index.
+   */
   #areTotalsReliable = true;
 
   constructor(options: SnapshotSourceOptions) {
@@ -109,7 +114,8 @@ export class SnapshotSource {
     try {
       for await (const chunk of databaseChunks(layout, BUCKETS, rows)) {
         yield chunk;
-        // The unused pages at the end need no read, so nothing else would yield to the event loop.
+        // Sending the unused pages at the end reads nothing from the store, so without this wait the loop would never
+        // yield to the event loop.
         await this.#options.workQueue.next();
       }
     } catch (error) {
@@ -131,7 +137,10 @@ export class SnapshotSource {
     yield* this.#readRows(scan, isWanted, bucketRange("key").to);
   }
 
-  /** Yields the rows of the view, one slice per event-loop iteration, for as long as they are wanted. */
+  /**
+   * Yields the scan's rows, one slice per event-loop iteration. Throws the fault "canceled" once `isWanted` returns
+   * false.
+   */
   async *#readRows(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowBatches {
     scan.rewind(from);
     for await (const rows of readAhead(scan, SLICE_BYTES)) {

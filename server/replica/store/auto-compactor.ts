@@ -8,7 +8,10 @@ import type { Replica } from "../../data-dir/replica.ts";
 
 /** The check interval in revision mode (etcd's revInterval). */
 const REVISION_CHECK_MS = 5 * 60 * 1000;
-/** Periodic mode compacts once per period, at least hourly, and takes ten samples in that time (etcd's retryDivisor). */
+/**
+ * Periodic mode compacts once per retention period, or once per hour if that is shorter. It samples the current
+ * revision this many times in each such interval (etcd's retryDivisor).
+ */
 const SAMPLES_PER_INTERVAL = 10;
 const HOUR_MS = 60 * 60 * 1000;
 

@@ -12,8 +12,8 @@ import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /**
- * The bytes that compactions may delete while a snapshot or a hash is being read. Beyond this limit, they wait for that
- * read.
+ * The number of bytes that compactions may delete while a snapshot or a hash is scanning the store. Beyond this limit,
+ * compactions wait for the scan to finish.
  */
 const MAX_BYTES_DELETED_DURING_SCANS = 16 * 1024 * 1024;
 
@@ -26,8 +26,8 @@ export interface CompactorOptions {
    */
   readonly pins: Pins;
   /**
-   * The pins of the snapshots and hashes that are being read. The store keeps rows that are deleted during such a read
-   * in memory.
+   * Tracks the snapshots and hashes that are scanning the store. Rows that are deleted during such a scan stay in
+   * memory.
    */
   readonly scanPins: Pins;
   readonly hashing: Hashing;
@@ -60,7 +60,7 @@ export class Compactor {
     this.#stats = options.stats ?? new NodeStats();
   }
 
-  /** Whether a compaction is waiting for a snapshot or a hash to be read, which can take any time. */
+  /** Whether a compaction is waiting for a snapshot or a hash to finish its scan, which can take arbitrarily long. */
   get isWaitingForScan(): boolean {
     return this.#options.scanPins.hasWaiters;
   }
@@ -81,7 +81,7 @@ export class Compactor {
     });
   }
 
-  /** Resolves when the store has also written those deletions. */
+  /** Like `waitUntilFinished`, but also waits until the deletions have been flushed to the store. */
   async waitUntilFlushed(revision: Revision): Promise<void> {
     await this.waitUntilFinished(revision);
     await this.#options.flusher.flushForRequest();
@@ -108,7 +108,10 @@ export class Compactor {
     }
   }
 
-  /** Counts rows that are about to be deleted while views are open. Returns whether those views must close first. */
+  /**
+   * Counts rows that are about to be deleted while scans are open. Returns whether the limit is exceeded, so that those
+   * scans must finish first.
+   */
   #mustWaitForScans(rows: readonly KeyVersion[]): boolean {
     this.#bytesDeletedDuringScans =
       this.#options.scanPins.count === 0 ? 0 : this.#bytesDeletedDuringScans + recordBytes(rows);
@@ -122,12 +125,12 @@ export class Compactor {
     const startMs = clock.monotonicMs();
     const { machine } = replica;
     // Reads that began before the compaction may still refer to rows that it deletes. The responses to the entries just
-    // before it start their reads in this iteration, so yield first.
+    // before the compaction start their reads in this iteration, so yield first to let them take their pins.
     await nextIteration(clock);
     await pins.waitForExistingPins();
     if (replica.machine !== machine) return;
-    // From here on, HashKV at exactly this revision returns this hash. It is computed with the previous compaction's
-    // revision.
+    // Once this hash is stored, HashKV at exactly this revision returns it. The hash is computed with the previous
+    // compaction's revision.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
     const hash = job.isResumed ? undefined : await this.#options.hashing.hashAt(point);
     if (replica.machine === machine && hash) machine.mvcc.storeCompactionHash(hash);

@@ -7,7 +7,7 @@ import { NodeStats } from "../node-stats.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 
-/** How long a failure is reported. The operator does not retry during that time. */
+/** How long `hasFailedRecently` stays true after a failure. The Kubernetes operator does not retry during that time. */
 const FAILURE_REPORTED_MS = 600_000;
 
 /**

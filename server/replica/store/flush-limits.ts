@@ -1,15 +1,21 @@
-/** The limits that trigger a flush of the write buffer to the store. Reaching any of the first three starts one. */
+/**
+ * The limits that trigger a flush of the write buffer to the store. Reaching `intervalMs`, `rows` or `bytes` starts a
+ * flush.
+ */
 export interface FlushLimits {
   readonly intervalMs: number;
   readonly rows: number;
   readonly bytes: number;
-  /** At this size, applying waits for a flush, which bounds the buffer's memory. */
+  /**
+   * When the buffer reaches this size, the member stops applying entries until a flush has finished. This bounds the
+   * buffer's memory.
+   */
   readonly maxBufferedBytes: number;
 }
 
 /**
- * The interval is etcd's. LevelDB copies a batch on the event loop, at about 2 ms per MiB of small rows, and each row
- * costs over a microsecond.
+ * The default limits. The interval is the same as etcd's. The batches are kept small because LevelDB copies a batch on
+ * the event loop. That takes about 2 ms per MiB of small rows, and more than a microsecond per row.
  */
 export const DEFAULT_FLUSH_LIMITS: FlushLimits = {
   intervalMs: 100,
@@ -20,14 +26,14 @@ export const DEFAULT_FLUSH_LIMITS: FlushLimits = {
 
 /** Every flush is synced, so flushing more often would only compete with the WAL for the disk. */
 const MIN_INTERVAL_MS = 1;
-/** These bound the buffer's memory, and how much of the WAL a restart replays. */
+/** These upper bounds limit the buffer's memory, and how much of the WAL a restart replays. */
 const MAX_INTERVAL_MS = 10_000;
 const MAX_ROWS = 100_000;
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /**
  * Returns the limits for `--backend-batch-interval` and `--backend-batch-limit`. As in etcd, 0 selects the default.
- * etcd accepts any value, so one outside the safe bounds is moved to the nearest bound.
+ * etcd accepts any value, so a value outside the safe bounds is clamped instead of rejected.
  */
 export function flushLimits(intervalMs: number, rows: number): FlushLimits {
   return {

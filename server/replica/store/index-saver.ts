@@ -25,15 +25,18 @@ const SLICE_KEYS = 1000;
 /** The cost of visiting an unchanged key, relative to writing one. */
 const UNCHANGED_KEY_COST = 1 / 32;
 /**
- * The share of the records that may be unsaved. At startup, an unsaved record takes five times as long to load as one
- * on a page.
+ * A save is due once this fraction of the records is missing from the saved index. At startup, such a record takes five
+ * times as long to load as a record in the saved index.
  */
 const MAX_UNSAVED_FRACTION = 1 / 32;
-/** The pages may contain at most this many times the number of existing records. */
+/**
+ * The saved index also contains records that have since been compacted. It may hold at most this many times the number
+ * of existing records.
+ */
 const MAX_SAVED_RECORDS_RATIO = 1.5;
 /**
- * The delay after an aborted save, and before a full save that a compaction requires. Without it, a client that
- * compacts every second would cause a save every second.
+ * The delay before the next save, if the last save was aborted or a compaction has made the saved index obsolete.
+ * Without the delay, a client that compacts every second would cause a save every second.
  */
 const COOLDOWN_MS = 10_000;
 
@@ -44,8 +47,8 @@ export interface IndexSaverOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /**
-   * With fewer records, startup is fast without a saved index. An append waits for at least a quarter as many new
-   * records.
+   * The minimum number of records for which the index is saved. With fewer records, startup is fast without a saved
+   * index. Appending to the saved index requires at least a quarter of this number of new records.
    */
   readonly minRecords: number;
   readonly onFailure: (error: unknown) => void;
@@ -54,8 +57,12 @@ export interface IndexSaverOptions {
 type Outcome = "saved" | "added" | "aborted";
 
 /**
- * Saves the in-memory key index to the store in the background, and appends to it as writes arrive. The next start
- * loads the saved index instead of rebuilding it from every record.
+ * Saves the in-memory key index to the store in the background, and appends to the saved index as writes arrive. The
+ * next start loads the saved index instead of rebuilding it from every record.
+ *
+ * A saved index consists of pages, which are rows that each hold many keys, and a header row (the "head") that
+ * describes them. Full saves alternate between two locations, so the previous index stays valid until the new header is
+ * written.
  */
 export class IndexSaver {
   readonly #options: IndexSaverOptions;
@@ -95,8 +102,8 @@ export class IndexSaver {
   }
 
   /**
-   * Saves the index. Aborts if a compaction changes the index, if the disk is nearly full, or if a snapshot replaces
-   * the state.
+   * Saves the index. Aborts if a compaction is running or changes the index, if the disk is nearly full, if a snapshot
+   * replaces the state, or if the member stops.
    */
   async #save(): Promise<Outcome> {
     const { machine, store } = this.#options.replica;
@@ -128,7 +135,8 @@ export class IndexSaver {
       } else await workQueue.next();
       if (isInvalid()) return "aborted";
     }
-    // The leases on the pages may be newer than the revision, so the store must be at least as recent.
+    // The pages hold each key's current lease, which may be newer than `revision`. Flush first, so that the store is at
+    // least as recent as the pages.
     await flusher.flush();
     if (isInvalid()) return "aborted";
     const head = { ...base, pages, revision, records: isAppend ? base.records + unsavedRecords : records };
@@ -143,8 +151,9 @@ export class IndexSaver {
 }
 
 /**
- * Checks whether the saved index can be extended. It cannot after a compaction beyond its revision, which has dropped
- * versions that are on no page. It also cannot if startup would have to read too many dropped versions.
+ * Checks whether new pages can be appended to the saved index. A full save is needed instead after a compaction beyond
+ * the saved revision, because that compaction has dropped versions that were never saved. A full save is also needed if
+ * startup would have to read too many compacted versions.
  */
 function canAppendTo(
   head: SavedIndexHeader,
@@ -156,13 +165,16 @@ function canAppendTo(
   );
 }
 
-/** Returns the head for a new full index. It uses the location that the previous index does not occupy. */
+/** Returns the header for a new full index, in the location that the previous index does not occupy. */
 function emptyHead(previous: SavedIndexHeader | undefined, compactRevision: Revision): SavedIndexHeader {
   const location = previous?.place === 0 ? 1 : 0;
   return { place: location, pages: 0, otherPages: previous?.pages ?? 0, records: 0, revision: 0, compactRevision };
 }
 
-/** Yields pages with all versions after one revision and up to another. Yields undefined between time slices. */
+/**
+ * Yields pages that hold all versions after `afterRevision`, up to and including `revision`. Yields undefined between
+ * time slices.
+ */
 function* buildPages(
   index: TreeIndex,
   lessor: Lessor,
@@ -180,7 +192,8 @@ function* buildPages(
   };
   let remaining: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
   while (remaining) {
-    // Wait for a partly applied write to finish, because a flush could not bring the store up to it.
+    // Wait for a partly applied write to finish. Its lease changes must not be saved yet, because a flush could not
+    // write the matching changes to the store.
     while (lessor.isChanging) yield undefined;
     remaining = index.scan(remaining, SLICE_KEYS, visit);
     workUnits += SLICE_KEYS * UNCHANGED_KEY_COST;

@@ -2,8 +2,9 @@
 export type Unpin = () => void;
 
 /**
- * Tracks the reads in progress that still have to fetch records. Each holds a pin. A compaction may delete rows once
- * all pins taken before it are released, because later reads cannot refer to those rows.
+ * Tracks the reads in progress that still have to fetch records. Each read holds a pin, which is a token that it
+ * releases when it has finished. A compaction may delete rows once all pins that were taken before the compaction are
+ * released, because later reads cannot refer to those rows.
  */
 export class Pins {
   readonly #held = new Set<object>();

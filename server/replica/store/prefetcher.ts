@@ -7,14 +7,15 @@ import { EntryType, type Entry } from "../../proto/raft-message.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreReader } from "./store-reader.ts";
 
-/** Looking ahead decodes an entry a second time, so it covers a limited number of small entries. */
+/** Prefetching decodes each entry a second time, so it is limited to a small number of small entries. */
 const MAX_ENTRIES = 64;
 const MAX_ENTRY_BYTES = 16_000;
 const MAX_DECODED_BYTES = 128 * 1024;
 
 /**
- * While one entry waits for a stored record, loads the records of the entries behind it into the value cache. Entries
- * are applied one at a time, so each would otherwise make its own trip to the thread pool.
+ * Loads the records that upcoming log entries need into the value cache, while the current entry waits for a record
+ * from the store. Entries are applied one at a time, so each entry would otherwise make its own round trip to the
+ * thread pool.
  */
 export class Prefetcher {
   readonly #replica: Replica;
@@ -28,8 +29,9 @@ export class Prefetcher {
   }
 
   /**
-   * Loads the records for the consecutive `entries` after the one at `index`. Nothing may be applied until it resolves.
-   * The records are then still the newest of their keys, so no compaction deletes them.
+   * Loads the records for the entries that follow `index`. `entries` must be consecutive. No entry may be applied until
+   * the promise resolves. This ensures that each record is still the newest version of its key, so that no compaction
+   * deletes it.
    */
   async prefetchAfter(index: Index, entries: readonly Entry[]): Promise<void> {
     const { mvcc } = this.#replica.machine;

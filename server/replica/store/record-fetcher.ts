@@ -4,7 +4,10 @@ import type { Store } from "../../backend/store.ts";
 import type { SizedRevision } from "../../mvcc/fetching.ts";
 import type { LoopClock } from "../../ports/clock.ts";
 
-/** A lookup takes no further reads once it has this many records or bytes. Its reads all resume in one iteration. */
+/**
+ * A lookup is sent as soon as it has this many records or bytes. The size is limited because all reads of a lookup
+ * resume in the same event-loop iteration.
+ */
 const MAX_LOOKUP_RECORDS = 64;
 const MAX_LOOKUP_BYTES = 256 * 1024;
 
@@ -16,8 +19,8 @@ interface Lookup {
 }
 
 /**
- * Fetches records from the store. The reads of one event-loop iteration share a lookup, because a trip to the thread
- * pool costs several times as much as finding one record.
+ * Fetches records from the store. Reads that arrive in the same event-loop iteration are batched into one lookup,
+ * because a round trip to the thread pool costs several times as much as finding one record.
  */
 export class RecordFetcher {
   readonly #clock: LoopClock;

@@ -9,8 +9,9 @@ import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
 /**
- * Flushes the write buffer to the store in the background. Each flush is one atomic batch that holds a whole prefix of
- * the log and the index that it reaches. After a crash, the WAL replays what was not flushed.
+ * Flushes the write buffer to the store in the background. Each flush is one atomic batch that holds the effects of all
+ * entries up to some log index, together with that index. After a crash, the member replays the later entries from the
+ * WAL.
  *
  * Every batch is synced. In a power failure, LevelDB may lose an earlier unsynced batch and keep a later one, which
  * would leave a gap below the stored index.
@@ -54,12 +55,12 @@ export class StoreFlusher {
     });
   }
 
-  /** The store holds exactly the revisions up to this one. */
+  /** The newest revision in the store. The store holds exactly the revisions up to this one. */
   get flushedRevision(): Revision {
     return this.#flushedRevision;
   }
 
-  /** The records and leases that the store held after the last flush. */
+  /** The number and total size of the records and leases that the store held after the last flush. */
   get flushedTotals(): RecordTotals {
     return this.#flushedTotals;
   }
@@ -82,8 +83,8 @@ export class StoreFlusher {
   }
 
   /**
-   * Flushes an effect that the log does not hold, before it is reported to a client. Rejects with the fault "stopped"
-   * if the store is about to close.
+   * Flushes a change that the Raft log does not record, so that the change is durable before it is reported to a
+   * client. Rejects with the fault "stopped" if the store is about to close.
    */
   async flushForRequest(): Promise<void> {
     if (this.#isStopped) throw new DomainError("stopped");
@@ -91,8 +92,8 @@ export class StoreFlusher {
   }
 
   /**
-   * Like `flush`, but calls `onFlushed` before another flush can start, so a scan opened there shows exactly that
-   * position.
+   * Like `flush`, but calls `onFlushed` before another flush can start. A scan that the callback opens therefore sees
+   * the store at exactly the flushed position.
    */
   async flushAndRun<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
     while (this.#running) await this.#running;

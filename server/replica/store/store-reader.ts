@@ -11,7 +11,10 @@ import type { Store } from "../../backend/store.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** A group of reads that pins the store. They see the same data as long as they read at the same revision. */
+/**
+ * A group of reads that share one pin, which keeps compactions from deleting rows. The reads see the same data as long
+ * as they read at the same revision.
+ */
 export interface HeldReads {
   run<T>(work: Fetching<T>, context?: RequestContext): Promise<T>;
   /** Whether a compaction or a snapshot installation is waiting for pins to be released. */
@@ -20,17 +23,20 @@ export interface HeldReads {
   release(): void;
 }
 
-/** The context in which a read continues. */
+/** The state that a read needs to continue after it has yielded. */
 interface ReadState {
   readonly store: Store;
   readonly context: RequestContext | undefined;
-  /** Waits for response memory. Undefined if the reader has already reserved it. */
+  /**
+   * Reserves memory for the response, and waits if necessary. Undefined if the caller has already reserved the memory.
+   */
   readonly reserve?: (bytes: number) => Promise<void>;
 }
 
 /**
- * Runs the reads that pure code expresses as generators. It fetches the stored records that they request, reserves
- * memory for large responses, and yields to the event loop between slices.
+ * Runs reads against the store. A read is a generator that does no I/O itself. It yields a list of revisions to request
+ * their records, a number to reserve that many bytes for its response, or undefined to let other work run. This class
+ * serves those requests and resumes the generator.
  */
 export class StoreReader {
   readonly #replica: Replica;
@@ -49,7 +55,8 @@ export class StoreReader {
 
   /**
    * Runs a read to completion. Returns synchronously if the read is short and its data is in memory. Rejects with
-   * "canceled" once the request is canceled, because thousands of abandoned reads would fill the memory.
+   * "canceled" once the request is canceled, because thousands of abandoned reads would otherwise exhaust the member's
+   * memory.
    */
   run<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
     // Even small responses add up if the client does not read them.
@@ -58,7 +65,10 @@ export class StoreReader {
     return wait ? wait.then(() => this.#beginRead(work, context)) : this.#beginRead(work, context);
   }
 
-  /** Reserves memory for a response. Returns undefined if it is available immediately, and a promise otherwise. */
+  /**
+   * Reserves memory for a response. Returns undefined if the memory is available immediately, and a promise otherwise.
+   * The response to a write that has already been applied never waits.
+   */
   reserveMemory({ consumer, isWriteApplied }: RequestContext, bytes: number): Promise<void> | undefined {
     if (!consumer) return undefined;
     if (isWriteApplied !== true) return this.#budget.reserve(consumer, bytes);
@@ -94,8 +104,8 @@ export class StoreReader {
   }
 
   /**
-   * Continues a read that has yielded. A pin keeps the records that it has requested, or will request, in the store. It
-   * keeps using that store even if a snapshot replaces it.
+   * Continues a read that has yielded. The read holds a pin, so that no compaction deletes the records that it needs.
+   * The read keeps using the same store even if a snapshot replaces that store.
    */
   async #continueRead<T>(
     work: Fetching<T>,
@@ -108,7 +118,8 @@ export class StoreReader {
     const reserve = async (bytes: number): Promise<void> => {
       const wait = context && this.reserveMemory(context, bytes);
       if (!wait) return;
-      // Unpin while waiting, so that a slow client cannot block a compaction. If one runs meanwhile, the read fails.
+      // Release the pin while waiting, so that a slow client cannot block a compaction. If a compaction or a snapshot
+      // installation happens in the meantime, the read fails.
       unpin();
       try {
         await wait;
@@ -135,8 +146,8 @@ export class StoreReader {
     while (!step.done) {
       const fetchRequest = step.value;
       const records = typeof fetchRequest === "object" ? await this.fetch(fetchRequest, store) : undefined;
-      // A read reserves memory for its records and then for its response. Both happen in one event-loop iteration, or
-      // the read would hold all its records while it waits in the queue.
+      // A read reserves memory twice in a row: for its records, and then for its response. Both reservations happen in
+      // one event-loop iteration. Otherwise the read would hold all its records while it waits in the work queue.
       const isSameIteration: boolean = canSkipYield && typeof fetchRequest === "number";
       canSkipYield = !isSameIteration && typeof fetchRequest === "number";
       if (!records && !isSameIteration) await this.#workQueue.next(context);

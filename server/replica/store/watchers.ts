@@ -18,7 +18,10 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 const WATCHERS_PER_PASS = 512;
 /** The bytes of history that are read before yielding to the event loop. */
 const SLICE_BYTES = 256 * 1024;
-/** The maximum number of buffered rows that are delivered in the iteration in which watchers become synced. */
+/**
+ * The maximum number of rows from the write buffer that are delivered in the last step of catching up, which runs in a
+ * single event-loop iteration.
+ */
 const MAX_BUFFERED_ROWS = 5000;
 /** The delay before a watcher whose client was too slow is checked again. */
 const RETRY_MS = 100;
@@ -27,17 +30,17 @@ const RETRY_MS = 100;
 const NEAR_REVISIONS = 1000;
 
 /**
- * How much history a watcher has to read. Watchers that are slightly behind do not wait for those that start far in the
- * past.
+ * How far a watcher is behind the current revision. Each distance has its own catch-up loop, so that watchers that are
+ * slightly behind do not wait for those that start far in the past.
  */
 type Distance = "near" | "far";
 
 /** The receiver of a watcher's events. */
 export interface WatchSink {
   /**
-   * Delivers all matching events of one revision, in order. For live events, the header's revision is that of the
-   * events. For history, it is the store's current revision. Returns false to stop delivery for now. The remaining
-   * events are then read from history.
+   * Delivers all matching events of one revision, in order. For live events, `headerRevision` is the revision of the
+   * events. For events from history, it is the store's current revision. Returns false to pause delivery. The watcher
+   * then reads the remaining events from history.
    */
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean;
   /** Called when the watcher becomes unsynced and must read history. */
@@ -58,8 +61,8 @@ export interface WatchHandle {
 }
 
 /**
- * One watcher, which is registered with the hub while it is synced. A put may go to thousands of watchers, so each uses
- * as few objects as possible.
+ * One watcher. While it is synced, it is registered with the watch hub, which delivers events as they are applied. A
+ * put may go to thousands of watchers, so each watcher uses as few objects as possible.
  */
 class Watcher implements WatchHandle, HubWatcher {
   readonly key: Uint8Array;
@@ -72,8 +75,8 @@ class Watcher implements WatchHandle, HubWatcher {
   readonly #owner: Watchers;
   state: "synced" | "behind" | "removed" = "behind";
   /**
-   * A pin that protects the watcher's unread history from compaction. It is taken when a synced watcher defers reading
-   * a large revision, and is held only while the client keeps up.
+   * Releases the pin that protects the watcher's unread history from compaction. The pin is taken when a synced watcher
+   * defers reading a large revision, and is held only while the client keeps up.
    */
   historyPin: Unpin | undefined;
 
@@ -113,9 +116,9 @@ class Watcher implements WatchHandle, HubWatcher {
 }
 
 /**
- * All watchers of this member. Each gets every event exactly once and in order. A synced watcher gets events from the
- * watch hub as they are applied. An unsynced watcher reads history until it has caught up. A watcher whose client reads
- * too slowly becomes unsynced.
+ * Manages all watchers of this member. Each watcher gets every event exactly once and in order. A synced watcher gets
+ * events from the watch hub as they are applied. An unsynced watcher reads history until it has caught up. A watcher
+ * whose client reads too slowly becomes unsynced.
  */
 export class Watchers {
   readonly #replica: Replica;
@@ -155,7 +158,10 @@ export class Watchers {
     return this.#replica.machine.mvcc.currentRevision;
   }
 
-  /** Whether the current revision is a large one that has not been delivered to all watchers yet. */
+  /**
+   * Whether the watch hub is still delivering the current revision, which takes several time slices for a large
+   * revision.
+   */
   get isNotifying(): boolean {
     return this.#replica.machine.watchHub.isNotifying;
   }
@@ -263,7 +269,10 @@ export class Watchers {
     else this.#clock.after(delayMs, run);
   }
 
-  /** Runs one pass, which delivers the store's history and then the write buffer's to a batch of unsynced watchers. */
+  /**
+   * Runs one catch-up pass for a batch of unsynced watchers. The pass delivers the history in the store, and then the
+   * history in the write buffer.
+   */
   async #catchUp(distance: Distance): Promise<void> {
     const batch = this.#dropCompacted(this.#nextBatch(distance));
     if (batch.length === 0) return;
@@ -306,7 +315,8 @@ export class Watchers {
         const rows = await scan.next(SLICE_BYTES);
         if (generation !== this.#generation) return [];
         removeBusyWatchers(reading);
-        // No watcher is left to receive the rest, and the next pass would read it again.
+        // Stop if no watcher is left to receive the remaining history. The next pass would have to read it again
+        // anyway.
         if (reading.size === 0) return [];
         if (rows.length === 0) {
           events.finish();

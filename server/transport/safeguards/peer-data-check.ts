@@ -5,8 +5,8 @@ import { getHeader, parseHexId } from "../network-identity.ts";
 import { PeerProcessCheck, type PeerProcessCheckOptions } from "./peer-process-check.ts";
 
 /**
- * The recorded log IDs and applied indexes of the other members. An initial member that returns with another log ID has
- * lost its disk.
+ * The recorded log IDs and applied indexes of the other members. A log ID is a random number that is chosen when a
+ * member creates its log. An initial member that returns with another log ID has therefore lost its disk.
  */
 export interface PeerLogs {
   logId(member: NodeId): string | undefined;
@@ -20,8 +20,8 @@ export interface PeerLogs {
 export interface PeerDataCheckOptions extends PeerProcessCheckOptions {
   readonly selfId: NodeId;
   /**
-   * The data that this member's log began with. Undefined if the member joined a running cluster, or if the origin is
-   * unknown.
+   * Identifies the data that this member's log began with. Undefined if the member joined a running cluster, or if the
+   * origin is unknown.
    */
   readonly dataOrigin?: string | undefined;
   /**
@@ -30,7 +30,7 @@ export interface PeerDataCheckOptions extends PeerProcessCheckOptions {
    */
   readonly logId?: string | undefined;
   readonly logs?: PeerLogs | undefined;
-  /** Checks whether this member knows a leader, which shows that its cluster works. */
+  /** Checks whether this member has a leader, which shows that its cluster works. */
   readonly hasLeader: () => boolean;
   readonly onRejoined: (member: NodeId) => void;
   readonly isKnown: (id: NodeId) => boolean;
@@ -46,14 +46,17 @@ const LOG_ID_HEADER = "X-Kvorum-Log";
 const KNOWN_LOG_HEADER = "X-Kvorum-Known-Log";
 /** The ID of the log with which the recipient bootstrapped the cluster. */
 const BOOTSTRAP_LOG_HEADER = "X-Kvorum-First-Log";
-/** The applied index that the sender has recorded for the recipient, on any of its disks. */
+/**
+ * The applied index that the sender has recorded for the recipient, regardless of which disk the recipient had at the
+ * time.
+ */
 const KNOWN_APPLIED_HEADER = "X-Kvorum-Known-Applied";
 const HAS_LEADER_HEADER = "X-Kvorum-Is-Led";
 
 /**
  * Compares this member's data with a peer's before Raft receives the peer's messages. An initial member writes the same
- * first entries at every bootstrap. Raft therefore cannot detect one that was restored from another snapshot, or one
- * that has a new disk and has forgotten its votes and acknowledgements.
+ * first entries at every bootstrap. Raft therefore cannot detect that such a member was restored from another snapshot,
+ * or that it has a new disk and has lost its votes and acknowledgements.
  */
 export class PeerDataCheck {
   readonly processes: PeerProcessCheck;
@@ -88,15 +91,15 @@ export class PeerDataCheck {
 
   /**
    * Returns the mismatch that keeps this member from exchanging messages with the sender of these headers, or undefined
-   * if there is none. A member that joins a running cluster sends no origin. It has already checked that the cluster
-   * does not need the data of an earlier disk (`data-dir/bootstrap`).
+   * if there is none. A member that joins a running cluster sends no data origin. Such a member has already checked
+   * that the cluster does not need the data on its earlier disk (see `data-dir/bootstrap`).
    */
   findMismatch(headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, dataOrigin, logId, logs } = this.#options;
     const peerOrigin = getHeader(headers, ORIGIN_HEADER);
     if (peerOrigin !== undefined && dataOrigin !== undefined && peerOrigin !== dataOrigin) return "origin";
-    // An initial member's original disk may return after a start without it. That counts as an older copy, not as a
-    // lost disk.
+    // An initial member may start once without its original disk, and later start with that disk again. That case
+    // counts as an older copy of the data, not as a lost disk.
     const recordedLog = parseLogHeader(headers, KNOWN_LOG_HEADER);
     const isLogUnrecorded = logId !== undefined && recordedLog?.member === selfId && recordedLog.log !== logId;
     if (isLogUnrecorded && dataOrigin !== undefined && (getHeader(headers, BOOTSTRAP_LOG_HEADER) ?? logId) !== logId)
@@ -123,7 +126,7 @@ export class PeerDataCheck {
     this.#options.logs?.recordAppliedIndex(member, applied);
   }
 
-  /** Checks whether a member's latest headers lacked a log ID, which identifies it as etcd. */
+  /** Checks whether a member is an etcd server, which is the case if its latest headers had no log ID. */
   isEtcd(member: NodeId): boolean {
     return this.#etcdMembers.has(member);
   }

@@ -9,8 +9,8 @@ const INCARNATION_HEADER = "X-Kvorum-Incarnation";
 const LOG_END_HEADER = "X-Kvorum-Log-End";
 const VOTERS_HEADER = "X-Kvorum-Voters";
 /**
- * The incarnation whose log has diverged from the sender's. It must be sent, because only the member with the longer
- * log can detect that.
+ * The header with the recipient's incarnation, if the recipient's log has diverged from the sender's. The sender must
+ * report this, because only the member with the longer log can detect the divergence.
  */
 const CONTRADICTED_HEADER = "X-Kvorum-Contradicted";
 
@@ -24,13 +24,15 @@ export interface PeerProcessCheckOptions {
    */
   readonly incarnation: string;
   readonly comparison: LogComparison;
-  /** Called when a member has lost entries. The messages that are queued for it assume its earlier log. */
+  /**
+   * Called when a member has lost entries. The messages that are queued for that member assume that it still has them.
+   */
   readonly onEntriesLost: (member: NodeId) => void;
 }
 
 /**
- * Tracks which process is running as each of the other members. A new process may run on a copy of the data directory,
- * so its log is compared with this member's.
+ * Tracks which process is running under the ID of each other member. A new process may run on a copy of the member's
+ * data directory, so its log is compared with this member's.
  */
 export class PeerProcessCheck {
   readonly #options: PeerProcessCheckOptions;
@@ -68,7 +70,7 @@ export class PeerProcessCheck {
 
   /**
    * Checks whether a request comes from a process other than the one that responds at the member's peer URLs. Both
-   * would acknowledge entries and vote under one ID.
+   * processes would acknowledge entries and vote under one member ID.
    */
   isDuplicate(member: NodeId, headers: IncomingHttpHeaders): boolean {
     const responder = this.#responders.get(member);
@@ -89,8 +91,8 @@ export class PeerProcessCheck {
       getHeader(headers, CONTRADICTED_HEADER) === incarnation
     )
       return false;
-    // Check for lost entries only at first contact. Later headers may be older than acknowledgements that have
-    // overtaken them.
+    // Check for lost entries only at first contact. Later headers may describe an outdated log, because newer
+    // acknowledgements can overtake them.
     if (this.#comparedIncarnations.get(member) !== peerIncarnation && comparison.onFirstContact(member, end))
       onEntriesLost(member);
     this.#comparedIncarnations.set(member, peerIncarnation);

@@ -216,7 +216,7 @@ test("a bug in forwarding to the leader fails the request", async () => {
   await expect(setup.expiry.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
-/** Returns a fake pause detector. `isCurrent` is whether the cluster has confirmed the leader. */
+/** Returns a fake pause detector. `isLeaderConfirmed` is whether the cluster has confirmed the leader. */
 function fakePauseDetector(): { isLeaderConfirmed: boolean; readonly check: () => void } {
   return { isLeaderConfirmed: true, check: () => undefined };
 }

@@ -8,14 +8,14 @@ export interface AzureNetwork extends StoreNetwork {
   readonly idleTimeoutMs?: number | undefined;
 }
 
-/** Node calls this method of an agent for every request. */
+/** The method of an HTTP agent that Node calls for every request. */
 interface RequestQueue {
   addRequest(request: ClientRequest, ...options: readonly unknown[]): void;
 }
 
 /**
- * Creates an agent for one URL that fails a request when its connection is idle for too long. The Azure SDK has no such
- * timeout.
+ * Creates an HTTP agent for `url`. The agent fails a request whose connection is idle for too long, because the Azure
+ * SDK has no such timeout.
  */
 export function azureAgent(url: string, network: AzureNetwork): Agent {
   const { idleTimeoutMs = IDLE_TIMEOUT_MS } = network;

@@ -16,7 +16,7 @@ const CREDENTIALS: Diagnosis = {
 const CONTAINER: Diagnosis = { fault: "Invalid", advice: "create the container, or correct its name in the store" };
 const LOCATION: Diagnosis = { fault: "Invalid", advice: "check the store's account, container and endpoint" };
 
-/** The diagnoses by the error codes of the Blob service and of Node. */
+/** The classification and remedy for each error code of the Blob service and of Node. */
 const DIAGNOSIS_BY_CODE: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("azure"),
   ENOTFOUND: { fault: "Unavailable", advice: "if this persists, correct the store's account or endpoint" },
@@ -50,7 +50,7 @@ const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   400: LOCATION,
   401: CREDENTIALS,
   403: CREDENTIALS,
-  // The response for a missing blob has an error code, so a plain 404 may come from any web server.
+  // Azure reports a missing blob with an error code. A 404 without a known code may come from some other web server.
   404: LOCATION,
   408: RETRY,
   429: RETRY,
@@ -59,7 +59,7 @@ const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
 interface AzureFailure extends Error {
   readonly code?: string;
   readonly statusCode?: number;
-  /** The response to a HEAD request has its code only in a header. */
+  /** The error code from the response header. The response to a HEAD request has its code only there. */
   readonly details?: { readonly errorCode?: string };
 }
 
@@ -72,7 +72,8 @@ export function azureStoreError(error: unknown, request: StoreRequest): unknown 
   const diagnosis =
     (code !== undefined && !isUnparsedErrorResponse && diagnoseCode(code)) || diagnoseStatus(statusCode);
   if (!diagnosis) return error;
-  // The remaining lines hold a request ID and a time, which would change the condition at every attempt.
+  // Keep only the first line. The other lines hold a request ID and a time, which would change the status condition at
+  // every attempt.
   const [firstLine = ""] = isUnparsedErrorResponse ? [] : message.split("\n");
   const reasonParts = [
     code === undefined || isUnparsedErrorResponse ? `status ${String(statusCode)}` : code,

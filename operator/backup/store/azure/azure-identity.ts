@@ -3,7 +3,7 @@ import { azureAgent, type AzureNetwork } from "./azure-agent.ts";
 import { JobError } from "../../job/job-error.ts";
 import { failedRequest, type Diagnosis } from "../store-diagnosis.ts";
 
-/** The webhook of Microsoft Entra Workload ID sets these in a pod. */
+/** The environment variables that the Microsoft Entra Workload ID webhook sets in a pod. */
 const REQUIRED_VARIABLES = ["AZURE_CLIENT_ID", "AZURE_TENANT_ID", "AZURE_FEDERATED_TOKEN_FILE"] as const;
 
 const REFUSED: Diagnosis = {
@@ -31,8 +31,8 @@ export function azureIdentity(network: AzureNetwork): TokenCredential {
   const credential = new WorkloadIdentityCredential({
     agent: azureAgent("https:", network),
     retryOptions: { maxRetries: 0 },
-    // The webhook sets the Entra authority host, and the public cloud's discovery service is unreachable from other
-    // clouds.
+    // Discovery is unnecessary, because the webhook sets the Entra authority host. The public cloud's discovery service
+    // is also unreachable from other clouds.
     disableInstanceDiscovery: true,
   });
   return {

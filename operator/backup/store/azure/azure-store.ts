@@ -16,7 +16,10 @@ import { alreadyExists, requireExactLength } from "../store-diagnosis.ts";
 import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "../upload-parts.ts";
 
-/** The metadata key by which a retry recognizes a blob that an earlier attempt of the same upload committed. */
+/**
+ * The key of the blob metadata that holds the upload's ID. A retry uses the ID to detect that an earlier attempt has
+ * already committed the blob.
+ */
 const UPLOAD_ID_KEY = "kvorumupload";
 
 /** The location of a container, and the credential for it. */

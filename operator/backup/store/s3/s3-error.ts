@@ -20,7 +20,10 @@ const REGION: Diagnosis = { fault: "Invalid", advice: "correct the store's regio
 const BUCKET: Diagnosis = { fault: "Invalid", advice: "create the bucket, or correct its name in the store" };
 const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store" };
 
-/** The diagnoses by S3's error codes, which compatible servers share, and by the error names of Node and the SDK. */
+/**
+ * The classification and remedy for each S3 error code, which compatible servers share, and for the error names of Node
+ * and the SDK.
+ */
 const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("s3"),
   NoSuchKey: NOT_FOUND,
@@ -73,7 +76,7 @@ const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   XAmzContentSHA256Mismatch: RETRY,
 };
 
-/** The diagnoses for responses without an error code. A response to a HEAD request never has one. */
+/** The diagnoses for responses without a known error code. A response to a HEAD request never has an error code. */
 const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   301: REGION,
   307: REGION,
@@ -83,7 +86,7 @@ const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
     fault: "AccessDenied",
     advice: "check the credentials in the store's Secret, or the role of its ServiceAccount",
   },
-  // The response for a missing object has an error code, so a plain 404 may come from any web server.
+  // S3 reports a missing object with an error code. A 404 without a known code may come from some other web server.
   404: { fault: "Invalid", advice: "check the store's endpoint, bucket and credentials" },
   408: RETRY,
   412: ALREADY_EXISTS,
@@ -104,7 +107,7 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   const reason = knownName ?? (status === undefined ? error.name : `status ${String(status)}`);
   const messageSuffix =
     error.message === "" || error.message === reason || error.message === "UnknownError" ? "" : `: ${error.message}`;
-  // Google's messages are generic, and it names the cause in this element.
+  // Google Cloud Storage returns generic messages, and names the cause in the `Details` element.
   const { Details } = error as { readonly Details?: unknown };
   return failedRequest(
     request,

@@ -10,12 +10,20 @@ import { alreadyExists, requireExactLength } from "../store-diagnosis.ts";
 import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import type { PartLimits } from "../upload-parts.ts";
 
-/** A connection that is not established in time, or that stays idle, is closed and retried. */
+/**
+ * The timeouts for establishing a connection and for an idle connection. After either one, the connection is closed and
+ * the request is retried.
+ */
 const CONNECT_TIMEOUT_MS = 5000;
 const IDLE_TIMEOUT_MS = 30_000;
-/** Request signing needs a region. Servers other than Amazon's accept this one or ignore the region. */
+/**
+ * The region for signing requests if none is configured. Servers other than Amazon's accept this region or ignore it.
+ */
 const DEFAULT_REGION = "us-east-1";
-/** Google Cloud Storage defines `If-None-Match` only for reads, and supports no preconditions in multipart uploads. */
+/**
+ * Matches the endpoint of Google Cloud Storage, for which uploads are not conditional. Google defines `If-None-Match`
+ * only for reads, and supports no preconditions in multipart uploads.
+ */
 const GOOGLE_ENDPOINT = /\.googleapis\.com(?::\d+)?\/?$/i;
 
 /** The location of a bucket, and the credentials for it. */
@@ -68,7 +76,8 @@ export class S3Store implements ObjectStore {
         ...storeAgents(options),
       },
     });
-    // The SDK adds this query parameter, which is not part of the S3 API. Google rejects unknown parameters.
+    // Remove the `x-id` query parameter, which the SDK adds although it is not part of the S3 API. Google rejects
+    // unknown parameters.
     this.#client.middlewareStack.add(
       (next) => (args) => {
         delete (args.request as { query: { "x-id"?: string } }).query["x-id"];

@@ -27,8 +27,8 @@ export interface S3UploadOptions extends PartLimits {
 }
 
 /**
- * Uploads one object. A small object is sent in one request, and a larger one in parts, several at a time. If a part's
- * connection is closed, the part is resent from the source. If it cannot be sent, the upload is aborted and no object
+ * Uploads one object. A small object is sent in one request. A larger object is sent in parts, several at a time. If a
+ * connection drops, the part is resent from the source. If a part cannot be sent, the upload is aborted and no object
  * is created.
  */
 export class S3Upload {

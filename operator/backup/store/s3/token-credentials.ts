@@ -4,7 +4,7 @@ import { JobError } from "../../job/job-error.ts";
 import { readMountedText } from "../../mounts/mounted-text.ts";
 import { storeAgents, type StoreNetwork } from "../store-agents.ts";
 
-/** An STS server responds from memory, so one that is silent for this long is unhealthy. */
+/** The timeout for STS requests. An STS server responds from memory, so a server that takes this long is unhealthy. */
 const TIMEOUT_MS = 10_000;
 
 /** The settings for exchanging a token for credentials. */
@@ -20,8 +20,8 @@ type Credentials = ReturnType<typeof fromWebToken>;
 
 /**
  * Returns a provider of temporary credentials, which an STS server issues for the token of the pod's ServiceAccount.
- * The SDK requests new ones before they expire. The STS request is not retried here, because a retry of the store
- * request also requests credentials again, and is logged.
+ * The SDK requests new credentials before they expire. The STS request is not retried here, because the store request
+ * is retried with logging, and each retry requests credentials again.
  */
 export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentials {
   const { stsEndpoint, tokenFile, timeoutMs = TIMEOUT_MS } = exchange;

@@ -27,9 +27,9 @@ export interface AuthDependencies extends Pick<ControllerDependencies, "clock" |
 }
 
 /**
- * Queries the members for whether authentication is enabled, but only if planning needs it: when the spec sets it, or
- * when members are about to stop accepting certificates. Without a certificate, the operator could not even disable
- * authentication.
+ * Queries the members for whether authentication is enabled. It does so only if the planner needs the result: when the
+ * spec configures authentication, or when TLS is about to be disabled. The operator authenticates with its client
+ * certificate, so without TLS it could not even disable authentication.
  */
 export async function observeAuth(
   { clock, informers, clients, cache }: AuthDependencies,
@@ -49,8 +49,9 @@ export async function observeAuth(
   const cached = cache.get(metadata.uid, nowMs);
   // An in-place restore replaces the data, so a result for another cluster ID does not apply.
   const cachedIsEnabled = cached?.clusterId === status?.clusterID ? cached?.isEnabled : undefined;
-  // Disabling TLS requires a fresh result that authentication is off, while a cached "on" is good enough to keep TLS.
-  // Without TLS the operator does not enable authentication, so a cached result is good enough there too.
+  // Disabling TLS requires a fresh result that shows authentication as disabled. A cached "enabled" is sufficient to
+  // keep TLS. The operator does not enable authentication unless TLS is required, so a cached result is sufficient in
+  // that case too.
   const canUseCache = isDisablingTls
     ? cachedIsEnabled === true && desired !== false
     : lacksTls || cachedIsEnabled === desired;

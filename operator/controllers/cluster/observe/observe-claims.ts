@@ -9,9 +9,12 @@ import { observedClaim, type ClusterObjects, type StoredClaim } from "../cluster
 import { objectEvents, type StoredEvent } from "./object-events.ts";
 import { claimRenewal } from "./observe-storage.ts";
 
-/** The length to which a storage provider's message is truncated. A condition has to hold one for each claim. */
+/**
+ * The length to which a storage provider's message is truncated. One condition may have to hold a message for every
+ * claim.
+ */
 const MAX_MESSAGE_LENGTH = 300;
-/** Matches the types of a claim's conditions, and the reasons of its events, that concern an unfinished expansion. */
+/** Matches the condition types and event reasons that concern an unfinished expansion of a claim. */
 const EXPANSION_REGEXP = /^(?!.*Successful).*(Resiz|Expand)/;
 
 /** Observes a cluster's claims. It reads their events only while a claim is unbound or too small. */

@@ -54,11 +54,16 @@ export interface Observed {
   readonly objects: ObjectsWithSecrets;
   /** The desired state of the cluster's objects. */
   readonly desiredResources: readonly DesiredObject[];
-  /** Returns the client to use for a change instead of one for this cluster's pods, if there is one. */
+  /**
+   * During a takeover of an existing etcd, returns a client for a member of that etcd, if changes should be sent there
+   * instead of to this cluster's pods.
+   */
   readonly preferredClient?: () => ReturnType<MemberClients["clientFor"]> | undefined;
 }
 
-/** What this operator process remembers from earlier reconciles, because no other source can provide it. */
+/**
+ * The state that this operator process keeps in memory from earlier reconciles, because no other source can provide it.
+ */
 export interface ObserverTrackers {
   readonly refusals: RefusalTracker;
   readonly unresponsive: UnresponsiveTracker;
@@ -67,8 +72,8 @@ export interface ObserverTrackers {
 }
 
 /**
- * Builds the observation that `plan` decides on. It reads the cluster's Kubernetes objects from the informer caches,
- * and queries every member directly.
+ * Collects the state from which `plan` chooses the next step. It reads the cluster's Kubernetes objects from the
+ * informer caches, and queries every member directly.
  */
 export async function observeCluster(
   dependencies: ControllerDependencies,
@@ -216,7 +221,10 @@ function observedPods(
   });
 }
 
-/** Whether a refusal is obsolete because its object is in the desired state, as after the spec change is reverted. */
+/**
+ * Checks whether a refused write is obsolete because its object is in the desired state, for example after the spec
+ * change was reverted.
+ */
 function isRefusalObsolete(objects: readonly ClusterObject[], refusedKey: Refusal["key"]): boolean {
   return objects.some(({ kind, name, state }) => {
     return state === "AsWanted" && refusalKey({ kind: "ApplyObject", object: kind, name }) === refusedKey;

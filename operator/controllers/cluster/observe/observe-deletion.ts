@@ -17,7 +17,10 @@ import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { isOwnerless } from "../../own-object.ts";
 
-/** Observes a cluster's deletion: its policy and the progress of its final backup. Undefined if it is not deleted. */
+/**
+ * Observes a cluster's deletion: its policy and the progress of its final backup. Returns undefined if the cluster is
+ * not being deleted.
+ */
 export async function observeClusterDeletion(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -40,9 +43,9 @@ export async function observeClusterDeletion(
 }
 
 /**
- * Checks whether the cluster is being deleted with `--cascade=orphan`. The garbage collector removes the owner
- * references and then its finalizer, possibly before the operator observes it. The dependents are read from the API
- * server, because their caches may be older than that of the cluster.
+ * Checks whether the cluster is being deleted with `--cascade=orphan`. The garbage collector removes the dependents'
+ * owner references and then the orphan finalizer, possibly before the operator observes that finalizer. The dependents
+ * are read from the API server, because their caches may be older than the cached cluster.
  */
 async function isOrphaning({ client }: ControllerDependencies, { metadata }: EtcdCluster): Promise<boolean> {
   const { name, namespace, finalizers = [] } = metadata;

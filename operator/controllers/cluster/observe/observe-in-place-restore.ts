@@ -8,8 +8,8 @@ import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
 /**
- * Observes whether an in-place restore is requested or in progress for the cluster. Returns undefined if neither is the
- * case.
+ * Observes whether an in-place restore, which replaces the data of an existing cluster, is requested or in progress.
+ * Returns undefined if neither is the case.
  */
 export function observeInPlaceRestore(
   dependencies: ControllerDependencies,

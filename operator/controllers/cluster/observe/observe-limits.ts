@@ -7,8 +7,8 @@ import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
 
 /**
- * Observes the limits on the members' data, both in the StatefulSet's pod template and in the template that the spec
- * requires.
+ * Observes the members' storage quota and memory limit, both in the StatefulSet's pod template and in the template that
+ * the spec requires. A memory limit is reported only if it is lower than that of a running pod.
  */
 export function observeLimits(
   { spec }: EtcdCluster,
@@ -34,9 +34,9 @@ export function observeLimits(
 type MemberState = Pick<Observation, "pods" | "members"> & { readonly problem: string | undefined };
 
 /**
- * Returns the cluster from which to build the pod template. While the members' sizes are unknown, it keeps the current
- * template's quota and memory limit instead of lower ones. Every other change is applied, because it may be a repair or
- * a restore.
+ * Returns the cluster from which to build the pod template. While the members' database sizes are unknown, a lower
+ * quota or memory limit cannot be checked, so the result keeps the current template's values. Every other change is
+ * applied, because it may be a repair or a restore.
  */
 export function withoutUncheckedLimits(
   cluster: EtcdCluster,
@@ -56,8 +56,8 @@ export function withoutUncheckedLimits(
     ...(keepsQuota && { server: { ...spec.server, quotaBackendBytes: String(quota) } }),
     ...(keepsMemory && { resources: { ...spec.resources, limits } }),
   };
-  // The template must not record the spec's generation as its source, or the postponed change would later count as an
-  // operator upgrade.
+  // Negate the generation, so that the template does not record the current spec as its source. Otherwise the postponed
+  // change would later count as an operator upgrade.
   const metadata = { ...cluster.metadata, generation: -(cluster.metadata.generation ?? 0) };
   return { ...cluster, metadata, spec: { ...spec, ...preserved } };
 }

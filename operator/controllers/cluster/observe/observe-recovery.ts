@@ -10,7 +10,10 @@ import { podName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
-/** Observes the recovery that `spec.recovery` requests, and the progress of its backups. */
+/**
+ * Observes the recovery that `spec.recovery` requests, and the progress of its backups. A recovery rebuilds a cluster
+ * that has lost its quorum from a backup of one surviving member.
+ */
 export function observeRecovery(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

@@ -15,8 +15,8 @@ type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
 
 /**
- * Observes the restore of a backup into the first member's volume. Returns undefined if the cluster does not bootstrap
- * from a backup, or already has its cluster ID.
+ * Observes the restore of a backup into the volume of the seed, which is the first member of a new cluster. Returns
+ * undefined if the cluster does not bootstrap from a backup, or already has its cluster ID.
  */
 export async function observeSeedRestore(
   dependencies: ObserverDependencies,

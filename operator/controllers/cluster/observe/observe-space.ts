@@ -3,7 +3,7 @@ import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { DefragmentMode } from "../../../types/cluster-spec/maintenance-schema.ts";
 
-/** The settings that decide how the operator keeps a cluster within its quota. */
+/** Returns the settings that determine how the operator keeps a cluster within its storage quota. */
 export function spaceSettings(
   cluster: EtcdCluster,
 ): Pick<Cluster, "defragment" | "autoGrowLimit" | "hasAutoCompaction"> {

@@ -6,7 +6,10 @@ import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim } from "../cluster-objects.ts";
 
-/** The settings that decide whether and how the operator replaces the cluster's volumes. */
+/**
+ * Returns the settings for volume renewal, in which the operator replaces members one at a time to give them new
+ * volumes.
+ */
 export function renewalSettings(
   cluster: EtcdCluster,
   { claims }: ClusterObjects,
@@ -17,7 +20,10 @@ export function renewalSettings(
   return { ...mode, newQuotaBytes: grownQuotaBytes(cluster, diskBytes) ?? quotaBytes(cluster.spec, { diskBytes }) };
 }
 
-/** How a claim compares with `spec.storage`. */
+/**
+ * Compares a claim with `spec.storage`. Returns why its volume must be replaced, if it must, and whether it was created
+ * for settings that have since changed.
+ */
 export function claimRenewal(cluster: EtcdCluster, claim: StoredClaim): Pick<Claim, "renewalCause" | "isSuperseded"> {
   const cause = renewalCause(cluster, claim);
   return {
@@ -26,7 +32,7 @@ export function claimRenewal(cluster: EtcdCluster, claim: StoredClaim): Pick<Cla
   };
 }
 
-/** How the StatefulSet's claim template compares with `spec.storage`. */
+/** Returns whether the StatefulSet's claim template is outdated compared with `spec.storage`. */
 export function claimTemplateState(
   cluster: EtcdCluster,
   { statefulSet, claims }: ClusterObjects,

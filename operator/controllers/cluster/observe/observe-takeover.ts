@@ -17,7 +17,10 @@ import { observedMembers } from "./probe-members.ts";
 
 const CREDENTIALS_ADVICE = "spec.bootstrap.takeOver.userSecretRef needs the password of a user with the role root";
 
-/** A takeover, the member list with the state of the source's members, and the clients that reach them. */
+/**
+ * The observed state of a takeover, in which an EtcdCluster's members replace those of a running etcd (the source). It
+ * includes the member list with the state of the source's members, and the clients that reach them.
+ */
 export interface ObservedTakeOver {
   readonly takeOver: TakeOver;
   readonly members: readonly Member[] | undefined;
@@ -56,7 +59,7 @@ export async function observeTakeOver(
     typeof listed === "string"
       ? undefined
       : await Promise.all(listed.map((member) => probeSourceMember(clients, cluster, member)));
-  // The endpoints may lead to another cluster by now.
+  // The endpoints may point to a different cluster than when the takeover began.
   const isOtherCluster = hasBegun && !ownMemberList && !probed?.some(({ source }) => source?.kind === "Running");
   const listProblem =
     typeof listed === "string" ? listed : isOtherCluster ? "no member of the recorded cluster responds" : undefined;
@@ -70,8 +73,11 @@ export async function observeTakeOver(
 }
 
 /**
- * During a takeover, the client of the source's leader: with authentication on, some etcd releases refuse a promotion that
- * a follower forwards. If none of this cluster's voters is healthy, any healthy member of the source will do.
+ * Returns a client for the source's leader during a takeover. With authentication enabled, some etcd releases refuse a
+ * promotion that a follower forwards.
+ *
+ * If the source has no healthy leader and this cluster has no healthy voter, it returns a client for any healthy member
+ * of the source. Otherwise it returns undefined.
  */
 export function sourceClient(
   { members = [], clients }: ObservedTakeOver,
@@ -86,8 +92,8 @@ export function sourceClient(
 }
 
 /**
- * Returns clients with the source's credentials. If the Secret is missing, the operator continues without a login,
- * because uninstalling the source may have deleted it.
+ * Returns clients with the source's credentials. If the Secret is missing, the operator continues without credentials,
+ * because uninstalling the source may have deleted the Secret.
  */
 async function clientsWithCredentials(
   dependencies: ControllerDependencies,
@@ -138,7 +144,8 @@ async function probeSourceMember(
           message: `has no plain client URL in this namespace (${clientUrls.join(",")}): use "kubectl kvorum import" instead`,
         }
       : { kind: "Silent", message: "does not respond" };
-  // A member may also advertise a Service, through which another member responds.
+  // Try every client URL and check the member ID, because a member may also advertise a Service that routes to other
+  // members.
   for (const [index, clientUrl] of urls.entries()) {
     const health = await memberHealth({ client: clients.clientFor(clientUrl), peerUrl: "", version: "" });
     if (
@@ -154,7 +161,9 @@ async function probeSourceMember(
   return { ...member, hasNamespacePeerUrls, source };
 }
 
-/** Checks whether the source has authentication enabled, and whether the login may change its members. */
+/**
+ * Checks whether the source has authentication enabled, and whether the credentials allow changes to its membership.
+ */
 async function checkSourceAuth(
   clients: MemberClients,
   members: readonly Member[],

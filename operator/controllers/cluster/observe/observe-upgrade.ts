@@ -19,7 +19,10 @@ type Caches = Pick<ControllerDependencies, "informers" | "platform" | "clock">;
 /** The reasons for which a cluster is not progressing although nothing is wrong. */
 const IDLE_REASONS: readonly string[] = ["AsWanted", "Hibernated", "Paused"] satisfies readonly ClusterReason[];
 
-/** Observes all clusters that an operator upgrade may have to roll, so that the plan can roll them one at a time. */
+/**
+ * Observes all clusters whose pods an operator upgrade may have to restart, so that the planner can upgrade one cluster
+ * at a time.
+ */
 export function observeUpgrade(dependencies: Caches, cluster: EtcdCluster): Upgrade {
   const fleet = dependencies.informers.clusters
     .list()

@@ -26,7 +26,7 @@ import { isOwnerless } from "../../own-object.ts";
 
 /** An object that an earlier EtcdCluster of the same name left behind. */
 export interface OrphanedObject {
-  /** Its kind and name. */
+  /** The object's kind and name, for messages. */
   readonly label: string;
   /** Adopts the object, or deletes it so that the cluster can create its own. */
   readonly reclaim: () => Promise<void>;
@@ -34,8 +34,8 @@ export interface OrphanedObject {
 
 /**
  * Lists the objects that `--cascade=orphan` or a restore of the namespace left without an owner, so that the cluster
- * can adopt them. The StatefulSet and its pods are replaced instead, because they have the former UID in immutable
- * fields. Deleting them keeps the claims.
+ * can adopt them. A StatefulSet or pod that has the former cluster's UID in immutable fields is deleted instead, so
+ * that it can be re-created. Deleting it keeps the claims.
  */
 export function orphanedObjects(dependencies: ControllerDependencies, cluster: EtcdCluster): readonly OrphanedObject[] {
   const { informers } = dependencies;
@@ -53,7 +53,7 @@ export function orphanedObjects(dependencies: ControllerDependencies, cluster: E
     ({ pod }) => !belongsToCluster(pod, uid) && isNotTerminating(pod),
   );
   return [
-    // The Secrets of EtcdUsers have the same labels.
+    // Select the Secrets by name, because the Secrets of EtcdUsers have the same labels.
     ...adoptable(secretKind, informers.secrets, clusterSecretNames(name, MAX_REPLICAS)),
     ...adoptable(serviceAccountKind, informers.serviceAccounts),
     ...adoptable(serviceKind, informers.services),

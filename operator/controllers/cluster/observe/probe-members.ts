@@ -9,12 +9,15 @@ import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../
 import type { StoredPod } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
-/** The pod's client URL, built from its IP address. Undefined while it has no address. */
+/** Returns the pod's client URL, built from its IP address, or undefined while it has no address. */
 export function clientEndpoint(pod: StoredPod): string | undefined {
   return endpoint(pod, PORTS.client);
 }
 
-/** The pod's peer URL, which the operator also uses for probes and permits. */
+/**
+ * Returns the pod's peer URL. The operator also uses it to probe the pod and to send permits, which allow the pod to
+ * start a member.
+ */
 export function peerEndpoint(pod: StoredPod): string | undefined {
   return endpoint(pod, PORTS.peer);
 }
@@ -106,7 +109,10 @@ export async function readMembers(
   return listed.ok ? observedMembers(address, listed.value) : undefined;
 }
 
-/** Relates the entries of a member list to the cluster's pods. */
+/**
+ * Adds to each entry of a member list the ordinal of the pod that its peer URLs name. An entry without such a pod keeps
+ * its URLs instead.
+ */
 export function observedMembers(address: ClusterAddress, listed: readonly EtcdMember[]): readonly Member[] {
   return listed.map(({ id, name, isLearner, peerUrls, clientUrls }) => {
     const ordinals = new Set(peerUrls.map((url) => ordinalOfPeerUrl(address, url)));
@@ -115,7 +121,10 @@ export function observedMembers(address: ClusterAddress, listed: readonly EtcdMe
   });
 }
 
-/** The client URLs of the running voters, healthy ones first. With `clusterId`, only the voters of that cluster. */
+/**
+ * Returns the client URLs of the running voters, healthy ones first. If `clusterId` is given, only the voters of that
+ * cluster are included.
+ */
 export function runningVoterEndpoints(probes: readonly ProbedPod[], clusterId?: HexId): readonly string[] {
   const running = probes.flatMap(({ pod, process }) => {
     const url = clientEndpoint(pod);

@@ -9,8 +9,9 @@ import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
 
 /**
- * Dry-runs the replacements of the pods and claims that the plan may delete next, and adds any refusals to the
- * observation. It does so only while every voter's pod is ready, because otherwise the plan takes no serving pod down.
+ * Checks with dry runs whether the API server would accept replacements for the pods and claims that the planner may
+ * delete next. Any refusals are added to the observation. The dry runs happen only while every voter's pod is ready,
+ * because otherwise the planner does not stop a pod that serves clients.
  */
 export async function withDryRuns(
   client: KubeClient,
@@ -83,8 +84,8 @@ function nextPod(set: StoredStatefulSet, { name, ordinal }: Pod): { readonly met
 }
 
 /**
- * Returns a pod's quota usage. Init containers count in full, which can overstate the usage but never blocks a restart
- * that would succeed.
+ * Returns a pod's ResourceQuota usage. Init containers count in full, which can overstate the usage but never blocks a
+ * restart that would succeed.
  */
 function podUsage({ spec }: StoredPod): QuotaUsage {
   return (resource) => {

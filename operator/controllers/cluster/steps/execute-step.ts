@@ -105,7 +105,10 @@ const FAILPOINT_BY_STEP = {
   DisarmNoSpace: "after-disarm-no-space",
 } as const;
 
-/** Records the seed in the status, then sends its permit. In this order, no crash can let a second pod bootstrap. */
+/**
+ * Bootstraps a new cluster. It records the seed (the first member) in the status, and then sends that pod a permit, the
+ * signed message that lets it start. This order ensures that an operator crash cannot let a second pod bootstrap.
+ */
 async function bootstrapCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

@@ -15,8 +15,9 @@ import { peerEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
 
 /**
- * Sends the permit that lets a pod bootstrap a one-member cluster, either empty or from a restored volume. A permit is
- * a signed message to the pod's peer port, without which a new member does not start.
+ * Sends the permit that lets a pod become the seed: the first member, which bootstraps a one-member cluster from an
+ * empty or a restored volume. A permit is a signed message to the pod's peer port. A new member does not start without
+ * one.
  */
 export async function grantSeed(
   dependencies: ControllerDependencies,
@@ -34,7 +35,7 @@ export async function grantSeed(
   );
 }
 
-/** Sends the permit that lets a pod resume as the member whose data its volume holds. */
+/** Sends the permit that lets a pod restart the member on a volume that was adopted from an earlier EtcdCluster. */
 export async function grantAdopt(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -64,7 +65,7 @@ export async function grantJoin(
     clusterId,
   }: { readonly objects: ClusterObjects; readonly members: readonly Member[]; readonly clusterId: HexId },
 ): Promise<void> {
-  // A successor has the same ordinal as the voter that it replaces, so they share one entry.
+  // A learner that replaces a voter has the same ordinal as that voter, so the two share one entry.
   const ordinals = new Set(members.flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
   const permit: Permit = {
     ...permitBase(dependencies, cluster, pod, podUid),

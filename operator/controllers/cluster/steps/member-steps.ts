@@ -96,7 +96,10 @@ export async function changeMembers(
  */
 const TRANSIENT_FAILURES: ReadonlySet<EtcdFailureKind> = new Set(["Refused", "NotLeader", "NoQuorum"]);
 
-/** Converts an etcd result into an outcome. The server decides if a change is possible now, so NotYet means retry. */
+/**
+ * Converts an etcd result into a step outcome. The server decides whether a change is possible at the moment, so
+ * `NotYet` means that the step is retried.
+ */
 function toOutcome<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () => true): StepOutcome {
   if (result.ok) return isDone(result.value) ? DONE : { kind: "NotYet", cause: "it has not caught up yet" };
   const { kind, message } = result.failure;
@@ -106,7 +109,8 @@ function toOutcome<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () 
 }
 
 /**
- * The client URLs of the healthy voters. The leader is first, because any other member must forward the change to it.
+ * Returns the client URLs of the healthy voters. The leader is first, because any other member must forward the change
+ * to it.
  */
 function voterEndpoints({ observation, objects }: Observed): readonly string[] {
   const voters = observation.pods.flatMap(({ ordinal, process }) =>

@@ -128,10 +128,12 @@ async function setClusterFinalizer(
 }
 
 /**
- * Evicts the pod with this UID, never its replacement. An eviction respects the disruption budget, so it waits if a
- * drain has already taken another pod. A pod whose container is not running is deleted regardless: the budget protects
- * nothing there, and without a quorum it would forbid the restart that may fix the cluster. So is a pod of a cluster
- * that is being deleted.
+ * Evicts the pod with this UID, never its replacement. An eviction respects the disruption budget, so the step waits if
+ * a drain has already evicted another pod.
+ *
+ * If the eviction is refused, a pod whose container is not running is deleted anyway. The budget protects nothing in
+ * that case, and without a quorum it would forbid the restart that may fix the cluster. A pod of a cluster that is
+ * being deleted is also deleted anyway.
  */
 async function deletePod(
   { client }: ControllerDependencies,

@@ -28,8 +28,10 @@ export function isInPlaceRestoreStep(step: Step): step is InPlaceRestoreStep {
 }
 
 /**
- * Begins, rolls back or finishes an in-place restore. Each step is one status write, with the resourceVersion that the
- * decision was based on as a precondition.
+ * Begins, rolls back or finishes an in-place restore, which replaces the data of an existing cluster. Each restore
+ * starts a new incarnation of the cluster's data, which `status.life` identifies.
+ *
+ * Each step is one status write. Its precondition is the resourceVersion that the decision was based on.
  */
 export async function executeRestoreInPlace(
   dependencies: ControllerDependencies,
@@ -84,8 +86,9 @@ function sourceFromRestore(dependencies: ControllerDependencies, cluster: EtcdCl
 }
 
 /**
- * Returns the source of a recovery. Its `restoreUID` includes the generation, so that a request that is withdrawn and
- * then repeated does not resume the abandoned incarnation.
+ * Returns the source of a recovery, which is the backup of a member that survived a loss of quorum. Its `restoreUID`
+ * includes the spec's generation, so that a request that is withdrawn and then repeated does not resume the abandoned
+ * incarnation.
  */
 function sourceFromSurvivor(
   dependencies: ControllerDependencies,

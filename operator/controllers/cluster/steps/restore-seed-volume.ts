@@ -27,7 +27,7 @@ import { findRestoreJob } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
 
-/** A step of restoring a backup into the volume of a cluster's first member. */
+/** A step of restoring a backup into the volume of the seed, which is a cluster's first member. */
 export type SeedRestoreStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
 
 const KINDS: ReadonlySet<Step["kind"]> = new Set<SeedRestoreStep["kind"]>([
@@ -77,7 +77,8 @@ async function createClaim({ client, informers }: ControllerDependencies, cluste
   try {
     informers.claims.remember(await client.create(claimKind, desired));
   } catch (error) {
-    // The claim was created before a crash, or it is foreign. The next reconcile determines which.
+    // Either the operator created the claim before a crash, or the claim belongs to something else. The next reconcile
+    // determines which.
     if (!isFault(error, "AlreadyExists")) throw error;
     const existing = await client.find(claimKind, desired.metadata);
     if (existing?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(existing);

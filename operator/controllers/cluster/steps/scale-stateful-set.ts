@@ -41,8 +41,8 @@ export async function scaleStatefulSet(
 }
 
 /**
- * Derives the settings from an existing pod that matches the spec, so that it need not restart. If several pods match,
- * the one with the largest quota wins.
+ * Derives the pod template's settings from an existing pod that matches the spec, so that the pod need not restart. If
+ * several pods match, the one with the largest quota is used.
  */
 function settingsFromPods(
   dependencies: ControllerDependencies,

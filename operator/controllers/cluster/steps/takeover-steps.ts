@@ -17,9 +17,11 @@ const ANCHOR_NOTE =
   "Keeps the members running during a takeover, even if the EtcdCluster is deleted. The operator deletes it afterwards.";
 
 /**
- * Creates the anchor ConfigMap, a second owner for the cluster's objects, and records the source in the status. A
- * foreground deletion removes an EtcdCluster's objects before its finalizer acts, but spares those that have another
- * owner.
+ * Begins a takeover, in which this cluster's members replace those of a running etcd (the source). It creates the
+ * anchor ConfigMap and records the source in the status.
+ *
+ * The anchor is a second owner of the cluster's objects. A foreground deletion removes an EtcdCluster's objects before
+ * its finalizer acts, but spares those that have another owner.
  */
 export async function beginTakeOver(
   dependencies: ControllerDependencies,
@@ -47,8 +49,8 @@ export async function beginTakeOver(
 }
 
 /**
- * Deletes the anchor, and records that the takeover has ended. After a give-back, the status is reset to that of a
- * cluster that was never bootstrapped.
+ * Deletes the anchor, and records that the takeover has ended. If the takeover was reverted instead of finished, the
+ * status is reset to that of a cluster that was never bootstrapped.
  */
 export async function endTakeOver(
   dependencies: ControllerDependencies,

@@ -13,11 +13,13 @@ const POD_WAIT_MS = 60_000;
 const QUORUM_WAIT_MS = 600_000;
 
 /**
- * Plans the adoption of the volumes that a deleted EtcdCluster of the same name left behind, as it does by default.
+ * Plans the adoption of the volumes of a deleted EtcdCluster that had the same name. By default, a deleted cluster
+ * leaves its volumes behind.
  *
- * If `spec.bootstrap.adopt` names their former owner, each member gets a permit to resume with its identity and data,
- * and no new cluster is bootstrapped beside them. Otherwise the volumes are left untouched, and the status explains how
- * to adopt them.
+ * If `spec.bootstrap.adopt` names the former owner of the volumes, each member resumes with its identity and data, and
+ * no new cluster is bootstrapped beside them. For that, each pod gets a permit, which is the operator's signed
+ * permission to start a member. If the field is unset, the volumes are left untouched, and the status explains how to
+ * adopt them.
  */
 export function adopt(observation: Observation): Decision | undefined {
   const { cluster, recorded, inPlaceRestore, pods } = observation;
@@ -32,8 +34,9 @@ export function adopt(observation: Observation): Decision | undefined {
 }
 
 /**
- * Adopts the objects that the deleted EtcdCluster left behind, before any is created in their place. Nothing is changed
- * until `spec.bootstrap.adopt` names the claims, because the former pods may still be serving.
+ * Adopts the objects that the deleted EtcdCluster left behind, before any object is created in their place. Nothing is
+ * changed until `spec.bootstrap.adopt` names the former owner of the claims, because the former pods may still be
+ * serving.
  */
 export function adoptObjects(observation: Observation): Decision | undefined {
   const { orphanedObjects = [], claims, recorded } = observation;
@@ -56,8 +59,9 @@ function adoptClaim(observation: Observation): Decision | undefined {
 }
 
 /**
- * Checks whether the pod's member has resumed. Its claim must not be relabeled earlier: if the adoption is canceled, or
- * the EtcdCluster has different data, the operator could then bootstrap a cluster beside the claim or delete it.
+ * Checks whether the pod's member has resumed. Its claim must not be relabeled before then. Otherwise, if the adoption
+ * were canceled or the EtcdCluster had different data, the operator could delete the claim or bootstrap a cluster
+ * beside it.
  */
 function hasResumed(pod: Pod | undefined): boolean {
   if (!pod || pod.isForFormerData === true || pod.process.kind === "Unreachable") return false;
@@ -111,7 +115,10 @@ function isAdoptionTarget({ cluster }: Observation, claim: Claim | undefined): b
   return claim !== undefined && cluster.adopt !== undefined && (claim.isOwned || claim.formerUid === cluster.adopt);
 }
 
-/** Creates a pod for every retained volume, and waits for each to respond before the first member resumes. */
+/**
+ * Creates a pod for every retained volume, and waits up to `POD_WAIT_MS` for all pods to respond before the first
+ * member resumes.
+ */
 function awaitAllPods(observation: Observation): Decision | undefined {
   const { cluster, recorded, claims, statefulSet, nowMs } = observation;
   const adopting = bootstrapOperation(observation);

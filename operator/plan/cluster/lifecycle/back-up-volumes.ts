@@ -10,16 +10,16 @@ export function volumesNeedingBackup(observation: Observation): readonly number[
   const running = runningMembers(observation).map(({ ordinal }) => ordinal);
   return observation.claims.flatMap(({ ordinal }) => {
     const process = podAt(observation, ordinal)?.process;
-    // Only Empty proves that there is no data. A member that has lost its log may still have its store.
+    // Only the state Empty proves that there is no data. A member that has lost its log may still have its database.
     const isEmpty = process?.kind === "Waiting" && process.volume === "Empty";
     return running.includes(ordinal) || isEmpty ? [] : [ordinal];
   });
 }
 
 /**
- * During a recovery, backs up the volumes of the members that were not running. A Job reads each one after all pods
- * have stopped and before any volume is changed. An unreadable volume or a deleted claim is skipped. Any other failure
- * blocks the recovery.
+ * Backs up the volumes of the members that were not running when a recovery from a lost quorum began. A Job reads each
+ * volume after all pods have stopped and before any volume is changed. An unreadable volume or a deleted claim is
+ * skipped. Any other failure blocks the recovery.
  */
 export function backUpVolumes(observation: Observation): Decision | undefined {
   const { recovery, cluster, recorded } = observation;

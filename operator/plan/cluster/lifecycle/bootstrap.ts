@@ -7,10 +7,14 @@ import type { Observation, Pod } from "../observation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 
 /**
- * Plans the bootstrap of a new cluster with one member, which all other members then join.
+ * Plans the bootstrap of a new cluster. The cluster starts with one member, called the seed, and all other members then
+ * join it. The seed starts only after it gets a permit, which is the operator's signed permission to start a member on
+ * a volume.
  *
- * Two initial members would form two clusters. So only ordinal 0 gets the bootstrap permit, the permit is recorded in
- * the status before it is sent, and no other volume gets it once the first may have used it.
+ * Two seeds would form two clusters. Three rules prevent that:
+ * - Only ordinal 0 gets the bootstrap permit.
+ * - The permit is recorded in the status before it is sent.
+ * - No other volume gets the permit once the first volume may have used it.
  */
 export function bootstrap(observation: Observation): Decision | undefined {
   const { recorded, pods, cluster, statefulSet } = observation;
@@ -84,7 +88,7 @@ function grantPermitIfSafe(
     case "Lost":
       return reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, 0));
     case "Granted":
-      // This volume accepted the permit, possibly under an earlier pod, and its member never sent a Raft message.
+      // A process on this volume accepted the permit, possibly in an earlier pod, but never sent a Raft message.
       return grantPermit(observation, pod);
     case "Empty":
       return seed?.started

@@ -6,8 +6,8 @@ import { unlessBackingOff } from "../refusal-backoff.ts";
 import { isRunningOrphan } from "../storage/replace-stateful-set.ts";
 
 /**
- * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy says so. A dead cluster never blocks
- * its deletion: if the final backup fails, the claims are kept and the finalizer is removed.
+ * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy requires that. A broken cluster never
+ * blocks its own deletion: if the final backup fails, the claims are kept and the finalizer is removed.
  */
 export function planDeletion(observation: Observation, noDataMessage: string | undefined): Decision | undefined {
   const { deletion: request } = observation.cluster;

@@ -16,8 +16,8 @@ const START_LIMIT_MS = 600_000;
 /** A backup's Job fails by itself if it stalls, so the deletion waits as long as the Job may run. */
 const BACKUP_LIMIT_MS = SNAPSHOT_JOB_DEADLINE_SECONDS * 1000;
 /**
- * Part of the API server's error for a terminating namespace. Such a namespace accepts no new objects, and is not
- * removed before the cluster is.
+ * Part of the API server's error for a terminating namespace. Such a namespace accepts no new objects, and its deletion
+ * waits for the EtcdCluster to be removed.
  */
 const NAMESPACE_TERMINATING_TEXT = "being terminated";
 
@@ -30,10 +30,12 @@ export type FinalBackupProgress =
 /**
  * Plans the final backup of a cluster that is being deleted. The backup must hold every acknowledged write.
  *
- * A running member would acknowledge more writes after its snapshot, and a foreground deletion stops the members
- * anyway, so the pods stop first and the backup reads a volume. Every acknowledged write is in the logs of a majority.
- * Among the logs of any other majority, the one with the highest last term and index therefore holds them all (Raft
- * thesis 3.6.1). A backup of each volume reveals that position.
+ * The pods stop first, and the backup reads a volume. A running member would acknowledge more writes after its
+ * snapshot, and a foreground deletion stops the members anyway.
+ *
+ * Every acknowledged write is in the logs of a majority. In any majority, the log with the highest last term and index
+ * therefore holds all acknowledged writes (Raft thesis 3.6.1). To find that log, the operator first backs up the
+ * volumes one at a time, because each backup reports its last term and index.
  */
 export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
   const { recorded, inPlaceRestore, statefulSet } = observation;
@@ -79,7 +81,7 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
   return failed(["too few volumes are readable to cover every write", ...stuck, ...problems].join("; "));
 }
 
-/** Whether the volumes that were read overlap every quorum. */
+/** Checks whether the volumes that were read overlap every possible quorum. */
 function coversEveryWrite(
   { recorded }: Observation,
   claims: readonly Claim[],
@@ -90,7 +92,7 @@ function coversEveryWrite(
   // The status may not show the last removal of a voter yet.
   const toleratedUnknownVoters = majority(Math.max(1, voters - 1)) - 1;
   const isAllRead = count("Whole") + count("Empty") >= claims.length;
-  // A learner may have replaced a lost disk, and may lack the writes that this disk acknowledged.
+  // A learner may have replaced a voter that lost its disk, and may lack writes that the voter had acknowledged.
   const unknownVoters = isAllRead
     ? voters - count("Whole")
     : Math.max(voters, claims.length) - count("Whole") + learners;
@@ -122,7 +124,10 @@ function requestBackup(observation: Observation, deletion: Deletion, step: Final
   return attemptStep(observation, deletion, step, message);
 }
 
-/** Takes the step, unless the API server has refused it for too long. */
+/**
+ * Plans the step, or fails the final backup if the API server still refuses the step after the time limit or because
+ * the namespace is terminating. A refused DeleteBackup step never fails the final backup.
+ */
 function attemptStep(
   observation: Observation,
   deletion: Deletion,

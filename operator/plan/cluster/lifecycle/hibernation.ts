@@ -8,8 +8,9 @@ import { repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 
 /**
- * Plans hibernation (`spec.replicas: 0`): the pods stop, and the claims and the membership stay. A cluster without a
- * quorum is not hibernated. A learner is removed first, because what is known of its progress would be lost.
+ * Plans hibernation (`spec.replicas: 0`), which stops the pods and keeps the claims and the membership. A cluster
+ * without a quorum is not hibernated. A learner is removed first, because the operator would lose track of its
+ * progress.
  */
 export function planHibernation(observation: Observation): Decision | undefined {
   const { cluster, statefulSet } = observation;

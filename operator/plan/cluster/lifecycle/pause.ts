@@ -1,7 +1,10 @@
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
-/** Takes no step while `spec.paused` is set. The status is still updated, and keeps the operation in progress. */
+/**
+ * Returns a decision to do nothing while `spec.paused` is set. The status is still updated, and `status.operation` is
+ * preserved.
+ */
 export function pause({ cluster, recorded }: Observation): Decision | undefined {
   if (!cluster.paused) return undefined;
   return {

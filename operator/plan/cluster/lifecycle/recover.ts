@@ -11,9 +11,9 @@ import { type Survivor, majoritySurvives, runningMembers, survivors } from "./su
 const STARTING_LIMIT_MS = 120_000;
 
 /**
- * Plans the recovery from a lost quorum: rebuilds the cluster from the member that `spec.recovery` names. It overrides
- * `decision` only if that decision is to wait for a quorum. The operator never recovers on its own, because only a
- * person knows that the other members are gone for good.
+ * Plans the recovery from a lost quorum, which rebuilds the cluster from the member that `spec.recovery` names. The
+ * recovery overrides `decision` only if that decision is to wait for a quorum. The operator never starts a recovery on
+ * its own, because only an administrator can confirm that the other members are permanently lost.
  *
  * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes of the other
  * members, and restores the named member's backup in place.
@@ -42,7 +42,7 @@ function notSurvivorMessage(observation: Observation, { member }: Recovery): str
 
 /**
  * Backs up every running member. This includes learners, which may have writes that no surviving voter has. The backups
- * run one at a time, because a store on a volume may support only one Job at once.
+ * run one at a time, because a backup store on a volume may support only one Job at once.
  */
 function backUpRunningMembers(observation: Observation, { backups }: Recovery): Decision | undefined {
   const inFlight = observation.recorded.operation;
@@ -60,7 +60,7 @@ function backUpRunningMembers(observation: Observation, { backups }: Recovery): 
       return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
     if (backup.state !== "Verified")
       return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${retryAdvice}`);
-    // The quorum returned briefly between two observations.
+    // This happens if the quorum returned briefly between two observations.
     if (backup.revision < process.revision)
       return blocked(observation, `${name} has accepted writes since EtcdBackup ${backup.name}; ${retryAdvice}`);
   }

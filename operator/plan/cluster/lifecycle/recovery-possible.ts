@@ -55,8 +55,8 @@ function noSurvivorMessage(observation: Observation): string {
 }
 
 /**
- * Describes a survivor and the revisions that it lacks. Revisions are recorded once a minute, so the reported loss is a
- * lower bound.
+ * Describes a surviving voter and the revisions that it lacks. The status records revisions once a minute, so the
+ * reported loss is a lower bound.
  */
 function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;

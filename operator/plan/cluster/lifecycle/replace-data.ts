@@ -9,9 +9,10 @@ import { hasQuorum, hasServingQuorum } from "../quorum.ts";
 /**
  * Plans an in-place restore, which replaces the data of an existing cluster.
  *
- * All pods stop first, so that two clusters never serve under one name. A Job writes the restored data beside the first
- * member's former data, and that member bootstraps a one-member cluster from it. Nothing is lost until the member gets
- * its permit, so a restore that fails before then rolls back to the former cluster.
+ * All pods stop first, so that two clusters never serve under one name. A Job writes the restored data beside the
+ * former data of the first member (the seed). The seed then bootstraps a one-member cluster from the restored data. No
+ * data is lost until the operator permits the seed to start, so a restore that fails before then rolls back to the
+ * former cluster.
  *
  * `planLifecycle` plans the ordinary lifecycle. While claims of the former cluster remain, it is called with a desired
  * size of one member.
@@ -37,8 +38,8 @@ export function replaceData(
 }
 
 /**
- * Checks whether a requested restore should begin. A restore that cannot roll back continues. Only another restore can
- * replace it, and only after it has been abandoned.
+ * Checks whether a requested restore should begin. A restore that is already in progress is superseded only if it has
+ * been abandoned, and it either cannot roll back or has lost its restored data.
  */
 function shouldBegin(observation: Observation): boolean {
   const { inPlaceRestore, recorded, cluster } = observation;

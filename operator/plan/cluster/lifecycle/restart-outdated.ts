@@ -6,9 +6,9 @@ import type { Operation } from "../operation.ts";
 import { hasQuorum, voters } from "../quorum.ts";
 
 /**
- * Restarts a pod that is both unhealthy and outdated, ahead of the rollout. The restart costs no availability, and the
- * current template may fix the pod. A stalled rollout therefore resumes as soon as its change is reverted. A pod counts
- * as unhealthy only if it runs no healthy member and the kubelet does not report it ready either.
+ * Restarts a pod that is both unhealthy and outdated, ahead of the rollout. The restart does not reduce availability,
+ * and the current template may fix the pod. A stalled rollout therefore resumes as soon as its change is reverted. A
+ * pod counts as unhealthy only if it runs no healthy member and the kubelet does not report it as ready.
  */
 export function restartOutdated(
   observation: Observation,
@@ -31,8 +31,9 @@ export function restartOutdated(
 }
 
 /**
- * Checks whether the pod can restart without losing data. A claim that is being deleted disappears with its pod. Only a
- * cluster with a quorum and at least three voters can replace the lost member.
+ * Checks whether the pod can restart without the cluster losing data. A claim that is being deleted disappears with its
+ * pod, and the member on that claim is lost. Only a cluster with a quorum and at least three voters can replace that
+ * member.
  */
 export function canRestartWithoutDataLoss(observation: Observation, pod: Pod): boolean {
   if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return true;

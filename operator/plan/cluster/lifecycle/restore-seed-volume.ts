@@ -10,9 +10,9 @@ import type { Claim, SeedRestore, Observation } from "../observation.ts";
 const JOB_RETRY_MS = { transient: 60_000, needsUser: 300_000 } as const;
 
 /**
- * Plans the restore of a backup into the first member's volume, for a cluster that bootstraps from a backup. A Job does
- * this before the cluster has any pod. Completion is recorded on the claim, so a claim that replaces it is restored
- * too, and the cluster never bootstraps on a volume that lacks the backup.
+ * Plans the restore of a backup into the volume of the seed, which is the first member of a new cluster. A Job restores
+ * the backup before the cluster has any pod. Completion is recorded on the claim itself, so a re-created claim is
+ * restored again, and the cluster never bootstraps on a volume that lacks the backup.
  */
 export function restoreSeedVolume(observation: Observation): Decision | undefined {
   const { seedRestore, pods, statefulSet } = observation;
@@ -61,15 +61,15 @@ function fencingAdvice({ pods }: Observation): string {
 }
 
 /**
- * Checks whether the seed has or has had its permit, in which case the data on its volume must be kept. Pods from
- * before an in-place restore are no evidence of that.
+ * Checks whether the seed may have used its permit, which is the operator's signed permission to start the member. If
+ * so, the data on the seed's volume must be kept. Pods from before an in-place restore do not count as evidence.
  */
 function hasSeedStarted(observation: Observation): boolean {
   const { recorded, inPlaceRestore } = observation;
   const pod = podAt(observation, 0);
   if (recorded.seed?.started === true) return true;
   const isRestored = claimAt(observation, 0)?.isRestored === true;
-  // The cluster may have been bootstrapped while the pod was unreachable, and may be running in it.
+  // The seed may have bootstrapped the cluster while its pod was unreachable, and may still be running.
   if (recorded.seed && isRestored && pod?.unresponsiveSinceMs !== undefined && pod.isForFormerData !== true)
     return true;
   if (inPlaceRestore && !isRestored) return false;

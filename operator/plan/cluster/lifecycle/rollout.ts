@@ -51,7 +51,7 @@ function awaitHealthyVoters(observation: QuorateObservation): Decision | undefin
   const { nowMs, recorded } = observation;
   const unhealthy = voters(observation).find((voter) => {
     const pod = podAt(observation, voter.ordinal);
-    // Restarting this pod with the current template may be what lets the operator log in again.
+    // The operator may be unable to log in until this pod restarts with the current template.
     if (pod?.process.kind === "LoginRequired" && pod.process.healthy && !pod.upToDate) return false;
     return !isHealthy(observation, voter) || pod?.ready !== true;
   });
@@ -66,8 +66,9 @@ function awaitHealthyVoters(observation: QuorateObservation): Decision | undefin
 }
 
 /**
- * Returns the time at which a member became unhealthy. The pod's Ready condition lags. While it is still True, its
- * timestamp shows when the pod became ready, so the time comes from the cluster's status instead.
+ * Returns the time at which a member became unhealthy. The pod's Ready condition lags behind the member's health. While
+ * the condition is still True, its timestamp shows when the pod became ready, so the time comes from the cluster's
+ * status instead.
  */
 function unhealthySinceMs(observation: QuorateObservation, ordinal: number): number {
   const { nowMs, recorded, cluster } = observation;

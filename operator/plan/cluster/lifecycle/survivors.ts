@@ -12,8 +12,8 @@ export function survivors(observation: Observation): readonly Survivor[] {
 }
 
 /**
- * Lists the running voters and learners, the most up-to-date one first. The committed index decides, because a later
- * term alone does not imply newer data.
+ * Lists the running voters and learners, the most up-to-date one first. They are sorted by committed index before term,
+ * because a later term alone does not imply newer data.
  */
 export function runningMembers({ pods }: Observation): readonly Survivor[] {
   return pods

@@ -10,15 +10,22 @@ import { awaitExpansion } from "../storage/await-expansion.ts";
 
 const MEBIBYTE = 2 ** 20;
 
-/** Holds back a rollout until the data and the volumes fit the limits of its pod template. */
+/**
+ * Delays a rollout until the members' data fits the quota and the memory limit of the new pod template, and the volumes
+ * are large enough for that quota.
+ */
 export function awaitTemplateFit(observation: Observation): Decision | undefined {
   const { statefulSet, pods } = observation;
-  // The StatefulSet can have such a template already, if it was applied while the members' sizes were unknown.
+  // The StatefulSet may already have a template that does not fit, if the template was applied while the members' sizes
+  // were unknown.
   const applied = pods.some(({ upToDate }) => !upToDate) ? statefulSet : undefined;
   return awaitFit(observation, statefulSet?.desiredLimits) ?? awaitFit(observation, applied);
 }
 
-/** Whether the StatefulSet must keep its pod template. With the new one, an eviction would be enough to stop the writes. */
+/**
+ * Checks whether the StatefulSet must keep its current pod template, because the cluster does not fit the new one yet.
+ * With the new template, a single eviction could restart a member with limits that block all writes.
+ */
 export function isTemplateHeld(observation: Observation): boolean {
   return hasQuorum(observation) && awaitFit(observation, observation.statefulSet?.desiredLimits) !== undefined;
 }
@@ -37,7 +44,7 @@ export function indexLimitBytes(memoryBytes: number): number {
   return Math.max((memoryBytes * 7) / 8 - 96 * MEBIBYTE, memoryBytes / 4) / 2;
 }
 
-/** Builds the decision to leave all pods running, because a restart would do harm. */
+/** Builds a decision to leave all pods running, because a restart would be harmful. */
 export function blockRestart({ recorded }: Observation, cause: string): Decision {
   const inFlight = recorded.operation?.type === "Rollout" ? recorded.operation : undefined;
   return wait("RolloutBlocked", `no pod is restarted, because ${cause}`, RETRY_MS.pod, inFlight);

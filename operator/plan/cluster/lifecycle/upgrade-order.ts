@@ -4,8 +4,8 @@ import type { Observation } from "../observation.ts";
 import type { FleetCluster } from "./upgrade.ts";
 
 /**
- * Returns the key of the cluster that must roll its pods before this one, if there is one. A cluster without pods never
- * waits.
+ * Returns the key (`namespace/name`) of the cluster that must restart its pods before this cluster after an operator
+ * upgrade, if there is one. A cluster without pods never waits.
  */
 export function precedingUpgrade({ upgrade, pods }: Observation): string | undefined {
   if (!upgrade || pods.length === 0) return undefined;
@@ -22,12 +22,12 @@ export function waitForPrecedingUpgrade(observation: Observation): Decision | un
 }
 
 /**
- * Chooses which cluster rolls its pods next after an operator upgrade. Clusters roll one at a time, so that a harmful
- * release affects only one.
+ * Chooses the cluster whose pods restart next after an operator upgrade. Clusters restart one at a time, so that a
+ * faulty release affects only one cluster.
  *
- * No other cluster starts while one is rolling, or while a pod of the new release stays unhealthy. A cluster that is
- * stuck for another reason goes last, and healthy clusters go first. Sorting by name makes every reconcile choose the
- * same cluster.
+ * No other cluster starts while a rollout is in progress, or while a pod of the new release stays unhealthy. Healthy
+ * clusters are chosen first, and a cluster that is stuck for another reason is chosen last. Sorting by name makes every
+ * reconcile choose the same cluster.
  */
 export function nextClusterToUpgrade(fleet: readonly FleetCluster[]): string | undefined {
   const clusters = fleet.toSorted((a, b) => (a.key < b.key ? -1 : 1));

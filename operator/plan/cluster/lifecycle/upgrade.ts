@@ -1,8 +1,13 @@
-/** An operator upgrade as one cluster sees it: its pods need a rolling update, and so may those of other clusters. */
+/**
+ * The state of an operator upgrade, as observed for one cluster. That cluster's pods need a rolling update, and the
+ * pods of other clusters may need one too.
+ */
 export interface Upgrade {
   /** The `namespace/name` of the cluster that is being reconciled. */
   readonly key: string;
-  /** All clusters that may be rolled. Paused clusters and those that are being deleted are excluded. */
+  /**
+   * All clusters that are eligible for a rolling update. Paused clusters and those that are being deleted are excluded.
+   */
   readonly fleet: readonly FleetCluster[];
 }
 

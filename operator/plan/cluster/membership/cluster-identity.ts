@@ -3,8 +3,9 @@ import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
 /**
- * Checks that all pods report the same cluster ID, the one recorded in the status. If they do not, two clusters exist.
- * The operator then waits for a person, because any step might damage the one that holds the real data.
+ * Returns a decision to wait if the pods report different cluster IDs, or an ID other than the one in the status. Two
+ * clusters exist in that case. A user has to resolve the conflict, because any step might damage the cluster that holds
+ * the real data.
  */
 export function blockOnClusterIdMismatch({ pods, recorded }: Observation): Decision | undefined {
   const running = pods.flatMap(({ name, process }) =>

@@ -6,8 +6,8 @@ import type { QuorateObservation } from "../quorum.ts";
 import { voters } from "../quorum.ts";
 
 /**
- * Waits for a membership change that the operator did not start, or for a joint configuration that has not ended yet.
- * No other change may begin until then.
+ * Waits while the cluster has a foreign learner or is in a joint configuration. A foreign member is one that is not a
+ * pod of this cluster, so the operator did not add it. No other membership change may begin in either case.
  */
 export function foreignChanges(observation: QuorateObservation): Decision | undefined {
   const { members, recorded, cluster } = observation;
@@ -21,8 +21,8 @@ export function foreignChanges(observation: QuorateObservation): Decision | unde
 }
 
 /**
- * Waits while the cluster has a voter that is not one of its pods. Repairs still run, because they come earlier in the
- * plan. No change that could cost the quorum begins, because the operator cannot check that voter's health.
+ * Waits while the cluster has a voter that is not one of its pods. Repairs still run, because the planner tries them
+ * first. No change that could break the quorum begins, because the operator cannot check that voter's health.
  */
 export function foreignMembers(observation: QuorateObservation): Decision | undefined {
   const unmanaged = observation.members.find(({ ordinal }) => ordinal === undefined);

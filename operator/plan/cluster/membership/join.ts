@@ -6,12 +6,18 @@ import { unhealthyPodMessage, hasFreshVolume, podAt } from "../member-pod.ts";
 import { joinOperationType, nextAttempt } from "./joining.ts";
 import { type QuorateObservation, keepsQuorumWithOneMore } from "../quorum.ts";
 
-/** How long a renewal waits for a pod on its new volume before it reports that it is blocked. */
+/**
+ * How long a renewal waits for a pod to start on its new volume before the renewal is reported as blocked. A renewal
+ * removes a member and adds it again on a new volume.
+ */
 const NEW_VOLUME_LIMIT_MS = 300_000;
 
 const REASONS = { ScaleUp: "ScalingUp", Renew: "RenewingVolume" } as const;
 
-/** Plans a scale-up: adds a learner for the lowest desired ordinal that has no member and whose pod waits to join. */
+/**
+ * Plans the addition of a member, for a scale-up or a renewal. It adds a learner for the lowest desired ordinal that
+ * has no member and whose pod is waiting to join.
+ */
 export function join(observation: QuorateObservation): Decision | undefined {
   const missing = missingOrdinals(observation);
   const [lowest] = missing;

@@ -77,7 +77,8 @@ function removeIfUnableToJoin(context: LearnerContext, inFlight: Operation): Dec
 
 /**
  * Checks whether the learner has lost its disk. Its ID cannot be reused then, because the leader relies on the entries
- * that it acknowledged. The disk also counts as lost if the record of which pod had the permit is gone.
+ * that the learner acknowledged. An empty volume also counts as lost if the status has lost its record of which pod was
+ * permitted to join.
  */
 function hasLostDisk(joining: Member, { process, uid }: Pod, { podUid, type }: Operation): boolean {
   if (process.kind !== "Waiting") return false;

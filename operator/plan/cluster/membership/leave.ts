@@ -9,8 +9,9 @@ import { type QuorateObservation, keepsQuorumWithout, voters } from "../quorum.t
 const DRAIN_MS = 5000;
 
 /**
- * Plans a scale-down: removes the voters beyond the desired size, highest ordinal first. If removing that one would
- * cost the quorum, an unhealthy one may be removed before it. A leader transfers leadership before it is removed.
+ * Plans a scale-down, which removes the voters beyond the desired size, highest ordinal first. If removing the highest
+ * would break the quorum, an unhealthy voter with a lower ordinal may be removed first. A leader transfers leadership
+ * before it is removed.
  */
 export function leave(observation: QuorateObservation): Decision | undefined {
   const { cluster } = observation;
@@ -39,7 +40,7 @@ export function leave(observation: QuorateObservation): Decision | undefined {
   return act(step, "ScalingDown", `removing ${name} from the cluster`, { ...leaving, memberId: voterToRemove.id });
 }
 
-/** Whether the pod has only just left the client Service. */
+/** Checks whether the pod left the client Service less than `DRAIN_MS` ago. */
 export function isDraining(observation: QuorateObservation, ordinal: number): boolean {
   const { leftServiceMs = -Infinity } = podAt(observation, ordinal) ?? {};
   return Math.abs(observation.nowMs - leftServiceMs) < DRAIN_MS;

@@ -8,8 +8,8 @@ import { type QuorateObservation, healthyVoters } from "../quorum.ts";
 import type { MemberAtOrdinal } from "../step.ts";
 
 /**
- * Transfers leadership away from a member that is about to be restarted or removed. If the leader just disappeared, the
- * cluster would be unavailable until an election finished.
+ * Transfers leadership away from a member that is about to be restarted or removed. Without a transfer, the cluster
+ * would be unavailable until an election finished.
  */
 export function moveLeader(
   observation: QuorateObservation,

@@ -103,7 +103,10 @@ function quorumLostMessage(observation: Observation): string {
   return [`${count}; no member or PVC is removed until the quorum returns`, ...problems].join("; ");
 }
 
-/** Suggests restarting an outdated pod. The quorum may depend on it, but only a person knows if a restart is safe. */
+/**
+ * Suggests restarting an outdated pod. The quorum may depend on that restart, but only the user can tell whether it is
+ * safe.
+ */
 function restartAdvice(pod: Pod | undefined): string {
   return pod === undefined || pod.upToDate || pod.ready
     ? ""

@@ -12,8 +12,8 @@ export function holdsRemovedData({ members }: QuorateObservation, pod: Pod): boo
 }
 
 /**
- * Gives a pod a new volume by deleting its claim and then the pod. The claim goes first because that cannot be undone:
- * it disappears with the pod, and the StatefulSet re-creates both.
+ * Gives a pod a new volume by deleting its claim and then the pod. The claim is deleted first, because its deletion
+ * cannot be undone. The claim then disappears with the pod, and the StatefulSet re-creates both.
  */
 export function recycle(observation: QuorateObservation, pod: Pod, inFlight: Operation): Decision {
   const claim = claimAt(observation, pod.ordinal);

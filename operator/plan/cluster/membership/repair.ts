@@ -29,8 +29,8 @@ export function repair(observation: QuorateObservation): Decision | undefined {
 }
 
 /**
- * Replaces the volume of the operation's target after its member was removed. The pod's process may no longer be able
- * to report which member it was.
+ * Replaces the volume of the pod that the current operation targets, after that pod's member was removed. This relies
+ * on the operation, because the pod's process may be unable to report its former member ID.
  */
 function finishRemoval(observation: QuorateObservation): Decision | undefined {
   const { members, pods, recorded } = observation;
@@ -39,7 +39,7 @@ function finishRemoval(observation: QuorateObservation): Decision | undefined {
   const pod = pods.find(({ name }) => name === inFlight.target);
   if (!pod || pod.terminating || hasFreshVolume(pod) || pod.ordinal >= neededReplicas(observation)) return undefined;
   if (members.some(({ id }) => id === inFlight.memberId || id === volumeMemberId(pod))) return undefined;
-  // Only pods without data get a join permit, so any data in this pod belongs to the removed learner.
+  // Only a pod without data is permitted to join, so any data in this pod belongs to the removed learner.
   if (pod.uid === inFlight.podUid) return recycle(observation, pod, inFlight);
   const hasNoMember = !members.some(({ ordinal }) => ordinal === pod.ordinal);
   const isLeaving = inFlight.phase === "RemoveMember" || inFlight.phase === "DeleteClaim";

@@ -17,8 +17,8 @@ function memberReplicas({ members }: QuorateObservation): number {
 }
 
 /**
- * Returns the most replicas that the StatefulSet may have now. A re-created StatefulSet always gets enough for the
- * members, because it would otherwise stop their pods.
+ * Returns the maximum number of replicas that the StatefulSet may have now. A re-created StatefulSet always gets enough
+ * replicas for the members, because it would otherwise stop their pods.
  */
 function maxReplicas(observation: QuorateObservation): number {
   const { statefulSet } = observation;
@@ -27,8 +27,8 @@ function maxReplicas(observation: QuorateObservation): number {
 }
 
 /**
- * Scales the StatefulSet up. Extra pods are harmless, because a pod that is not a member waits for a permit. No pod is
- * created before its certificate exists. An operation in progress continues unchanged.
+ * Scales the StatefulSet up. Extra pods are harmless, because a pod that is not a member waits until the operator
+ * permits it to join. No pod is created before its certificate exists. An operation in progress continues unchanged.
  */
 export function grow(observation: QuorateObservation): Decision | undefined {
   const needed = Math.min(neededReplicas(observation), maxReplicas(observation));

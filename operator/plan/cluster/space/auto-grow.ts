@@ -35,7 +35,10 @@ function grantedRequest({ size, capacity = size }: Claim): string | undefined {
   return bytesOf(capacity) < bytesOf(size) ? capacity : size;
 }
 
-/** Whether the volumes are below `autoGrow.limit`, or the quota has yet to follow their last growth. */
+/**
+ * Checks whether any voter's quota is below the quota that `autoGrow.limit` allows, which is half of the limit. In that
+ * case, either the volumes can still grow or the quota has not been raised since their last expansion.
+ */
 export function canStillGrow(observation: Observation): boolean {
   const limitBytes = bytesOf(observation.cluster.autoGrowLimit);
   return sizedVoters(observation).some(({ dbSizeQuota }) => dbSizeQuota < Math.floor(limitBytes / 2));
@@ -54,8 +57,8 @@ export function growthNote(observation: Observation, size: string | undefined): 
 }
 
 /**
- * Returns the part of the previous size that is retained. Lowering or removing the limit reverts an expansion, but not
- * below the size that the members' quota needs.
+ * Returns the previous `status.autoGrowSize`, reduced if the limit was lowered or removed. That reverts an expansion,
+ * but never below the size that the members' quota needs.
  */
 function retainedSize(observation: Observation): string | undefined {
   const { autoGrowSize: previousSize } = observation.recorded;
@@ -71,7 +74,8 @@ function nextSize(observation: Observation, currentBytes: number): string | unde
   const quotaBytes = Math.min(...members.map(({ dbSizeQuota }) => dbSizeQuota));
   const isLastGrowthDone = quotaBytes >= Math.floor(currentBytes / 2);
   if (!isLastGrowthDone || !members.some((member) => shareInUse(member) >= LOW_SPACE_SHARE)) return undefined;
-  // A provider may have granted more than the claims requested, and the quota shows it.
+  // The storage provider may have granted more than the claims requested. The quota, which is half of the volume size,
+  // reflects that.
   const grantedBytes = Math.max(currentBytes, 2 * quotaBytes);
   const [next, limit] = [sizeText(grantedBytes * GROWTH_FACTOR), observation.cluster.autoGrowLimit];
   if (bytesOf(limit) <= grantedBytes) return undefined;

@@ -2,18 +2,18 @@ import type { Decision } from "../decision.ts";
 import type { QuorateObservation } from "../quorum.ts";
 import { hasNoSpaceAlarm, LOW_SPACE_SHARE, shareInUse, sizedVoters, type SizedVoter } from "./member-space.ts";
 
-/** A routine defragmentation must free this share of the database. */
+/** The minimum share of the database that a routine defragmentation must be able to free. */
 const MIN_RECLAIMABLE_SHARE = 0.2;
 /** The operator disarms NOSPACE only if every member is below this share of its quota. */
 const DISARM_SHARE = 0.9;
 
 /**
  * Defragments one member at a time, and then disarms NOSPACE. It never compacts, and never disarms another alarm. The
- * members serve throughout, so the status keeps the reason and the message of `decision`.
+ * members keep serving throughout, so the status keeps the reason and the message of `decision`.
  */
 export function freeSpace(observation: QuorateObservation, decision: Decision): Decision {
   const members = sizedVoters(observation);
-  // An older member reports neither a running defragmentation nor the cause of its alarm.
+  // A member of an older release reports neither a running defragmentation nor the cause of its alarm.
   const isBusyOrUnknown = members.some(({ space }) => space?.isDefragmenting !== false);
   if (observation.cluster.defragment !== "Automatic" || isBusyOrUnknown) return decision;
   const areWritesBlocked = members.some(hasNoSpaceAlarm);

@@ -9,12 +9,14 @@ const REASONS = {
   Rollout: { working: "RolloutInProgress", blocked: "RolloutBlocked", field: "spec.server.quotaBackendBytes" },
 } as const;
 
-/** The change that lowers the quota. */
+/**
+ * The kind of change that lowers the quota: a move to new, smaller volumes (Renew), or a new pod template (Rollout).
+ */
 type Change = keyof typeof REASONS;
 
 /**
- * Returns the reason why the data does not fit a lower quota, or undefined if it fits. One member over its quota stops
- * all writes.
+ * Returns the reason why the data does not fit a lower quota, or undefined if it fits. A single member that exceeds its
+ * quota blocks all writes to the cluster.
  */
 export function dataTooLarge(observation: Observation, change: Change, quotaBytes = Infinity): string | undefined {
   const sizes = overQuota(observation, "dbSizeInUse", quotaBytes).map(({ dbSizeInUse }) => dbSizeInUse);

@@ -12,7 +12,7 @@ export interface SizedVoter extends RunningMember {
   readonly dbSizeQuota: number;
 }
 
-/** The cluster's voters that have reported their sizes, by ordinal. */
+/** Returns the cluster's voters that have reported their sizes, sorted by ordinal. */
 export function sizedVoters({ pods, recorded }: Observation): readonly SizedVoter[] {
   return pods
     .toSorted((a, b) => a.ordinal - b.ordinal)
@@ -24,12 +24,12 @@ export function sizedVoters({ pods, recorded }: Observation): readonly SizedVote
     });
 }
 
-/** Whether a member reports a NOSPACE alarm. An alarm of any member blocks the writes of all. */
+/** Checks whether a member reports a NOSPACE alarm. An alarm on any member blocks writes to the whole cluster. */
 export function hasNoSpaceAlarm({ errors }: RunningMember): boolean {
   return errors.some((error) => error.includes("NOSPACE"));
 }
 
-/** The share of its quota that a member would still use after a defragmentation. */
+/** Returns the share of its quota that a member would still use after a defragmentation. */
 export function shareInUse({ dbSizeInUse, dbSizeQuota }: SizedVoter): number {
   return dbSizeInUse / dbSizeQuota;
 }

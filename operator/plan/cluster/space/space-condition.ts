@@ -4,16 +4,22 @@ import type { Observation } from "../observation.ts";
 import { canStillGrow } from "./auto-grow.ts";
 import { LOW_SPACE_SHARE, percentText, shareInUse, sizedVoters, sizeText, type SizedVoter } from "./member-space.ts";
 
-/** Once True, the condition stays True until the usage drops below this share, so that it does not flap. */
+/**
+ * Once True, the SpaceLow condition stays True until the usage drops below this share of the quota, so that it does not
+ * flap.
+ */
 const CLEAR_SHARE = 0.75;
 /** An expansion that has not finished when the usage reaches this share needs attention. */
 const OVERDUE_SHARE = 0.9;
-/** History counts as a cause if old revisions exceed this share of the stored revisions. */
+/** Old revisions count as a cause of low space if they exceed this share of the stored revisions. */
 const HISTORY_SHARE = 0.2;
 
 type Update = ConditionUpdate<"SpaceLow"> & { readonly reason: ClusterReason };
 
-/** Computes the SpaceLow condition. Returns nothing while no member reports its size, which keeps the last one. */
+/**
+ * Computes the SpaceLow condition. Returns an empty list while no member reports its size, so that the previous
+ * condition is kept.
+ */
 export function spaceCondition(
   observation: Observation,
   previousConditions: readonly Condition[] | undefined,
@@ -47,8 +53,8 @@ function growthAdvice({ cluster }: Observation, canGrow: boolean): string {
 }
 
 /**
- * Suggests discarding old revisions if they are a cause. If the member does not report its revision count, they are
- * assumed to be the cause unless auto-compaction is enabled.
+ * Suggests discarding old revisions if they are a cause of low space. If the member does not report its revision count,
+ * old revisions are assumed to be the cause unless auto-compaction is enabled.
  */
 function historyAdvice({ cluster }: Observation, { space }: SizedVoter): string | undefined {
   const compacts = cluster.hasAutoCompaction === true;

@@ -20,9 +20,9 @@ import { failingPods } from "./failing-pods.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
-/** The reasons that mean that the operator has nothing left to do. */
+/** The reasons that indicate that the operator has nothing left to do. */
 const IDLE_REASONS: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated", "TakeOverHolding"]);
-/** The reasons that mean that the cluster makes no progress until a user acts or the cause disappears. */
+/** The reasons that indicate that the cluster cannot make progress until a user acts or the cause disappears. */
 export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
   "TlsNeeded",
@@ -60,7 +60,7 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "FinalBackupFailed",
 ]);
 
-/** Computes the EtcdCluster's conditions from the observation and the decision, except for BackupReady. */
+/** Computes the EtcdCluster's conditions from the observation and the decision, except for BackupReady and SpaceLow. */
 export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
   return [
     ready(observation, decision),
@@ -74,7 +74,10 @@ export function clusterConditions(observation: Observation, decision: Decision):
   ];
 }
 
-/** Computes the Ready condition. For a paused cluster, it depends only on whether the cluster serves. */
+/**
+ * Computes the Ready condition. For a paused cluster, it depends only on whether the cluster is available or
+ * hibernated.
+ */
 function ready(observation: Observation, decision: Decision): Update {
   const type = "Ready";
   const { reason } = decision;
@@ -111,8 +114,8 @@ function isLearner(process: Process): boolean {
 }
 
 /**
- * Computes the Progressing condition. A refusal takes precedence, because the cluster cannot match its spec even if
- * other steps continue.
+ * Computes the Progressing condition. A step that the API server refused takes precedence, because the cluster cannot
+ * match its spec even if other steps continue.
  */
 function progressing(observation: Observation, { step, reason, message }: Decision): Update {
   const refusal = refusalSummary(observation, reason);

@@ -65,7 +65,8 @@ function memberEvents(status: EtcdClusterStatus, currentMembers: readonly Member
     const promotionNote = `${member.name}: member ${member.id ?? ""} became a voter`;
     if (previousMember?.id !== undefined && previousMember.id !== member.id && isVoter(previousMember))
       return [["MemberReplaced", `${promotionNote}, replacing ${previousMember.id}`]];
-    // While the successor is a learner, the row already shows it instead of the member that it replaces.
+    // While the replacement is still a learner, `status.members` already shows it instead of the member that it
+    // replaces.
     const isSuccessor = operation?.type === "Replace" && operation.target === member.name;
     return isSuccessor
       ? [["MemberReplaced", `${promotionNote}, replacing the member that lost its disk`]]
@@ -73,7 +74,7 @@ function memberEvents(status: EtcdClusterStatus, currentMembers: readonly Member
   });
   const left = previousMembers.flatMap((member): readonly EventEntry[] => {
     if (member.id === undefined || currentMembers.some(({ id }) => id === member.id)) return [];
-    // Without a quorum, a row may show the ID on the volume of a member that was removed long ago.
+    // Without a quorum, an entry takes its ID from the pod's volume, and that member may have been removed long ago.
     if (member.role === undefined && (operation?.phase !== "RemoveMember" || operation.target !== member.name))
       return [];
     const successor = currentMembers.find(({ name }) => name === member.name);
@@ -83,8 +84,8 @@ function memberEvents(status: EtcdClusterStatus, currentMembers: readonly Member
 }
 
 /**
- * Checks whether the previous status shows that this member was not yet a voter. Rows have no role while there is no
- * quorum, and hibernation removes them, so a missing role proves nothing.
+ * Checks whether the previous status shows that this member was not yet a voter. Entries of `status.members` have no
+ * role while there is no quorum, and hibernation removes the entries, so a missing role proves nothing.
  */
 function isNewVoter(
   previousStatus: EtcdClusterStatus,
@@ -131,7 +132,7 @@ const START_EVENTS: Readonly<Partial<Record<string, EventReason>>> = {
   Delete: "DeletionStarted",
 };
 
-/** The reasons that cause one event each time that they become the current reason. */
+/** The reasons that emit one event whenever a condition changes to them. */
 const PROBLEM_REASONS = [
   "LoginRequired",
   "BootstrapInterrupted",

@@ -26,8 +26,8 @@ export interface StatusOptions {
 
 /**
  * Computes the complete status of an EtcdCluster from the observation and the decision. The status includes the
- * decision's operation, so that it is recorded before the step begins. Facts that earlier steps recorded, such as the
- * cluster ID and the seed, are carried over unchanged.
+ * decision's operation, so that the operation is recorded before the step begins. Fields that earlier steps recorded,
+ * such as `clusterID` and `seed`, are carried over unchanged.
  */
 export function clusterStatus(
   observation: Observation,
@@ -105,8 +105,8 @@ export function clusterStatus(
 }
 
 /**
- * The highest revision seen on any member. It outlasts the member rows, which disappear with their pods. It changes
- * only when a row does, so it causes no extra status write.
+ * Returns the highest revision seen on any member. It is stored separately, because entries of `status.members`
+ * disappear with their pods. It changes only when such an entry does, so it causes no extra status write.
  */
 function highestRevision(
   previousStatus: EtcdClusterStatus,
@@ -118,7 +118,8 @@ function highestRevision(
 }
 
 /**
- * Appends the reason's runbook, after truncating the message: a long one would make the API server reject the status.
+ * Truncates the message, and appends the path of the reason's runbook. A message that is too long would make the API
+ * server reject the status.
  */
 function withRunbook(update: ConditionUpdate & { readonly reason: ClusterReason }): ConditionUpdate {
   const page = RUNBOOKS[update.reason];

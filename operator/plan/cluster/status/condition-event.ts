@@ -1,6 +1,6 @@
 import { findCondition, type Condition } from "../../../types/condition.ts";
 
-/** Reasons that last until a person acts, and that have no Warning event of their own. */
+/** The reasons that persist until a user acts, and that have no Warning event of their own. */
 const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "TlsNeeded",
   "RolloutBlocked",
@@ -17,7 +17,7 @@ const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "LastBackupFailed",
 ]);
 
-/** The event that reports the conditions that one status update has changed. */
+/** A Kubernetes event that lists the conditions changed by one status update. */
 export interface ConditionEvent {
   readonly reason: "ConditionChanged" | "ActionNeeded";
   readonly note: string;

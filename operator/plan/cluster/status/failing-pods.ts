@@ -4,7 +4,7 @@ import type { Observation, Pod } from "../observation.ts";
 /** How long a pod may wait for a node or a volume. An autoscaler or a provisioner often needs a few minutes. */
 const PLACEMENT_LIMIT_MS = 300_000;
 
-/** The ordinals whose pods cannot be created or cannot run, whether or not they have a member yet. */
+/** Returns the ordinals whose pods cannot be created or cannot run, whether or not they have a member yet. */
 export function failingPods(observation: Observation): readonly number[] {
   const refused = observation.statefulSet?.problem === undefined ? [] : ordinalsWithoutPod(observation);
   return [...observation.pods.filter((pod) => isFailing(observation, pod)).map(({ ordinal }) => ordinal), ...refused];

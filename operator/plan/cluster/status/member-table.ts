@@ -58,7 +58,10 @@ function buildRow(
   };
 }
 
-/** Returns the last known facts that a recovery needs about an unreachable member. */
+/**
+ * Returns the last contact time of an unhealthy member and, while there is no quorum, its last known revision. A
+ * recovery from a lost quorum needs both.
+ */
 function lastKnownFields({ members, nowMs }: Observation, previousRow: MemberStatus): Partial<MemberStatus> {
   const lastContactTime = previousRow.healthy ? timestamp(nowMs) : previousRow.lastContactTime;
   return {

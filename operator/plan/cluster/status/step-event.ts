@@ -35,7 +35,10 @@ export function stepEvent(decision: Decision): ClusterEvent | undefined {
   return reason && { reason, action: kind, note: stepNote(decision) };
 }
 
-/** Describes a step. Maintenance leaves the decision's message unchanged, so its steps have their own text. */
+/**
+ * Describes a step. The decision's message does not mention defragmenting or disarming an alarm, so those steps have
+ * their own text.
+ */
 export function stepNote({ step, message }: Decision): string {
   if (step.kind === "Defragment") return `defragmenting ${step.pod} to free unused space`;
   return step.kind === "DisarmNoSpace"

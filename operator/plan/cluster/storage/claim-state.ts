@@ -1,4 +1,4 @@
-/** A claim that has no volume. */
+/** A PersistentVolumeClaim that is not bound to a volume. */
 export interface UnboundClaim {
   /** Pending or Lost. */
   readonly phase: string;
@@ -7,7 +7,7 @@ export interface UnboundClaim {
   readonly report?: string;
 }
 
-/** The state of a bound claim whose volume is smaller than the spec asks for. */
+/** The state of a bound claim whose volume is smaller than the spec requests. */
 export interface Expansion {
   readonly desiredSize: string;
   /**

@@ -12,7 +12,10 @@ import { keepsQuorumWithout, voters, type QuorateObservation } from "../quorum.t
 import { isExpansionUnsupported } from "../refusal-backoff.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 
-/** With fewer voters, the data would be on a single volume while a member is away. */
+/**
+ * The minimum number of voters for replacing volumes. With fewer, the data would be on a single volume while a member
+ * is being replaced.
+ */
 const MIN_VOTERS = 3;
 
 /** A voter whose volume has to be replaced. */
@@ -23,8 +26,9 @@ interface Candidate {
 }
 
 /**
- * Removes the next voter whose volume has to be replaced. `repair` then gives its pod a new volume, and `join` makes the
- * pod a member again. So the operator deletes a claim only after its member has left.
+ * Plans a renewal, which replaces the members one at a time to give them new volumes. This function removes the next
+ * voter whose volume has to be replaced. `repair` then gives the pod a new volume, and `join` makes the pod a member
+ * again. The operator therefore deletes a claim only after its member has left.
  */
 export function renewVolumes(observation: QuorateObservation): Decision | undefined {
   const [next, ...others] = candidates(observation);
@@ -54,8 +58,8 @@ export function renewVolumes(observation: QuorateObservation): Decision | undefi
 }
 
 /**
- * Removes the voter. Recording the phase RemoveMember first takes the pod out of the client Service, and starts the
- * time limit for the new volume.
+ * Removes the voter. The phase RemoveMember is recorded first, which takes the pod out of the client Service and starts
+ * the time limit for the new volume.
  */
 function removeVoter(
   observation: QuorateObservation,
@@ -72,7 +76,10 @@ function removeVoter(
     : act({ kind: "RemoveMember", memberId: voter.id, ordinal }, "RenewingVolume", message, removing);
 }
 
-/** Deletes a claim that belongs to no member and was made for earlier settings, as after a revert. */
+/**
+ * Deletes a claim that belongs to no member and was created for an earlier `spec.storage`, for example after a change
+ * was reverted.
+ */
 export function discardSuperseded(observation: QuorateObservation): Decision | undefined {
   const { cluster, claims, members, statefulSet, recorded } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true) return undefined;
@@ -88,8 +95,8 @@ export function discardSuperseded(observation: QuorateObservation): Decision | u
 }
 
 /**
- * Lists the voters whose volumes have to be replaced. An unhealthy voter comes first, because its old volume may be
- * what keeps it from running. The leader comes last.
+ * Lists the voters whose volumes have to be replaced. An unhealthy voter comes first, because its old volume may be the
+ * cause of the failure. The leader comes last.
  */
 function candidates(observation: QuorateObservation): readonly Candidate[] {
   const leader = currentLeader(observation);
@@ -129,7 +136,8 @@ function pendingPrecondition(observation: QuorateObservation, next: Candidate): 
   const { statefulSet } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true)
     return "the StatefulSet does not have its new claim template yet";
-  // Removing a voter that is down costs nothing, and others that are down may wait for their own renewal.
+  // Removing a voter that is down does not reduce availability. Other voters that are down may need new volumes
+  // themselves, so do not wait for them.
   if (!isHealthy(observation, next.voter) && keepsQuorumWithout(observation, next.voter.id)) return undefined;
   const unhealthy = voters(observation).find((voter) => {
     const isServing = isHealthy(observation, voter) && podAt(observation, voter.ordinal)?.ready === true;

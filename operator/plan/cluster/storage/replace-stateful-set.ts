@@ -15,8 +15,8 @@ const MESSAGE = "replacing the StatefulSet to change its claim template; the pod
  */
 export function replaceStatefulSet(observation: QuorateObservation): Decision | undefined {
   const { statefulSet } = observation;
-  // A new StatefulSet would get the upgraded operator's pod template while another cluster is still due to upgrade
-  // first.
+  // Wait while another cluster is due to upgrade first, because a new StatefulSet would get the upgraded operator's pod
+  // template.
   if (statefulSet?.hasOutdatedClaimTemplate !== true || precedingUpgrade(observation) !== undefined) return undefined;
   const sizeProblem =
     dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ?? templateTooSmall(observation);
@@ -28,8 +28,8 @@ export function replaceStatefulSet(observation: QuorateObservation): Decision | 
 }
 
 /**
- * Creates a StatefulSet for pods that have none. This rule runs first, because the other rules stop pods through the
- * StatefulSet.
+ * Creates a StatefulSet for pods that have none. The planner tries this rule before the other rules for pods and
+ * members, because those rules stop pods through the StatefulSet.
  */
 export function adoptPods(observation: Observation): Decision | undefined {
   const { statefulSet, pods } = observation;
@@ -40,7 +40,7 @@ export function adoptPods(observation: Observation): Decision | undefined {
   return keepingOperation(observation, act({ kind: "ScaleStatefulSet", replicas }, "ApplyingObjects", MESSAGE));
 }
 
-/** Whether a pod of this cluster would outlive it, because no StatefulSet owns the pod. */
+/** Checks whether a pod would keep running after its EtcdCluster is deleted, because no StatefulSet owns the pod. */
 export function isRunningOrphan({ isOrphan, isForFormerData, terminating }: Pod): boolean {
   return isOrphan === true && isForFormerData !== true && !terminating;
 }

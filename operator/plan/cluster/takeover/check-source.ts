@@ -7,15 +7,24 @@ import type { Member, Observation } from "../observation.ts";
 import type { SourceMember, TakeOver } from "./observed-takeover.ts";
 import { sourceMemberProblem, sourceMembers } from "./source-members.ts";
 
-/** Earlier releases can have wrong member rows in their store (etcd issues 19557 and 20793), which a new member would load. */
+/**
+ * The oldest etcd release that supports a takeover. Earlier releases can have wrong member records in their store (etcd
+ * issues 19557 and 20793), which a new member would load.
+ */
 const MIN_ETCD_VERSION = "3.5.26";
-/** A learner whose quota is too small raises NOSPACE in the source too. */
+/**
+ * The minimum ratio of this cluster's quota to the size of the existing etcd's database. A learner whose quota is too
+ * small raises NOSPACE for the existing etcd too.
+ */
 const MIN_QUOTA_TO_DB_SIZE_RATIO = 1.5;
 const IMPORT_ADVICE = 'use "kubectl kvorum import" instead';
 
 type RunningSourceMember = Extract<SourceMember, { readonly kind: "Running" }>;
 
-/** Begins the takeover if the source and the spec allow it. If they do not, the source is left unchanged. */
+/**
+ * Begins a takeover, in which this cluster's members join a running etcd (the source) to replace its members. If the
+ * source or the spec does not allow the takeover, this reports the reason and leaves the source unchanged.
+ */
 export function beginTakeOver(observation: Observation, takeOver: TakeOver): Decision {
   const members = sourceMembers(observation);
   const running = members.flatMap(({ id, name, source }) =>
@@ -73,8 +82,8 @@ function specRefusal(
 }
 
 /**
- * Returns an error message unless this cluster outnumbers the source. Otherwise, stopping the source would lose the
- * quorum.
+ * Returns an error message unless this cluster has more members than the source. Without that majority, stopping the
+ * source's members would break the quorum.
  */
 export function sizeRefusal(desired: number, sourceSize: number): string | undefined {
   if (desired > sourceSize) return undefined;

@@ -7,8 +7,8 @@ import { majority, type QuorateObservation } from "../quorum.ts";
 import { UNRESPONSIVE_LIMIT_MS, sourceMemberProblem, sourceMembers } from "./source-members.ts";
 
 /**
- * Reverts a takeover: removes this cluster's members from the source, one at a time, and then deletes their pods and
- * claims.
+ * Reverts a takeover, in which this cluster's members joined a running etcd (the source). The API calls this giving
+ * back. It removes this cluster's members from the source, one at a time, and then deletes their pods and claims.
  */
 export function giveBack(observation: QuorateObservation): Decision {
   const awaitCleanup = (): Decision | undefined => {
@@ -31,8 +31,10 @@ function discardVolumes(observation: QuorateObservation): Decision | undefined {
 
 /**
  * Reverts the takeover before the cluster is deleted, because the source has no quorum without this cluster's members.
- * This also applies to `--cascade=orphan`, which cannot be told apart from a foreground deletion that has removed only
- * the objects' first owner.
+ * If the goal is Finish and most of the source's members stay unresponsive, the takeover is finished instead.
+ *
+ * This also applies to `--cascade=orphan`, which cannot be distinguished from a foreground deletion that has removed
+ * only the objects' first owner.
  */
 export function giveBackBeforeDeletion(observation: Observation): Decision | undefined {
   const { takeOver, cluster, members, pods, nowMs } = observation;
@@ -54,7 +56,10 @@ export function giveBackBeforeDeletion(observation: Observation): Decision | und
   );
 }
 
-/** Explains that a deleted cluster has no data to keep or back up, if its takeover left it without a claim. */
+/**
+ * Returns a message that the cluster has no data to keep or back up, if it has an unfinished takeover and no claims
+ * left. Otherwise returns undefined.
+ */
 export function noDataMessage({ takeOver, claims }: Observation): string | undefined {
   return takeOver && claims.every(({ isOwned, terminating }) => !isOwned || terminating)
     ? "the cluster has no data of its own: the etcd has only its own members"

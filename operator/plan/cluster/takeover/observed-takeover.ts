@@ -2,8 +2,8 @@ import type { HexId } from "../../../types/hex-id.ts";
 import type { TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.ts";
 
 /**
- * An unfinished takeover that `spec.bootstrap.takeOver` requests. The etcd that this cluster joins is called the
- * source.
+ * An unfinished takeover, as requested by `spec.bootstrap.takeOver`. In a takeover, this cluster's members join a
+ * running etcd to replace its members. That etcd is called the source.
  */
 export interface TakeOver {
   readonly goal: TakeOverSpec["goal"];
@@ -13,7 +13,7 @@ export interface TakeOver {
   readonly accessProblem?: string;
   /** Whether the source has authentication enabled. Set only before the takeover begins. */
   readonly hasAuth?: boolean;
-  /** The settings that this cluster's members get. */
+  /** The etcd release that this cluster's members are compatible with (`spec.server.compatibility`). */
   readonly release: "v3.6" | "v3.7";
   /** The backend quota of this cluster's members. */
   readonly quotaBytes: number;
@@ -34,5 +34,8 @@ export type SourceMember =
       readonly dbSize: number;
       readonly errors: readonly string[];
     }
-  /** `Unusable`: it refuses the login, or has no URL that the operator may call. `Silent`: it does not respond. */
+  /**
+   * `Unusable`: the member refuses the login, or has no URL that the operator may call. `Silent`: the member does not
+   * respond.
+   */
   | { readonly kind: "Unusable" | "Silent"; readonly message: string };

@@ -1,12 +1,13 @@
 import type { Member, Observation } from "../observation.ts";
 
 /**
- * How long a member of the source must be unresponsive to count as stopped. A member that is only restarting should not
- * be removed, because some images then rejoin as a new voter.
+ * How long a member of the source must be unresponsive to count as stopped. The source is the running etcd that this
+ * cluster is taking over. A member that is only restarting should not be removed, because some etcd images then rejoin
+ * as a new voter.
  */
 export const UNRESPONSIVE_LIMIT_MS = 15_000;
 
-/** Returns the members that are not pods of this cluster. */
+/** Returns the source's members, which are those that are not pods of this cluster. */
 export function sourceMembers({ members = [] }: Observation): readonly Member[] {
   return members.filter(({ ordinal }) => ordinal === undefined);
 }

@@ -17,9 +17,9 @@ import type { TakeOver } from "./observed-takeover.ts";
 import { UNRESPONSIVE_LIMIT_MS, sourceMembers } from "./source-members.ts";
 
 /**
- * Plans a takeover: this cluster's members join a running etcd, run beside its members, and then either replace them or
- * leave again. This rule overrides every other rule about pods and members, so maintenance, rollouts and restores wait
- * until the takeover ends.
+ * Plans a takeover. This cluster's members join a running etcd (the source), run beside its members, and then either
+ * replace them or leave again. Leaving again is called giving back. This rule overrides the other rules about pods and
+ * members, so maintenance, rollouts and restores wait until the takeover ends.
  */
 export function takeOver(observation: Observation): Decision | undefined {
   const { takeOver: request, cluster, members } = observation;
@@ -49,7 +49,10 @@ export function takeOver(observation: Observation): Decision | undefined {
   );
 }
 
-/** With `goal: Finish`, removes a member of the source that has stopped. The other members must be a quorum by themselves. */
+/**
+ * Removes a member of the source that has stopped, if the goal is Finish. This cluster's healthy voters must form a
+ * quorum by themselves.
+ */
 function removeStopped(observation: QuorateObservation, { goal }: TakeOver): Decision | undefined {
   const stopped = sourceMembers(observation).find(({ source }) => source?.kind === "Silent");
   if (goal !== "Finish" || !stopped || ownHealthyVoters(observation).length < majority(voters(observation).length))
@@ -75,10 +78,10 @@ function removeStopped(observation: QuorateObservation, { goal }: TakeOver): Dec
 
 /** How a takeover differs from the ordinary membership rules. Every rule that is not named here applies unchanged. */
 const JOIN_OVERRIDES: RuleOverrides = {
-  // Changes of the storage wait until the takeover has ended.
+  // Storage changes wait until the takeover has ended.
   replaceStatefulSet: "Skip",
   discardSuperseded: "Skip",
-  // The source's members are expected.
+  // The source's members are not pods of this cluster, but they must not block the takeover.
   foreignMembers: "Skip",
   // If the API server refuses to scale, the takeover waits instead of trying the later rules.
   grow: (observation) => tooFewReplicas(observation) ?? blockOnExternalRemoval(observation) ?? grow(observation),
@@ -122,8 +125,8 @@ function blockOnExternalRemoval(observation: QuorateObservation): Decision | und
 }
 
 /**
- * Removes a voter that has lost its disk, so that its pod can join again. etcd's members cannot replace a member in one
- * joint change.
+ * Removes a voter that has lost its disk, so that its pod can join again. The usual replacement in one joint
+ * configuration change is not possible, because etcd does not support it.
  */
 function removeLostVoter(observation: QuorateObservation): Decision | undefined {
   for (const { id, ordinal } of voters(observation)) {
@@ -173,7 +176,7 @@ function afterJoin(observation: QuorateObservation, { goal }: TakeOver): Decisio
   return { step: { kind: "None" }, reason: "TakeOverHolding", message, takeOverPhase: "Holding" };
 }
 
-/** The healthy voters that are pods of this cluster. */
+/** Returns the healthy voters that are pods of this cluster. */
 function ownHealthyVoters(observation: QuorateObservation): readonly Member[] {
   return healthyVoters(observation).filter(({ ordinal }) => ordinal !== undefined);
 }
