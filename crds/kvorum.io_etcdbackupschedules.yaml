@@ -336,7 +336,7 @@ spec:
                     lagSeconds:
                       type: integer
                       format: int64
-                      description: For how long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.
+                      description: How long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.
                     lastGap:
                       type: string
                       maxLength: 4096
@@ -354,11 +354,11 @@ spec:
                         clusterID:
                           type: string
                           maxLength: 4096
-                          description: The ID of the cluster that had those data, in hex.
+                          description: The ID of the previous cluster, in hex.
                         revision:
                           type: integer
                           format: int64
-                          description: The latest revision of those data that could be restored when their archive ended.
+                          description: The latest revision that could be restored when the previous archive ended.
                 rehearsal:
                   type: object
                   description: The state of the rehearsals.
@@ -456,11 +456,11 @@ spec:
         - name: Schedule
           type: string
           jsonPath: .spec.schedule
-          description: When.
+          description: The cron schedule.
         - name: TimeZone
           type: string
           jsonPath: .spec.timeZone
-          description: Where.
+          description: The schedule's time zone.
         - name: Suspend
           type: string
           jsonPath: .spec.suspend

@@ -1106,7 +1106,7 @@ spec:
                       maxLength: 63
                     takeOver:
                       type: object
-                      description: Joins a running etcd in this namespace, which must have plain peers and clients, and replaces its members. Ignored if adopt is set.
+                      description: Joins a running etcd in this namespace, which must use plaintext for peers and clients, and replaces its members. Ignored if adopt is set.
                       required:
                         - endpoints
                       properties:

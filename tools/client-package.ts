@@ -98,7 +98,7 @@ function manifest(): Readonly<Record<string, unknown>> {
   return {
     name: "@kvorum/client",
     version: KVORUM_VERSION,
-    description: "A client for etcd and Kvorum: watches, leases, locks and elections that survive the end of a member",
+    description: "A client for etcd and Kvorum: watches, leases, locks and elections that survive the loss of a member",
     license: rootManifest.license,
     type: "module",
     main: "./index.js",

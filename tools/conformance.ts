@@ -47,7 +47,7 @@ if (options.help) {
   console.log(`npm run suite -- conformance [--suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
 
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
---run     only the tests that match; the list is not compared then
+--run     only the tests that match; the results are then not compared with the list
 --record  writes the list of the cases that passed, unless one has failed or was skipped without a listed reason`);
 } else if (selectedSuite === undefined) {
   console.error(`there is no suite ${JSON.stringify(options.suite)}: give ${SUITES.join(" or ")}`);
@@ -130,7 +130,9 @@ function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): number {
   // A failed case leaks goroutines, which makes the suite skip most of the later cases.
   const unexplained = skipsWithoutReason({ leaves }, skipList(`${suite}-self-skip`));
   if (options.record && failed.length + unexplained.length > 0) {
-    console.log(`the list stays as it is, because these did not pass: ${[...failed, ...unexplained].join(", ")}`);
+    console.log(
+      `the list was not updated, because these cases did not pass: ${[...failed, ...unexplained].join(", ")}`,
+    );
     return 1;
   }
   if (options.record) writeFileSync(list, `${passed.join("\n")}\n`);
@@ -142,7 +144,8 @@ function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): number {
   for (const name of notPassed) console.log(`${leaves.has(name) ? "FAILED " : "MISSING"} ${name}`);
   const isUnlisted = (name: string): boolean => !expected.includes(name) && leaves.get(name) !== "skip";
   for (const name of leaves.keys()) if (isUnlisted(name)) console.log(`UNLISTED ${name}: ${String(leaves.get(name))}`);
-  for (const name of unexplained) console.log(`SKIPPED ${name}: etcd-${suite}-self-skip.txt has no reason for that`);
+  for (const name of unexplained)
+    console.log(`SKIPPED ${name}: etcd-${suite}-self-skip.txt lists no reason for this skip`);
   console.log(`${String(expected.length - notPassed.length)} passed, ${String(notPassed.length)} failed`);
   return notPassed.length + unexplained.length === 0 && expected.length > 0 ? 0 : 1;
 }

@@ -19,8 +19,8 @@ into a second cluster. It ends with "kubectl kvorum status". The demo prints eac
 --namespace NAME  the namespace of the clusters (default kvorum-demo)
 --down            remove what the demo created
 
-Without --context and --on, kind is the first choice. The demo downloads missing programs from their releases. If those are
-out of reach, it takes them from conda-forge with micromamba, or else builds them with Go. They stay in ~/.cache/kvorum.`;
+Without --context and --on, kind is the first choice. The demo downloads missing programs from their releases. If a release is
+unreachable, it installs them from conda-forge with micromamba, or else builds them with Go. They are cached in ~/.cache/kvorum.`;
 
 try {
   const { values: options } = parseArgs({

@@ -15,7 +15,7 @@ gives the same events. Exits with 1 at the first seed that violates an invariant
   --seed S      the first one (default 1); with --seeds 1 only this one
   --length MS   how long faults are injected, in virtual time (default 30000)
   --trace       print what the members log
-  --details     print how often each thing happened
+  --details     print a count for each kind of event
   --help        this text
 `;
 
@@ -45,7 +45,7 @@ async function run(): Promise<number> {
       all.push(await new ClusterSimulation({ seed, lengthMs, ...(trace && { trace }) }).run());
     } catch (error) {
       console.error(`seed ${String(seed)}:`, error);
-      console.error(`again: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
+      console.error(`to reproduce: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
       return 1;
     }
   }
@@ -57,7 +57,7 @@ function report(all: readonly SimulationStats[], seconds: number): void {
   const sum = (figure: (figures: SimulationStats) => number): number =>
     all.reduce((total, figures) => total + figure(figures), 0);
   console.log(
-    `${String(all.length)} seeds in ${seconds.toFixed(1)} s: ${String(sum((stats) => stats.operations))} answered operations, ` +
+    `${String(all.length)} seeds in ${seconds.toFixed(1)} s: ${String(sum((stats) => stats.operations))} completed operations, ` +
       `${String(sum((stats) => stats.watched))} watched revisions, ${String(sum((stats) => stats.faults))} faults, ` +
       `${String(sum((stats) => stats.starts))} starts, ${String(sum((stats) => stats.snapshots))} snapshots installed, ` +
       `${String(sum((stats) => stats.configurations))} configurations (${String(sum((stats) => stats.joint))} joint), no violation`,

@@ -94,7 +94,7 @@ export class ClusterMetrics {
     );
     addClusterGauge(
       "kvorum_cluster_archive_lag_seconds",
-      "For how long the cluster may have had writes that are not in its archive.",
+      "How long the cluster may have had writes that are not in its archive.",
       (sample) => sample.archiveLagSeconds,
     );
     addClusterGauge(

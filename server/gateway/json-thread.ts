@@ -104,7 +104,7 @@ export class JsonThread {
 
   /** Removes the current job and starts the next one. Returns the removed job's promise, for the caller to settle. */
   #finishCurrent(): PromiseWithResolvers<JsonResult> {
-    const { completion } = must(this.#current, "a result belongs to a pending request");
+    const { completion } = must(this.#current, "a worker result belongs to the current job");
     this.#current = undefined;
     this.#runNext();
     return completion;

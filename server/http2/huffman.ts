@@ -63,7 +63,7 @@ export function maxDecodedBytes(encodedLength: number): number {
  * input is invalid.
  */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number, target: Uint8Array): number {
-  assert(target.length >= maxDecodedBytes(to - from), "the decoded symbol fits in the buffer");
+  assert(target.length >= maxDecodedBytes(to - from), "the decoded string fits in the buffer");
   let length = 0;
   let table = 0;
   let pending = 0;

@@ -37,7 +37,7 @@ export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBloc
     const slots = new Uint8Array(size);
     const emptiedBlocks: KeyBlock[] = [];
     while (sources.length < size) {
-      const block: KeyBlock = must(source, "the planned blocks hold exactly the keys of the chain");
+      const block: KeyBlock = must(source, "the planned blocks hold exactly the keys of the old blocks");
       slots[sources.length] = block.slotAt(position++);
       sources.push(block);
       if (position < block.count) continue;

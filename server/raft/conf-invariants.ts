@@ -20,5 +20,5 @@ export function checkConfiguration(configuration: Configuration, progress: Reado
   }
   if (isJoint(configuration)) return;
   assert(learnersNext.size === 0, "only a joint configuration has future learners");
-  assert(!autoLeave, "only a joint configuration can be left");
+  assert(!autoLeave, "only a joint configuration has autoLeave set");
 }

@@ -65,7 +65,7 @@ export class BboltWriter {
    */
   add(key: Uint8Array, value: Uint8Array): void {
     assert(key.length > 0, "bbolt has no empty keys");
-    must(this.#bucket, "a bucket was begun").tree.add({ key, value, flags: 0, child: 0 });
+    must(this.#bucket, "beginBucket was called before add").tree.add({ key, value, flags: 0, child: 0 });
   }
 
   /** Finishes the database, leaving no unused pages. */
@@ -92,7 +92,7 @@ export class BboltWriter {
    */
   writeRoot(id: number): number {
     this.#nextPage = id;
-    this.#writePage(must(this.#rootPage, "the buckets have ended"));
+    this.#writePage(must(this.#rootPage, "endBuckets was called before writeRoot"));
     return this.#nextPage;
   }
 

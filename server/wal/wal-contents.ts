@@ -158,7 +158,7 @@ export class WalCollector {
     const { commit } = this.#hardState;
     if (!this.#isMarkerFound) throw new WalError(`there is no snapshot at index ${index}, term ${term}`, folder);
     if (commit > last) throw new WalError(`entries ${last + 1} to ${commit} were committed but are lost`, folder);
-    assert(this.#metadata, "a segment that was read whole has metadata");
+    assert(this.#metadata, "a segment that was read completely has metadata");
     const snapshots = this.#snapshots.filter((snapshot) => snapshot.index <= commit);
     return { metadata: this.#metadata, hardState: this.#hardState, entries: this.#entries, snapshots };
   }

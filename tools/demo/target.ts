@@ -60,7 +60,7 @@ async function promptForHost(): Promise<Host> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   try {
     const reply = await terminal.question(
-      "Run Kubernetes in Docker, by kind? If not, it runs right on this machine. [Y/n] ",
+      "Run Kubernetes in Docker with kind? If not, it runs directly on this machine. [Y/n] ",
     );
     return /^\s*n/i.test(reply) ? "machine" : "kind";
   } catch (error) {
@@ -134,7 +134,7 @@ async function buildAndLoadImage(context: string): Promise<string> {
   const kind = /^kind-(.+)$/.exec(context)?.[1];
   if (kind === undefined && !context.startsWith("minikube")) {
     throw new DemoError(
-      `the nodes of context ${context} cannot be given an image from here: push one to a registry that they reach ` +
+      `the nodes of context ${context} cannot load a local image: push it to a registry that they can reach ` +
         `(docker build --tag REF ${shellQuote(folder)} && docker push REF) and name it with --image REF`,
     );
   }

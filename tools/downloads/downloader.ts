@@ -113,6 +113,6 @@ function extract(archive: string, member: string, folder: string): string {
   const { status } = spawnSync("tar", ["--no-same-owner", "-xzf", archive, "-C", folder, member], { stdio: "ignore" });
   const path = join(folder, member);
   if (status !== 0 || !lstatSync(path).isFile())
-    throw new DownloadError(`tar cannot take the file ${member} out of ${basename(archive)}`);
+    throw new DownloadError(`tar cannot extract the file ${member} from ${basename(archive)}`);
   return path;
 }

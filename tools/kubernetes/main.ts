@@ -8,7 +8,7 @@ import { status } from "./status.ts";
 /** `node tools/kubernetes/main.ts`: manages a throwaway Kubernetes for experiments, which can be removed completely. */
 const HELP_FOOTER = `
 Needs Linux, root and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.37, or the version in
-KVORUM_KUBERNETES. If its release is out of reach, "up" takes it from conda-forge (up to 1.34) or builds it with Go.
+KVORUM_KUBERNETES. If its release is unreachable, "up" installs it from conda-forge (up to 1.34) or builds it with Go.
 
 ${hostChanges()}
 The cluster has no outside network access. Load images with "load-image". Only cluster names resolve.

@@ -2,10 +2,10 @@
 export function requireRootOnLinux(): void {
   if (process.platform !== "linux")
     throw new Error(
-      "a throwaway cluster needs Linux: elsewhere name a cluster of yours (kind, minikube, …) by its context",
+      "a throwaway cluster needs Linux: on other systems, use the context of your own cluster (kind, minikube, …)",
     );
   if (process.getuid?.() !== 0)
     throw new Error(
-      "a throwaway cluster needs root, for containers and their network: use sudo, or name a cluster of yours",
+      "a throwaway cluster needs root, for containers and their network: use sudo, or use your own cluster",
     );
 }

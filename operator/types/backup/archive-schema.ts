@@ -65,7 +65,7 @@ export const ARCHIVE_STATUS = {
       },
     },
     lagSeconds: int64(
-      "For how long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.",
+      "How long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.",
     ),
     lastGap: text(
       "The newest revisions that were compacted before the archiver read them, or whose segments are lost.",
@@ -76,8 +76,8 @@ export const ARCHIVE_STATUS = {
       description: "Where the archive of the data before the last in-place restore or recovery ends.",
       required: ["clusterID"],
       properties: {
-        clusterID: text("The ID of the cluster that had those data, in hex."),
-        revision: int64("The latest revision of those data that could be restored when their archive ended."),
+        clusterID: text("The ID of the previous cluster, in hex."),
+        revision: int64("The latest revision that could be restored when the previous archive ended."),
       },
     },
   },

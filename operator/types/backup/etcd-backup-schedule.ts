@@ -206,8 +206,8 @@ export const ETCD_BACKUP_SCHEDULE: KindDefinition = {
   },
   columns: [
     { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "The cluster to back up." },
-    { name: "Schedule", type: "string", jsonPath: ".spec.schedule", description: "When." },
-    { name: "TimeZone", type: "string", jsonPath: ".spec.timeZone", description: "Where." },
+    { name: "Schedule", type: "string", jsonPath: ".spec.schedule", description: "The cron schedule." },
+    { name: "TimeZone", type: "string", jsonPath: ".spec.timeZone", description: "The schedule's time zone." },
     { name: "Suspend", type: "string", jsonPath: ".spec.suspend", description: "Whether the schedule is suspended." },
     {
       name: "LastSuccess",

@@ -9,7 +9,7 @@ import { text } from "../schema/status-fields.ts";
 export const TAKE_OVER = {
   type: "object",
   description:
-    "Joins a running etcd in this namespace, which must have plain peers and clients, and replaces its members. Ignored if adopt is set.",
+    "Joins a running etcd in this namespace, which must use plaintext for peers and clients, and replaces its members. Ignored if adopt is set.",
   required: ["endpoints"],
   properties: {
     ...EXTERNAL_PROPERTIES,

@@ -1,4 +1,4 @@
-/* oxlint-disable no-underscore-dangle -- the names that abstract-leveldown has for what an implementation provides */
+/* oxlint-disable no-underscore-dangle -- abstract-leveldown uses these names for an implementation's methods */
 import type { LevelDown } from "leveldown";
 import type { StoreOperation } from "../../backend/store.ts";
 

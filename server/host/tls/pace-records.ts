@@ -9,7 +9,7 @@ const MAX_RECORDS_PER_ITERATION = 256;
  */
 export function paceRecords(socket: Readable): void {
   const push = socket.push.bind(socket);
-  // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
+  // oxlint-disable-next-line no-underscore-dangle -- Node's streams define this method name
   const read = socket._read.bind(socket);
   let recordCount = 0;
   const readAgain = (size: number): void => {

@@ -60,7 +60,7 @@ export class ServerTls {
       // `CertificateVerifier` decides instead of OpenSSL, whose rules differ from those of Go and etcd.
       rejectUnauthorized: false,
     });
-    // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
+    // oxlint-disable-next-line no-underscore-dangle -- without this call, Node reports errors only to a tls.Server
     (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
     guardRecords(socket);
     paceRecords(socket);

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line import/no-unassigned-import -- a dependency of x509 wants it loaded first
+// oxlint-disable-next-line import/no-unassigned-import -- a dependency of @peculiar/x509 requires this to be loaded first
 import "reflect-metadata";
 import { createPrivateKey } from "node:crypto";
 import { isIP } from "node:net";

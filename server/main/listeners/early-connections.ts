@@ -48,6 +48,6 @@ export class EarlyConnections {
  * emits it only after its buffered input has been read, and a waiting connection is not read.
  */
 function hasInputEnded(socket: Socket): boolean {
-  // oxlint-disable-next-line no-underscore-dangle -- no public property has this
+  // oxlint-disable-next-line no-underscore-dangle -- no public property exposes this state
   return (socket as Socket & { _readableState: { ended: boolean } })._readableState.ended;
 }

@@ -67,7 +67,7 @@ export class SnapshotTransfer implements Pick<
       const { index, term, confState } = snapshot.position;
       return {
         ...snapshot,
-        metadata: { index, term, confState: must(confState, "an applied log has a configuration") },
+        metadata: { index, term, confState: must(confState, "the applied state includes a Raft configuration") },
       };
     } catch (error) {
       if (error instanceof ScanAbortedError || isCanceled(error)) return undefined;

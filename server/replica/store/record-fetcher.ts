@@ -42,7 +42,7 @@ export class RecordFetcher {
     }
     if (lookup.keys.length >= MAX_LOOKUP_RECORDS || lookup.bytes >= MAX_LOOKUP_BYTES) this.#sendLookup();
     const rows = await lookup.rows.promise;
-    return revisions.map((_, index) => must(rows[from + index], "a record that the index names is in the store"));
+    return revisions.map((_, index) => must(rows[from + index], "every record in the key index exists in the store"));
   }
 
   #beginLookup(store: Store): Lookup {
